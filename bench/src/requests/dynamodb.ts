@@ -6,6 +6,8 @@ type Attributes = Readonly<Record<string, object>>;
 
 interface Table {
   readonly TableName: string;
+  /** Of the REST API. */
+  readonly url: string;
   /** A count at the limit, scaled to the share that is measured. */
   readonly scaled: (count: number) => number;
   readonly call: <T>(...call: Call) => Promise<T>;
@@ -67,7 +69,7 @@ function onTable(
   return {
     title: `DynamoDB: ${title}`,
     status,
-    async prepare({ dynamodbUrl, name: TableName }, share) {
+    async prepare({ url, dynamodbUrl, name: TableName }, share) {
       const call = async <T>(...asked: Call): Promise<T> => {
         const answer = await fetch(dynamodbUrl, initOf(asked));
         if (!answer.ok) throw new Error(`${title}: ${await answer.text()}`);
@@ -78,7 +80,7 @@ function onTable(
       };
       const schema = { KeySchema: keySchema("sk"), AttributeDefinitions: definitions("sk") };
       await call("CreateTable", { TableName, BillingMode: "PAY_PER_REQUEST", ...schema, ...settings });
-      const init = initOf(await plan({ TableName, scaled: (count) => Math.ceil(count * share), call, fill }));
+      const init = initOf(await plan({ TableName, url, scaled: (count) => Math.ceil(count * share), call, fill }));
       return () => send(dynamodbUrl, init);
     },
   };
@@ -124,6 +126,21 @@ const batchOfLists = ({ TableName, scaled }: Table): Call => {
 const statements = (start: string, keys: Attributes[], end = ""): object[] =>
   keys.map((key) => ({ Statement: `${start} WHERE pk = ? AND sk = ? ${end}`, Parameters: Object.values(key) }));
 const hugeList = (count: number): object => ({ L: times(25, () => numbers(count)) });
+
+/** Reads an item with two versions, which only the inbox can make through one node. */
+async function merging({ TableName, url, scaled }: Table): Promise<Call> {
+  const names = await fetch(`${url}/v1/tables/${TableName}?key=p&sort=0`);
+  const { bucket, sort } = (await names.json()) as { bucket: string; sort: string };
+  for (const S of ["a", "b"]) {
+    const body = JSON.stringify({
+      context: null,
+      value: JSON.stringify({ ...keyOf(0), ...fields(scaled(28_000), { S }) }),
+    });
+    const { status } = await send(`${url}/v1/conflicts/${bucket}/p/resolve?sort=${sort}`, { method: "POST", body });
+    if (status !== 200) throw new Error(`a version was refused with ${status}`);
+  }
+  return ["GetItem", { TableName, Key: keyOf(0) }];
+}
 
 export const dynamodbCases: readonly RequestCase[] = [
   onTable("batch of 25 lists of 50,000 numbers", batchOfLists),
@@ -213,6 +230,12 @@ export const dynamodbCases: readonly RequestCase[] = [
       const actions = times(scaled(100), (at) => `n${at} = if_not_exists(n${at}, :v) + :v`);
       return [{ l: numbers(scaled(NUMBERS)) }, { ...ADDING, UpdateExpression: `SET ${actions.join()}` }];
     },
+    AVAILABLE,
+  ),
+  onTable("merge of 28,000 attributes", merging, AVAILABLE),
+  onTable(
+    "update beside 28,000 conflicts",
+    async (table) => ["UpdateItem", { ...(await merging(table))[1], ...ADDING }],
     AVAILABLE,
   ),
   onItems("BatchGetItem of 40 full items", 40, (name, Keys) => [

@@ -26,11 +26,16 @@ export interface Bounds {
 const VIOLATIONS_MAX = 10;
 /** Elements of one list or map that a message repeats. */
 const SHOWN_MAX = 200;
+/** More parts than an echo has room for. */
+const SHOWN_PARTS_MAX = 8192;
+/** Of all lists and maps of a request, beside those in its items. A hundred statements have no room for more parameters. */
+const ELEMENTS_MAX = 409_600;
 
 /** Where in the request the reader is, and what it has found. Text is made only when a constraint is broken. */
 export class Reading {
   readonly path: (string | number | { readonly name: string; readonly inMessages: string })[] = [];
   readonly violations: string[] = [];
+  #elements = 0;
 
   /** @param constraint Such as "Member must not be null". */
   violated(json: unknown, constraint: string, isTerse = false): void {
@@ -47,6 +52,8 @@ export class Reading {
 
   /** Reads an element of a list (counted from 1) or of a map. */
   element<T>(shape: Shape<T>, json: unknown, place: string | number): T {
+    if (++this.#elements > ELEMENTS_MAX)
+      throw invalid(`The lists and maps of the request have more than ${ELEMENTS_MAX} elements`);
     this.path.push(place, "member");
     let value: T | undefined;
     if (json === null) this.violated(json, NOT_NULL);
@@ -66,17 +73,18 @@ export const atMost = (measure: string, max: number): string =>
 export const matching = (pattern: string): string => `Member must satisfy regular expression pattern: ${pattern}`;
 
 /** A value as Java prints it. What is deep or long is left out. */
-function shown(json: unknown, depth: number): string {
+function shown(json: unknown, depth: number, left = { parts: SHOWN_PARTS_MAX }): string {
+  if (left.parts-- <= 0) return "";
   if (json === null || typeof json !== "object") return String(json);
   if (depth === 6) return "...";
   if (Array.isArray(json))
     return `[${json
       .slice(0, SHOWN_MAX)
-      .map((each) => shown(each, depth + 1))
+      .map((each) => shown(each, depth + 1, left))
       .join(", ")}]`;
   const members = Object.keys(json)
     .slice(0, SHOWN_MAX)
-    .map((name) => `${name}=${shown((json as JsonObject)[name], depth + 1)}`);
+    .map((name) => `${name}=${shown((json as JsonObject)[name], depth + 1, left)}`);
   return `{${members.join(", ")}}`;
 }
 

@@ -2,15 +2,14 @@
  * How large the tables and their indexes are. The members count a table's items, and the rest is estimated from the
  * first page of a scan. Clients poll DescribeTable, so both are kept for a moment.
  */
-import type { BucketCount, Clock, Hashing, ItemPage, Node } from "@kvorum/core";
-import { entryOf, isIndexed } from "../dynamodb/items/entries.js";
-import { itemBytesIn } from "../dynamodb/items/merging.js";
-import { decodeItem } from "../dynamodb/items/stored.js";
+import type { BucketCount, Clock, ItemPage, Node, Primitives } from "@kvorum/core";
+import { entryOf, isIndexed, indexedPartOf } from "../dynamodb/items/entries.js";
+import { storedSize } from "../dynamodb/items/outline.js";
 import type { Table } from "../dynamodb/table.js";
 import type { Size, TableSize } from "../dynamodb/tables/describe.js";
 import { itemSize } from "../dynamodb/values/size.js";
-import type { Item } from "../dynamodb/values/value.js";
 import { asked, NodeFailure } from "../node-failure.js";
+import { storedIn } from "./page-items.js";
 
 const FRESH_MS = 2_000;
 /** A member that hangs must not delay a description. The count is then estimated from the others. */
@@ -31,7 +30,7 @@ export class TableSizes {
   constructor(
     readonly node: Pick<Node, "listBuckets" | "ranges">,
     readonly clock: Clock,
-    readonly hashing: Hashing,
+    readonly primitives: Primitives,
   ) {}
 
   of(table: Table): Promise<TableSize> {
@@ -48,12 +47,10 @@ export class TableSizes {
     if (count === 0) return sizeOf(table, [], 0);
     const [query, options] = [{ bucket: table.bucket, ...SAMPLE }, { door: "node", timeoutMs: ASK_MS } as const];
     const page = await asked<ItemPage>((reply) => this.node.ranges.scan(query, options, reply)).catch(unanswered);
+    const sample = page && (await storedIn(this.primitives, page.items).catch(unanswered));
     // A page that ran out of time may be empty, and tells nothing then.
-    if (page === undefined || (page.items.length === 0 && page.cursor !== null))
+    if (page === undefined || sample === undefined || (page.items.length === 0 && page.cursor !== null))
       return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
-    const sample = page.items
-      .map((item) => item.value ?? itemBytesIn(this.hashing, item.got))
-      .flatMap((stored) => (stored === undefined ? [] : [decodeItem(stored)]));
     return sizeOf(table, sample, page.cursor === null ? sample.length : count);
   }
 
@@ -75,15 +72,19 @@ function unanswered(error: unknown): undefined {
 }
 
 /** Of a table with `count` items that are like the sample. */
-function sizeOf(table: Table, sample: readonly Item[], count: number): TableSize {
+function sizeOf(table: Table, sample: readonly Uint8Array[], count: number): TableSize {
   const scaled = (amount: number): number => Math.round((amount * count) / (sample.length || 1));
-  const measured = (items: readonly Item[]): Size => ({
-    count: scaled(items.length),
-    bytes: scaled(items.reduce((bytes, item) => bytes + itemSize(item), 0)),
+  const measured = (sizes: readonly number[]): Size => ({
+    count: scaled(sizes.length),
+    bytes: scaled(sizes.reduce((bytes, size) => bytes + size, 0)),
   });
-  const indexes = [...table.localIndexes, ...table.globalIndexes].map((index) => {
-    const entries = sample.filter((item) => isIndexed(index.key, item)).map((item) => entryOf(table.key, index, item));
-    return [index.name, measured(entries)] as const;
+  const all = [...table.localIndexes, ...table.globalIndexes];
+  const items = sample.map((stored) => ({ size: storedSize(stored), part: indexedPartOf(table.key, all, stored) }));
+  const indexes = all.map((index) => {
+    const sizes = items
+      .filter(({ part }) => isIndexed(index.key, part))
+      .map(({ size, part }) => (index.projection.type === "ALL" ? size : itemSize(entryOf(table.key, index, part))));
+    return [index.name, measured(sizes)] as const;
   });
-  return { ...measured(sample), count, indexes: new Map(indexes) };
+  return { ...measured(items.map(({ size }) => size)), count, indexes: new Map(indexes) };
 }

@@ -1,10 +1,18 @@
 /** All that a worker process can compute. */
 import { patchComputations, type Computation } from "@kvorum/core";
 import { MERGE_READ } from "../doors/rest/keys/merge-document.js";
+import { MERGE_ITEM, PLAN_WRITE, RECORD_TOUCH } from "../dynamodb/items/computations.js";
+import { APPLY_WRITE } from "../dynamodb/items/write-function.js";
 import { inboxComputations } from "../inbox/computations.js";
 
+/** A key takes no other write while one of these runs for it. */
+export const writeComputations: readonly Computation<unknown, unknown>[] = [...patchComputations, APPLY_WRITE];
+
 export const computations: readonly Computation<unknown, unknown>[] = [
-  ...patchComputations,
+  ...writeComputations,
   ...inboxComputations,
   MERGE_READ,
+  MERGE_ITEM,
+  PLAN_WRITE,
+  RECORD_TOUCH,
 ];

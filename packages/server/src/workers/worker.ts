@@ -4,10 +4,11 @@
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
-import { computedHere, fail, limits, NOT_COMPUTED, patchComputations } from "@kvorum/core";
+import { computedHere, fail, limits, NOT_COMPUTED } from "@kvorum/core";
 import type { Clock, Computation, Log, Offload, Outcome, Primitives } from "@kvorum/core";
 import { paced } from "../pacing.js";
 import { version } from "../version.js";
+import { writeComputations } from "./computations.js";
 import { WORKER_ARGUMENT, type Order, type Report } from "./messages.js";
 
 export interface WorkerOptions {
@@ -32,12 +33,12 @@ const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
 const HEAP_MB = limits.workerHeapBytes / 2 ** 20;
 const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 
-/** Patches have a worker of their own: their keys wait for them, and must not wait for a long view of a conflict. */
+/** Patches and updates of items have a worker of their own: their keys wait for them, and must not wait for a long view of a conflict. */
 export function createWorkers(options: WorkerOptions): { readonly offload: Offload; close(): void } {
   const [patches, others] = [new Worker(options), new Worker(options)];
   return {
     offload: (computation, input, done) =>
-      (patchComputations.includes(computation) ? patches : others).run(computation, input, done as Task["done"]),
+      (writeComputations.includes(computation) ? patches : others).run(computation, input, done as Task["done"]),
     close: () => [patches, others].forEach((each) => each.close()),
   };
 }

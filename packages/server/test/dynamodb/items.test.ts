@@ -145,6 +145,15 @@ describe("single calls", () => {
     expect([page.lastKey, next]).toMatchObject([Key, { Count: 0 }]);
   });
 
+  it("a page of an index ends when it has read 256 MB of items", () => {
+    const page = new Page(selectionOf(tables.catalogue.find("indexed")!, { indexName: "byRank", isConsistent: false }));
+    const stored = encodeItem(Key);
+    for (let kb = 1; kb < 256 * 1024; kb++) page.add(stored);
+    expect(page.room).toBe(Infinity);
+    page.add(stored);
+    expect(page.room).toBe(0);
+  });
+
   it("a consistent query of a local index keeps only the entries in memory, unless it fetches", () => {
     const index: Index = { ...byRank, projection: { type: "KEYS_ONLY", attributes: [] } };
     const table = { ...tables.catalogue.find("indexed")!, localIndexes: [index] };

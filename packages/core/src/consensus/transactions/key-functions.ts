@@ -29,6 +29,7 @@ export interface Claimed {
 export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterFunction<Claim<Argument>> {
   return {
     name: `claim-${inner.name}`,
+    workOn: ({ version, value }, { argument }) => inner.workOn?.({ version, value, intent: undefined }, argument),
     apply(content, claim, occasion) {
       const met = content.intent && decodeIntent(occasion.primitives.text, content.intent);
       const step = applyClaim(inner, content, met, claim, occasion);
@@ -57,7 +58,11 @@ function applyClaim<Argument>(
   occasion: Occasion,
 ): Step {
   const { text } = occasion.primitives;
-  const run = (on: Content, ballot = occasion.ballot): Step => inner.apply(on, argument, { ...occasion, ballot });
+  const run = (on: Content, ballot = occasion.ballot): Step => {
+    // What was computed ahead does not hold for the value of another transaction's intent.
+    const computed = on.value === content.value ? occasion.computed : undefined;
+    return inner.apply(on, argument, { ...occasion, ballot, computed });
+  };
   let free = content;
   if (met !== undefined) {
     const before = resolved(content, met, undefined);

@@ -33,6 +33,8 @@ const GET: KeyOperation = { op: "get", condition: { match: undefined, noneMatch:
 const NO_BYTES = new Uint8Array();
 /** Beside its value, what a read has found has a version, a content type and a writer. */
 const FOUND_BYTES = 1024;
+/** A refusal may show its key's value, and is kept on the heap until all steps have ended. */
+const REFUSALS_BYTES_MAX = 40 * 1024 * 1024;
 
 export class FunctionCalls implements Functions {
   readonly #options: FunctionCallsOptions;
@@ -129,7 +131,7 @@ export class FunctionCalls implements Functions {
       steps: transaction.steps.map(({ id, argument }) => ({ id, function: claim, argument })),
       isReservation: false,
       verdict: undefined,
-      resultBytesMax: Infinity,
+      resultBytesMax: REFUSALS_BYTES_MAX,
       isStreamed: transaction.steps.some(({ id }) => registers.outboxes.recorderOf(id) !== undefined),
       isRefusal: ({ code }) => code === "condition-failed" || code === "unpatchable",
       answerOf: (outcomes) => ({ answer: transaction.answerOf(outcomes), commits: true }),

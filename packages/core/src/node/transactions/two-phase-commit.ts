@@ -143,8 +143,10 @@ export class TwoPhaseCommit<Argument> {
     const claim = (step: KeyStep<Argument>, index: number, ended: (goesOn: boolean) => void): void =>
       this.#claim(record, step, waiterAt(step), this.plan.verdict, (outcome) => {
         if (!outcome.ok) failure ??= outcome.failure;
-        else if (!outcome.value.ok) [isRefused, outcomes[index]] = [true, outcome.value];
-        else {
+        else if (!outcome.value.ok) {
+          [isRefused, outcomes[index]] = [true, outcome.value];
+          resultBytes += outcome.value.failure.detail.length;
+        } else {
           const { ballot, result } = outcome.value.value;
           [ballots[index], outcomes[index]] = [ballot, ok(result)];
           resultBytes += result.length;

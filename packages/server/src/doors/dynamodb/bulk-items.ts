@@ -1,13 +1,14 @@
 /** Scan and PutItem for `import` and `export`. Their requests come through the REST door, which has checked the token. */
 import type { Caller } from "@kvorum/core";
+import { parsingBody } from "../../dynamodb/body.js";
 import { DynamoError } from "../../dynamodb/errors.js";
 import { checkKeyIn, keyOf, namesOfKey } from "../../dynamodb/items/keys.js";
-import { textOf } from "../../dynamodb/items/stored.js";
 import type { Table } from "../../dynamodb/table.js";
 import { readItem } from "../../dynamodb/values/read.js";
 import type { Item } from "../../dynamodb/values/value.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import { NodeFailure } from "../../node-failure.js";
+import { withPauses } from "../../pacing.js";
 import { contextOf } from "./call.js";
 import { type Context, perform, type Served } from "./operation.js";
 import { putItem } from "./operations/items.js";
@@ -38,7 +39,7 @@ export class BulkItems {
     const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
     // One owner may lack acknowledged items, and the export would look complete all the same.
     const page = await perform(scan, request, Object.assign(this.#contextOf("Scan"), { needsQuorum: true }));
-    return (page instanceof Uint8Array ? JSON.parse(textOf(page)) : page) as ScanPage;
+    return (await withPauses(parsingBody(page as Uint8Array))) as ScanPage;
   }
 
   put(Item: unknown): Promise<unknown> {

@@ -1,6 +1,8 @@
 /** Decides whether a condition or a filter holds for an item. It never throws. */
-import { compareValues, equalValues } from "../values/compare.js";
-import { bytesOf, isSetType, MEMBER_TYPE, membersOf, scalarOf, typeOf } from "../values/value.js";
+import { remembered } from "../remembered.js";
+import { compareValues, equalValues, namesIn } from "../values/compare.js";
+import { beginsWith, contains } from "../values/search.js";
+import { membersOf, typeOf } from "../values/value.js";
 import type { AttributeValue, Item } from "../values/value.js";
 import { type Condition, type Operand, type Test, valueAt } from "./tree.js";
 
@@ -26,20 +28,20 @@ function valueOf(operand: Operand, item: Item): Found {
 export function sizeOf(value: Found): Found {
   if (value === undefined) return undefined;
   if (value.B !== undefined) return { N: String(Buffer.byteLength(value.B, "base64")) };
-  const parts = value.M === undefined ? (value.S ?? value.L ?? membersOf(value)) : Object.keys(value.M);
+  const parts = value.M === undefined ? (value.S ?? value.L ?? membersOf(value)) : namesIn(value.M);
   return parts === undefined ? undefined : { N: String(parts.length) };
 }
 
 function passes(op: Test["op"], values: readonly Found[]): boolean {
   const [a, b, c] = values;
   if (a === undefined) return op === "attribute_not_exists" || op === "<>";
-  if (op === "IN") return values.some((each, at) => at > 0 && equalValues(a, each));
+  if (op === "IN") return values.some((each, at) => at > 0 && areEqual(a, each));
   if (b === undefined) return op === "attribute_exists" || op === "<>";
   switch (op) {
     case "=":
-      return equalValues(a, b);
+      return areEqual(a, b);
     case "<>":
-      return !equalValues(a, b);
+      return !areEqual(a, b);
     case "<":
       return compareValues(a, b) < 0;
     case "<=":
@@ -61,17 +63,9 @@ function passes(op: Test["op"], values: readonly Found[]): boolean {
   }
 }
 
-function beginsWith(whole: AttributeValue, start: AttributeValue): boolean {
-  if (whole.S !== undefined) return start.S !== undefined && whole.S.startsWith(start.S);
-  if (whole.B === undefined || start.B === undefined) return false;
-  const prefix = bytesOf(start.B);
-  return bytesOf(whole.B).subarray(0, prefix.length).equals(prefix);
-}
+const comparisonsOf = remembered((a: AttributeValue) => remembered((b: AttributeValue) => equalValues(a, b)));
 
-function contains(whole: AttributeValue, part: AttributeValue): boolean {
-  if (whole.S !== undefined) return part.S !== undefined && whole.S.includes(part.S);
-  if (whole.B !== undefined) return part.B !== undefined && bytesOf(whole.B).includes(bytesOf(part.B));
-  if (whole.L !== undefined) return whole.L.some((element) => equalValues(element, part));
-  const type = typeOf(whole);
-  return isSetType(type) && MEMBER_TYPE[type] === typeOf(part) && whole[type]?.includes(scalarOf(part)) === true;
+/** An expression can compare the same two documents hundreds of times. */
+function areEqual(a: AttributeValue, b: Found): boolean {
+  return b === undefined || (a.L ?? a.M ?? membersOf(a)) === undefined ? equalValues(a, b) : comparisonsOf(a)(b);
 }

@@ -184,9 +184,30 @@ function sharedSteps(a: Path, b: Path): number {
   return steps;
 }
 
+/** A tree of paths. One without branches is the end of a path. */
+type Branches = Map<string | number, Branches>;
+
+/** False if the path overlaps or conflicts with one of the tree. */
+function isAddedTo(root: Branches, path: Path): boolean {
+  let branches = root;
+  let isNew = false;
+  for (const step of path) {
+    const [other = step] = branches.keys();
+    const below = branches.get(step);
+    if (typeof other !== typeof step || below?.size === 0) return false;
+    isNew = below === undefined;
+    const next: Branches = below ?? new Map();
+    branches.set(step, next);
+    branches = next;
+  }
+  return isNew;
+}
+
 /** Refuses two paths of which one contains the other, or which take one value both for a list and for a map. */
 export function checkDisjoint(paths: readonly Path[]): void {
-  for (let later = 1; later < paths.length; later++) {
+  const taken: Branches = new Map();
+  for (let later = 0; later < paths.length; later++) {
+    if (isAddedTo(taken, paths[later] as Path)) continue;
     for (let earlier = 0; earlier < later; earlier++) {
       const one = paths[earlier] as Path;
       const two = paths[later] as Path;

@@ -3,7 +3,7 @@ import { echo, invalid, invalidParameter } from "../errors.js";
 import type { JsonObject } from "../json.js";
 import type { ComparisonOperator, ExpressionMembers } from "../members.js";
 import { compareValues } from "../values/compare.js";
-import { checkAttributeName, readValue } from "../values/read.js";
+import { checkAttributeName, readValue, Allowance } from "../values/read.js";
 import { type AttributeValue, isKeyType, isSetType, typeOf, type ValueType } from "../values/value.js";
 import { isKeyOperator, keyConditionOf } from "./key-condition.js";
 import type { Action, Condition, KeyCondition, Path, Projection, Test, Update } from "./tree.js";
@@ -60,8 +60,13 @@ function checkValues(operator: ComparisonOperator, values: readonly AttributeVal
   }
 }
 
-function comparison(name: string, operator: ComparisonOperator, given: readonly JsonObject[] = []): Condition {
-  const values = given.map((json) => readValue(json));
+function comparison(
+  name: string,
+  operator: ComparisonOperator,
+  given: readonly JsonObject[] = [],
+  allowance?: Allowance,
+): Condition {
+  const values = given.map((json) => readValue(json, allowance));
   checkValues(operator, values);
   const test = { op: RULES[operator].op, operands: [{ path: pathOf(name) }, ...values.map((value) => ({ value }))] };
   if (operator !== "NOT_CONTAINS") return test;
@@ -69,23 +74,25 @@ function comparison(name: string, operator: ComparisonOperator, given: readonly 
   return { op: "AND", conditions: [comparison(name, "NOT_NULL"), { op: "NOT", conditions: [test] }] };
 }
 
-const comparisons = (given: Member<"ScanFilter">): Condition[] =>
-  Object.entries(given).map(([name, each]) => comparison(name, each.ComparisonOperator, each.AttributeValueList));
+const comparisons = (given: Member<"ScanFilter">, allowance = new Allowance()): Condition[] =>
+  Object.entries(given).map(([name, each]) =>
+    comparison(name, each.ComparisonOperator, each.AttributeValueList, allowance),
+  );
 
-function expectation(name: string, expected: Member<"Expected">[string]): Condition {
+function expectation(name: string, expected: Member<"Expected">[string], allowance: Allowance): Condition {
   const { ComparisonOperator: operator, AttributeValueList: list, Exists: exists, Value: value } = expected;
   const refuse = (problem: string): Error => invalidParameter(`${problem} for Attribute: ${echo(name)}`);
   if (list !== undefined && value !== undefined) throw refuse("Value and AttributeValueList cannot be used together");
   const values = value === undefined ? list : [value];
   if (operator !== undefined) {
     if (exists !== undefined) throw refuse("Exists and ComparisonOperator cannot be used together");
-    if (values !== undefined || RULES[operator].count === 0) return comparison(name, operator, values);
+    if (values !== undefined || RULES[operator].count === 0) return comparison(name, operator, values, allowance);
     throw refuse(`Value or AttributeValueList must be used with ComparisonOperator: ${operator}`);
   }
   if (list !== undefined) throw refuse("AttributeValueList can only be used with a ComparisonOperator");
   if (exists === false && value !== undefined) throw refuse("Value cannot be used when Exists is false");
   if (exists !== false && value === undefined) throw refuse(`Value must be provided when Exists is ${exists ?? null}`);
-  return comparison(name, exists === false ? "NULL" : "EQ", values);
+  return comparison(name, exists === false ? "NULL" : "EQ", values, allowance);
 }
 
 function joined(conditions: Condition[], operator: "AND" | "OR" | undefined): Condition | undefined {
@@ -96,7 +103,8 @@ function joined(conditions: Condition[], operator: "AND" | "OR" | undefined): Co
 }
 
 export function olderCondition({ Expected = {}, ConditionalOperator }: ExpressionMembers): Condition | undefined {
-  const conditions = Object.entries(Expected).map(([name, expected]) => expectation(name, expected));
+  const allowance = new Allowance();
+  const conditions = Object.entries(Expected).map(([name, expected]) => expectation(name, expected, allowance));
   return joined(conditions, ConditionalOperator);
 }
 
@@ -118,14 +126,14 @@ export function olderProjection(names: Member<"AttributesToGet">): Projection {
   });
 }
 
-export const olderUpdate = (given: Member<"AttributeUpdates">): Update =>
+export const olderUpdate = (given: Member<"AttributeUpdates">, allowance = new Allowance()): Update =>
   Object.entries(given).map(([name, { Action: op = "PUT", Value: json }]): Action => {
     const path = pathOf(name);
     if (json === undefined) {
       if (op === "DELETE") return { op: "REMOVE", path };
       throw invalidParameter("Only DELETE action is allowed when no attribute value is specified");
     }
-    const value = readValue(json);
+    const value = readValue(json, allowance);
     if (op === "PUT") return { op: "SET", path, term: { value } };
     const type = typeOf(value);
     if (isSetType(type) || (op === "ADD" && (type === "N" || type === "L"))) return { op, path, value, older: true };

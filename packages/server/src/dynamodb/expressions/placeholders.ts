@@ -2,7 +2,7 @@
 import { echo, invalid, rewording } from "../errors.js";
 import { type JsonObject, own } from "../json.js";
 import { PLACEHOLDER_BYTES_MAX, SUBSTITUTIONS_BYTES_MAX } from "../limits.js";
-import { checkAttributeName, readValue } from "../values/read.js";
+import { checkAttributeName, readValue, Allowance } from "../values/read.js";
 import { valueSize } from "../values/size.js";
 import type { AttributeValue } from "../values/value.js";
 
@@ -37,8 +37,9 @@ export class Placeholders {
   ) {
     this.unused = new Set(keysOf(NAMES, names, /^#\w+$/));
     for (const [key, name] of Object.entries(names ?? {})) inEntry(NAMES, key, () => checkAttributeName(name));
+    const allowance = new Allowance();
     for (const key of keysOf(VALUES, values, /^:\w+$/)) {
-      const value = inEntry(VALUES, key, () => readValue(values?.[key]));
+      const value = inEntry(VALUES, key, () => readValue(values?.[key], allowance));
       this.values.set(key, value);
       this.unused.add(key);
     }

@@ -35,14 +35,14 @@ export function besideConflicts(
   after: Uint8Array,
 ): Parts | undefined {
   const named = update.map(({ path }) => path[0]);
-  const waiting = open.filter((name) => !named.includes(name));
+  const waiting = [...new Set(without(open, named))];
   if (bytes === undefined || waiting.length === 0) return undefined;
   const next = decodeItem(after);
   /** The conflicts that these writes would leave besides those that wait; undefined if they give another item. */
   const leftBy = (parts: Parts): readonly string[] | undefined => {
     const trial = merged(hashing, triedOut(hashing, siblings, parts, update));
     const isRight = trial.bytes !== undefined && equalItems(decodeItem(trial.bytes), next);
-    return isRight ? trial.open.filter((name) => !waiting.includes(name)) : undefined;
+    return isRight ? without(trial.open, waiting) : undefined;
   };
   const sides = sidesOf(hashing, siblings, waiting);
   for (const side of sides) {
@@ -93,6 +93,11 @@ function triedOut(hashing: Hashing, siblings: readonly Sibling[], parts: Parts, 
   return [...siblings.filter((each) => !writes.some(({ replaced }) => replaced.includes(each))), ...written];
 }
 
+function without(names: readonly string[], others: readonly string[]): string[] {
+  const left = new Set(others);
+  return names.filter((name) => !left.has(name));
+}
+
 function updatedOrNot(update: Update, item: Item): Item {
   try {
     return applyUpdate(update, item);
@@ -103,6 +108,7 @@ function updatedOrNot(update: Update, item: Item): Item {
 
 /** The item with these attributes as `from` has them. */
 function withAttributes(item: Item, names: readonly string[], from: Item): Item {
-  const kept = Object.entries(item).filter(([name]) => !names.includes(name));
-  return Object.fromEntries([...kept, ...Object.entries(from).filter(([name]) => names.includes(name))]);
+  const taken = new Set(names);
+  const kept = Object.entries(item).filter(([name]) => !taken.has(name));
+  return Object.fromEntries([...kept, ...Object.entries(from).filter(([name]) => taken.has(name))]);
 }

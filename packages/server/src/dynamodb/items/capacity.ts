@@ -1,4 +1,5 @@
 /** The units of capacity that Amazon would charge. Nothing is throttled here, but applications read these figures. */
+import { remembered } from "../remembered.js";
 import { type Index, isGlobal } from "../table.js";
 import { equalItems } from "../values/compare.js";
 import type { KeySchema } from "../values/keys.js";
@@ -45,20 +46,24 @@ export function writeUsage(
   before: Item | undefined,
   after: Item | undefined,
 ): Usage {
-  const ofIndexes = indexes.flatMap((index) => {
+  const changed = indexes.length === 0 || equalItems(before, after) ? [] : indexes;
+  const ofIndexes = changed.flatMap((index) => {
     const [old, next] = [before, after].map((item) =>
       item !== undefined && isIndexed(index.key, item) ? entryOf(tableKey, index, item) : undefined,
     );
-    if (equalItems(old, next)) return [];
+    if ((old !== before || next !== after) && equalItems(old, next)) return [];
     const hasMoved = old && next && !equalItems(keyOf(index.key, old), keyOf(index.key, next));
     return unitsOf(hasMoved === true ? writeUnits(old) + writeUnits(next) : writeUnits(old, next), index);
   });
   return sumOf([unitsOf(writeUnits(before, after)), ...ofIndexes]);
 }
 
+/** Twenty indexes may each hold the whole item. */
+const sizeOf = remembered(itemSize);
+
 /** The largest of the items counts. */
 function writeUnits(...items: readonly (Item | undefined)[]): number {
-  return Math.max(1, ...items.map((item) => Math.ceil(itemSize(item ?? {}) / WRITE_UNIT_BYTES)));
+  return Math.max(1, ...items.map((item) => Math.ceil(sizeOf(item ?? {}) / WRITE_UNIT_BYTES)));
 }
 
 /** The member `ConsumedCapacity`, if it was asked for. Only transactions say of which `kind` the units are. */

@@ -5,7 +5,8 @@ import type { Index } from "../table.js";
 import { checkKeyValue, emptyKeyText, isKeyValue, KEY_BYTES_MAX, type KeySchema } from "../values/keys.js";
 import { valueSize } from "../values/size.js";
 import { attributeOf, type Item, type KeyValue, typeOf } from "../values/value.js";
-import { attributesOf } from "./keys.js";
+import { attributesOf, namesOfKeys } from "./keys.js";
+import { attributesIn } from "./outline.js";
 
 const ROLES = ["hash", "range"] as const;
 
@@ -19,6 +20,12 @@ export function isIndexed(indexKey: KeySchema, item: Item): boolean {
       return value?.[type] !== undefined && isKeyValue(value, role);
     }),
   );
+}
+
+/** Enough of a stored item for {@link isIndexed}, and for {@link entryOf} unless an index projects all. */
+export function indexedPartOf(tableKey: KeySchema, indexes: readonly Index[], stored: Uint8Array): Item {
+  const projected = indexes.flatMap(({ projection }) => projection.attributes);
+  return attributesIn(stored, [...namesOfKeys([{ key: tableKey }, ...indexes]), ...projected]);
 }
 
 /** The attributes of the item that the index projects. */

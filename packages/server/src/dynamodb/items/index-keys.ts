@@ -1,13 +1,15 @@
 /** A table's indexes as the node needs them: for each, the function from a stored item to its place in the index. */
 import type { Hashing, IndexDefinition, Sibling } from "@kvorum/core";
+import { remembered } from "../remembered.js";
 import { isGlobal, type Index, type Table } from "../table.js";
+import { equalValues } from "../values/compare.js";
 import { keyText, type KeySchema } from "../values/keys.js";
-import type { Item, KeyValue } from "../values/value.js";
+import { attributeOf, type Item, type KeyValue } from "../values/value.js";
 import { isIndexed } from "./entries.js";
 import { expiryIndexId, expiryKeyOf } from "./expiry.js";
-import { attributesOf } from "./keys.js";
+import { attributesOf, namesOfKeys } from "./keys.js";
 import { merged } from "./merging.js";
-import { decodeItem } from "./stored.js";
+import { attributesIn } from "./outline.js";
 
 /** A local index is made with its table and ends with it, so its name is enough. */
 export const indexIdOf = (index: Index): string => (isGlobal(index) ? index.id : `local ${index.name}`);
@@ -17,32 +19,40 @@ export function indexKeyOf(schema: KeySchema, item: Item): string[] | undefined 
   return isIndexed(schema, item) ? attributesOf(schema).map(({ name }) => keyText(item[name] as KeyValue)) : undefined;
 }
 
-const definitions = new WeakMap<Table, readonly IndexDefinition[]>();
-
-export function indexDefinitionsOf(table: Table | undefined): readonly IndexDefinition[] {
-  if (table === undefined) return [];
-  if (!definitions.has(table)) {
-    const own = [...table.localIndexes, ...table.globalIndexes].map(definitionOf);
-    definitions.set(table, table.ttlAttribute === undefined ? own : [...own, expiryDefinitionOf(table.ttlAttribute)]);
-  }
-  return definitions.get(table) ?? [];
-}
-
-const mergedOf = (hashing: Hashing, versions: readonly Sibling[]): Uint8Array | undefined =>
-  merged(hashing, versions).bytes;
-
-function definitionOf(index: Index): IndexDefinition {
-  return { id: indexIdOf(index), keyOf: (stored) => indexKeyOf(index.key, parsedOnce(stored)), mergedOf };
-}
-
-function expiryDefinitionOf(attribute: string): IndexDefinition {
-  return { id: expiryIndexId(attribute), keyOf: (stored) => expiryKeyOf(attribute, parsedOnce(stored)), mergedOf };
-}
-
-let last: { readonly stored: Uint8Array; readonly item: Item } | undefined;
+export const indexDefinitionsOf = (table: Table | undefined): readonly IndexDefinition[] =>
+  table === undefined ? [] : definitionsOf(table);
 
 /** All indexes of a table get the same bytes in a row. */
-function parsedOnce(stored: Uint8Array): Item {
-  if (last?.stored !== stored) last = { stored, item: decodeItem(stored) };
-  return last.item;
+let last: { readonly table: Table; readonly stored: Uint8Array; readonly item: Item } | undefined;
+
+const definitionsOf = remembered((table: Table): IndexDefinition[] => {
+  const { ttlAttribute } = table;
+  const indexes = [...table.localIndexes, ...table.globalIndexes];
+  const names = [...new Set(namesOfKeys(indexes).concat(ttlAttribute ?? []))];
+  const keysIn = (stored: Uint8Array): Item => {
+    if (last?.stored !== stored || last.table !== table) last = { table, stored, item: attributesIn(stored, names) };
+    return last.item;
+  };
+  const changing = names.filter((name) => !namesOfKeys([table]).includes(name));
+  const mergedOf = (hashing: Hashing, versions: readonly Sibling[]): Uint8Array | undefined =>
+    mayMove(versions, changing) ? merged(hashing, versions).bytes : undefined;
+  const own = indexes.map((index): IndexDefinition => ({
+    id: indexIdOf(index),
+    keyOf: (stored) => indexKeyOf(index.key, keysIn(stored)),
+    mergedOf,
+  }));
+  if (ttlAttribute === undefined) return own;
+  return [
+    ...own,
+    { id: expiryIndexId(ttlAttribute), keyOf: (stored) => expiryKeyOf(ttlAttribute, keysIn(stored)), mergedOf },
+  ];
+});
+
+/** Whether the merge can have a place in an index that no version has. Equal numbers can add up to another. */
+function mayMove(versions: readonly Sibling[], names: readonly string[]): boolean {
+  const items = versions.filter(({ deleted }) => !deleted).map(({ value }) => attributesIn(value, names));
+  return names.some((name) => {
+    const [first, ...others] = items.map((item) => attributeOf(item, name));
+    return first?.N !== undefined || others.some((other) => !equalValues(first, other));
+  });
 }

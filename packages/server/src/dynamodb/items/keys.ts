@@ -11,6 +11,9 @@ export const keyMismatch = (): SchemaMismatch =>
 
 export const attributesOf = ({ hash, range }: KeySchema): readonly KeyAttribute[] => [...hash, ...range];
 
+export const namesOfKeys = (owners: readonly { readonly key: KeySchema }[]): string[] =>
+  owners.flatMap(({ key }) => attributesOf(key).map(({ name }) => name));
+
 /** Throws unless `key` has exactly the schema's attributes, with values that a key may have. */
 export function checkKey(schema: KeySchema, key: Item): void {
   const attributes = attributesOf(schema);

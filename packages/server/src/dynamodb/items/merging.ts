@@ -1,19 +1,10 @@
 /** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
 import { isDeepStrictEqual } from "node:util";
-import {
-  compareAge,
-  decodeState,
-  EMPTY_STATE,
-  mergeVersions,
-  Reader,
-  receiptsIn,
-  recordChanges,
-  versionsOf,
-} from "@kvorum/core";
+import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, receiptsIn, recordChanges } from "@kvorum/core";
 import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
 import { type Action, type Path, type Term, type Update, valueAt } from "../expressions/tree.js";
-import { readItem } from "../values/read.js";
-import { type AttributeValue, type Item, membersOf, type SetType } from "../values/value.js";
+import { readItem, Allowance, readValue } from "../values/read.js";
+import { type AttributeValue, type Item, membersOf, type SetType, attributeOf } from "../values/value.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
 import type { WriteRules } from "./write.js";
 
@@ -32,15 +23,12 @@ export interface Merged {
 /** How many bytes of receipts a change record keeps: those of about the last 300 increments. */
 const RECEIPT_BYTES = 4096;
 const SET_TYPES = ["SS", "NS", "BS"] as const;
+/** A merge may be larger than any write could make it. */
+const UNLIMITED = new Allowance(Infinity);
 const NONE: readonly never[] = [];
 
 export function stateIn({ text }: Hashing, { body }: Pick<Got, "body">): KeyState {
   return body.length === 0 ? EMPTY_STATE : decodeState(new Reader(text, body));
-}
-
-/** The item in the answer to a read, of either kind of table. */
-export function itemBytesIn(hashing: Hashing, got: Pick<Got, "body">): Uint8Array | undefined {
-  return merged(hashing, versionsOf(stateIn(hashing, got))).bytes;
 }
 
 const newestOf = (siblings: readonly Sibling[]): Sibling | undefined =>
@@ -59,15 +47,19 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
     return choose(path);
   };
   const { bytes = newest.value } = mergeVersions(siblings, ITEM_RULES, { text, keyedHash, decide });
-  const attributes = Object.entries(withoutEmptied(decodeItem(bytes))).flatMap(([name, value]) => {
-    try {
-      return Object.entries(readItem({ [name]: value }));
-    } catch {
-      // A sum has left the range of numbers.
-      places.push([name]);
-      return Object.entries(decodeItem(newest.value)).filter(([other]) => other === name);
-    }
-  });
+  let ofNewest: Item | undefined;
+  const attributes = Object.entries(withoutEmptied(decodeItem(bytes))).flatMap(
+    ([name, value]): [string, AttributeValue][] => {
+      try {
+        return [[name, readValue(value, UNLIMITED)]];
+      } catch {
+        // A sum has left the range of numbers.
+        places.push([name]);
+        const kept = attributeOf((ofNewest ??= decodeItem(newest.value)), name);
+        return kept === undefined ? [] : [[name, kept]];
+      }
+    },
+  );
   const open = places.map(([name]) => name).filter((name) => typeof name === "string");
   return { bytes: encodeItem(Object.fromEntries(attributes)), open, places };
 }
@@ -117,7 +109,7 @@ function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json 
 
 /** A merged or decided item as it must be stored: a merged set may be unsorted, or empty. Throws if it is no item. */
 export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
-  return encodeItem(readItem(withoutEmptied(decodeItem(bytes))));
+  return encodeItem(readItem(withoutEmptied(decodeItem(bytes)), UNLIMITED));
 }
 
 /** A set may have lost its members. And the inbox shows `S` in `{"S":"a"}` as a field, which a person may remove. */
@@ -132,11 +124,15 @@ function withoutEmptied(item: Item): Item {
 
 /** Whether the update changes a number, a set or a map that is in conflict as a whole, instead of replacing it. */
 export function buildsOnConflict(update: Update, { places = NONE }: Merged): boolean {
-  return update.some((action) => {
-    const isRelative = action.op === "ADD" || action.op === "DELETE" || isIncrement(action);
-    const steps = stepsToNumber(action.path).slice(0, isRelative ? undefined : -2);
-    return places.some((place) => place.every((step, at) => step === steps[at]));
-  });
+  const open = new Set(places.map((place) => JSON.stringify(place)));
+  return (
+    open.size > 0 &&
+    update.some((action) => {
+      const isRelative = action.op === "ADD" || action.op === "DELETE" || isIncrement(action);
+      const steps = stepsToNumber(action.path).slice(0, isRelative ? undefined : -2);
+      return open.has("[]") || steps.some((_, at) => open.has(JSON.stringify(steps.slice(0, at + 1))));
+    })
+  );
 }
 
 /** The change record of a write that replaces these versions. `receipt`: 8 bytes that all its attempts share. */
@@ -149,12 +145,13 @@ export function changesOf(
 ): Uint8Array | undefined {
   // Behind a delete, the writer has seen no item, even if older versions have one.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
+  let before: Item | undefined;
   // A number that starts elsewhere than at zero is set by its first write: a merge would count the start of each writer.
   const isCounted = (action: Action): boolean => {
     const start = startOf(action);
     if (start === undefined || start === "zero") return start === "zero";
-    const { bytes } = merged({ text, keyedHash }, seen);
-    return bytes !== undefined && valueAt(decodeItem(bytes), action.path) !== undefined;
+    before ??= decodeItem(merged({ text, keyedHash }, seen).bytes ?? encodeItem({}));
+    return valueAt(before, action.path) !== undefined;
   };
   const increments = new Set(update.filter(isCounted).map(({ path }) => JSON.stringify(stepsToNumber(path))));
   const isIncremented = (steps: readonly Step[]): boolean => increments.has(JSON.stringify(steps));

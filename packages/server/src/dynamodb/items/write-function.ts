@@ -2,30 +2,75 @@
  * A write of an item as a function on its register. It runs in the item's queue at the proposer, so no other write can
  * come between its condition and its change. docs/formats/items.md has the bytes.
  */
-import { fail, type Failure, MalformedError, type RegisterFunction, type RegisterStep } from "@kvorum/core";
+import {
+  fail,
+  type Failure,
+  MalformedError,
+  type RegisterFunction,
+  type Computation,
+  ok,
+  type Outcome,
+} from "@kvorum/core";
 import { DynamoError, invalid } from "../errors.js";
+import { remembered } from "../remembered.js";
 import type { Item } from "../values/value.js";
+import { weightOf } from "./outline.js";
 import { ITEM_TYPE, textOf } from "./stored.js";
-import { type Applied, applyWrite, conditionFailed, type ItemWrite, type WriteRules, type Written } from "./write.js";
+import { applyWrite, conditionFailed, type ItemWrite, type WriteRules, type Written, looksAtItem } from "./write.js";
 
 const NOTHING_TO_TELL = Buffer.from("{}");
 /** The rules of most puts, which need not be printed and parsed each time. */
 const PLAIN_PUT: WriteRules = { action: "put" };
 const PLAIN_PUT_JSON = JSON.stringify(PLAIN_PUT);
 
+/** A write for a worker process, which gets bytes much faster than a tree. */
+export interface EncodedWrite {
+  readonly rules: Uint8Array;
+  readonly given: Uint8Array;
+}
+
+const printed = remembered((rules: WriteRules) => Buffer.from(JSON.stringify(rules)));
+export const encodeWrite = ({ rules, given }: ItemWrite): EncodedWrite => ({ rules: printed(rules), given });
+export const decodeWrite = ({ rules, given }: EncodedWrite): ItemWrite => ({ rules: rulesIn(textOf(rules)), given });
+
+interface Effect {
+  readonly bytes: Uint8Array | undefined | "unchanged";
+  readonly result: Uint8Array;
+}
+
+function effectOf(write: ItemWrite, before: Uint8Array | undefined): Outcome<Effect> {
+  try {
+    const { stored, written } = applyWrite(write, before);
+    return ok({ bytes: stored === before ? "unchanged" : stored, result: resultOf(written) });
+  } catch (error) {
+    return refusalOf(error);
+  }
+}
+
+export const APPLY_WRITE: Computation<
+  EncodedWrite & { readonly before: Uint8Array | undefined; readonly weight: number },
+  Effect
+> = {
+  name: "write of the item",
+  weightOf: ({ weight }) => weight,
+  run: (input) => effectOf(decodeWrite(input), input.before),
+};
+
 export const WRITE_ITEM: RegisterFunction<ItemWrite> = {
   name: "write-item",
-  apply({ value, intent }, write, { ballot }) {
+  workOn({ value, intent }, write) {
+    if (intent !== undefined || !looksAtItem(write.rules)) return undefined;
+    const { rules, given } = encodeWrite(write);
+    const before = value?.bytes;
+    const weight = weightOf(rules) + weightOf(before) + (write.rules.isMetered === true ? weightOf(given) : 0);
+    return { computation: APPLY_WRITE, input: { rules, given, before, weight } };
+  },
+  apply({ value, intent }, write, { ballot, computed }) {
     if (intent !== undefined) return { kind: "blocked" };
-    let applied: Applied;
-    try {
-      applied = applyWrite(write, value?.bytes);
-    } catch (error) {
-      return refusal(error);
-    }
-    const { stored: bytes, written } = applied;
-    const result = (written.attributes ?? written.usage) ? Buffer.from(JSON.stringify(written)) : NOTHING_TO_TELL;
-    if (bytes === value?.bytes) return { kind: "done", result };
+    const effect = (computed as Outcome<Effect> | undefined) ?? effectOf(write, value?.bytes);
+    if (!effect.ok) return { kind: "refused", failure: effect.failure };
+    const { bytes, result } = effect.value;
+    if (bytes === "unchanged") return { kind: "done", result };
     const item = bytes && { bytes, contentType: ITEM_TYPE, expiresAtMs: undefined, writer: undefined };
     const next = { version: ballot, value: item, intent: undefined };
     return write.rules.action === "expire"
@@ -33,7 +78,7 @@ export const WRITE_ITEM: RegisterFunction<ItemWrite> = {
       : { kind: "done", next, result };
   },
   write(writer, { rules, given }) {
-    writer.string(isPlainPut(rules) ? PLAIN_PUT_JSON : JSON.stringify(rules));
+    writer.string(isPlainPut(rules) ? PLAIN_PUT_JSON : textOf(printed(rules)));
     writer.blob(given);
   },
   read: (reader) => ({ rules: rulesIn(reader.string()), given: reader.blob() }),
@@ -56,22 +101,43 @@ function rulesIn(json: string): WriteRules {
   throw new MalformedError("not the write of an item");
 }
 
-/** Any error ends only this write: thrown on, it would take the other writes of its round with it. */
-function refusal(error: unknown): RegisterStep {
+/** The reverse of {@link errorIn}. */
+export function refusalOf(error: unknown): Outcome<never> {
   const isCondition = error instanceof DynamoError && error.type === "ConditionalCheckFailedException";
-  const { failure } = isCondition
+  return isCondition
     ? fail("condition-failed", JSON.stringify(error.members))
     : fail("unpatchable", (error as Error).message);
-  return { kind: "refused", failure };
 }
 
-export const writtenIn = (result: Uint8Array): Written =>
-  result.length === NOTHING_TO_TELL.length ? {} : (JSON.parse(textOf(result)) as Written);
+const ATTRIBUTES = Buffer.from('{"attributes":');
+/** No item has this text, since "table" is no type. */
+const USAGE = ',"usage":{"table":';
+
+function resultOf({ attributes, usage }: Written): Uint8Array {
+  if (attributes === undefined) return usage ? Buffer.from(JSON.stringify({ usage })) : NOTHING_TO_TELL;
+  return Buffer.concat([ATTRIBUTES, attributes, Buffer.from(usage ? `,"usage":${JSON.stringify(usage)}}` : "}")]);
+}
+
+/** The attributes are not parsed. */
+export function writtenIn(result: Uint8Array): Written {
+  if (result.length === NOTHING_TO_TELL.length) return {};
+  if (!ATTRIBUTES.equals(result.subarray(0, ATTRIBUTES.length))) return JSON.parse(textOf(result)) as Written;
+  const end = Buffer.from(result.buffer, result.byteOffset, result.length).lastIndexOf(USAGE);
+  const { usage }: Written = end === -1 ? {} : (JSON.parse(`{${textOf(result.subarray(end + 1))}`) as Written);
+  return { attributes: result.subarray(ATTRIBUTES.length, end), usage };
+}
 
 /** The error of a write that the function has refused; undefined for any other failure. */
 export function errorIn({ code, detail }: Failure): DynamoError | undefined {
   if (code === "unpatchable") return invalid(detail);
   if (code !== "condition-failed") return undefined;
-  // A refusal that is repeated from its receipt has words instead.
-  return conditionFailed(detail.startsWith("{") ? (JSON.parse(detail) as { Item?: Item }).Item : undefined);
+  const json = itemShownIn({ code, detail });
+  return conditionFailed(json === undefined ? undefined : (JSON.parse(json) as Item));
+}
+
+const SHOWING = '{"Item":';
+
+/** The JSON of the item that a failed condition shows. A refusal that is repeated from its receipt has words instead. */
+export function itemShownIn({ code, detail }: Pick<Failure, "code" | "detail">): string | undefined {
+  return code === "condition-failed" && detail.startsWith(SHOWING) ? detail.slice(SHOWING.length, -1) : undefined;
 }

@@ -13,6 +13,7 @@ import type { Item } from "../values/value.js";
 import { type Usage, writeUsage } from "./capacity.js";
 import { checkIndexKeys } from "./entries.js";
 import { attributesOf, checkKey, checkKeyIn, checkKeysAreScalars, keyOf } from "./keys.js";
+import { storedSize } from "./outline.js";
 import { decodeItem, encodeItem } from "./stored.js";
 
 export type ReturnValues = "NONE" | "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPDATED_NEW";
@@ -54,8 +55,8 @@ export interface PlannedWrite extends ItemWrite {
 
 /** What a write tells its client. */
 export interface Written {
-  /** What `returns` asks for, unless that is nothing. */
-  readonly attributes?: Item | undefined;
+  /** The JSON of what `returns` asks for, unless that is nothing. */
+  readonly attributes?: Uint8Array | undefined;
   readonly usage?: Usage | undefined;
 }
 
@@ -94,7 +95,7 @@ export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   const given = request.action === "put" ? request.item : request.key;
   const encoded = storable(given);
   if (action === "put") {
-    checkItemSize(given, encoded);
+    if (encoded.length > ITEM_BYTES_MAX && storedSize(encoded) > ITEM_BYTES_MAX) throw itemTooLarge();
     checkKeyIn(table.key, given);
     checkIndexKeys(indexes, given, "put");
   } else {
@@ -122,11 +123,13 @@ function checkUpdate(table: Table, indexes: readonly Index[], update: Update): v
     throw new SchemaMismatch(updateTooLarge().message);
 }
 
+export const looksAtItem = ({ action, condition, returns = "NONE", isMetered }: WriteRules): boolean =>
+  action === "update" || condition !== undefined || returns !== "NONE" || isMetered === true;
+
 /** Throws if the condition fails, or if the update does not fit the item. Items are parsed only where that is needed. */
 export function applyWrite({ rules, given }: ItemWrite, stored: Uint8Array | undefined): Applied {
-  const { action, condition, returns = "NONE", isMetered, table } = rules;
-  const looks = action === "update" || condition !== undefined || returns !== "NONE" || isMetered === true;
-  const before = looks && stored !== undefined ? decodeItem(stored) : undefined;
+  const { action, condition, isMetered, table } = rules;
+  const before = looksAtItem(rules) && stored !== undefined ? decodeItem(stored) : undefined;
   if (condition !== undefined && !holds(condition, before))
     throw conditionFailed(rules.showsFailed === true ? before : undefined);
 
@@ -158,10 +161,10 @@ export function returned(
   { returns = "NONE", update = [] }: WriteRules,
   before: Item | undefined,
   after: Item | undefined,
-): Item | undefined {
+): Uint8Array | undefined {
   const item = returns === "ALL_OLD" || returns === "UPDATED_OLD" ? before : after;
   if (returns === "NONE" || item === undefined) return undefined;
-  if (returns === "ALL_OLD" || returns === "ALL_NEW") return item;
+  if (returns === "ALL_OLD" || returns === "ALL_NEW") return encodeItem(item);
   const touched = project(updatedPaths(update), item);
-  return Object.keys(touched).length === 0 ? undefined : touched;
+  return Object.keys(touched).length === 0 ? undefined : encodeItem(touched);
 }

@@ -1,14 +1,14 @@
 /** Picks one page of a local index from all items of a partition key, in memory for about that page. */
 import type { KeyRange } from "../expressions/key-condition.js";
 import { entryOf, isIndexed } from "../items/entries.js";
-import { decodeItem, encodeItem } from "../items/stored.js";
+import { encodeItem } from "../items/stored.js";
 import { PAGE_BYTES_MAX } from "../limits.js";
 import type { Index } from "../table.js";
 import { compareValues } from "../values/compare.js";
 import { itemSize } from "../values/size.js";
 import { attributeOf, type Item, type KeyValue } from "../values/value.js";
 import { isInRange } from "./bounds.js";
-import { fetchedBytes } from "./page.js";
+import { fetchedBytes, neededOf } from "./page.js";
 import type { Selection } from "./selection.js";
 
 interface Candidate {
@@ -38,12 +38,12 @@ export class FirstInIndex {
     const { table, startKey, isFetched, limit = Infinity } = this.selection;
     const start = startKey && this.#placeOf(startKey);
     for (const stored of batch) {
-      const item = decodeItem(stored);
+      const item = neededOf(this.selection, stored);
       if (!isIndexed(index.key, item) || !isInRange(item, index.key, range)) continue;
       const place = this.#placeOf(item);
       if (start !== undefined && this.#compare(place, start) <= 0) continue;
       const entry = entryOf(table.key, index, item);
-      const bytes = itemSize(entry) + fetchedBytes(this.selection, item);
+      const bytes = itemSize(entry) + fetchedBytes(this.selection, stored);
       this.#kept.push({ stored: isFetched || entry === item ? stored : encodeItem(entry), place, bytes });
     }
     this.#kept.sort((a, b) => this.#compare(a.place, b.place));

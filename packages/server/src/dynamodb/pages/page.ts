@@ -2,8 +2,10 @@
 import { holds } from "../expressions/evaluate.js";
 import { project } from "../expressions/project.js";
 import { readUnits, sumOf, unitsOf, type Usage } from "../items/capacity.js";
-import { entryOf, isIndexed } from "../items/entries.js";
-import { decodeItem } from "../items/stored.js";
+import { entryOf, isIndexed, indexedPartOf } from "../items/entries.js";
+import { namesOfKeys } from "../items/keys.js";
+import { attributesIn, storedSize } from "../items/outline.js";
+import { decodeItem, encodeItem } from "../items/stored.js";
 import { PAGE_BYTES_MAX, INDEX_PAGE_READ_BYTES_MAX } from "../limits.js";
 import { isGlobal } from "../table.js";
 import { itemSize } from "../values/size.js";
@@ -12,11 +14,18 @@ import type { Selection } from "./selection.js";
 import { pageKeyOf } from "./start-key.js";
 
 /** What an item adds to a page's megabyte beside its entry. Small entries would else fetch gigabytes into one answer. */
-export const fetchedBytes = ({ isFetched }: Selection, item: Item): number => (isFetched ? itemSize(item) : 0);
+export const fetchedBytes = ({ isFetched }: Selection, stored: Uint8Array): number =>
+  isFetched ? storedSize(stored) : 0;
+
+/** The item, or only what the index holds if no more is asked for. */
+export function neededOf({ table, index, isFetched }: Selection, stored: Uint8Array): Item {
+  const isWhole = index === undefined || isFetched || index.projection.type === "ALL";
+  return isWhole ? decodeItem(stored) : indexedPartOf(table.key, [index], stored);
+}
 
 export class Page {
-  /** What passed the filter. An item that is shown as it is stored stays its JSON, and is not parsed. */
-  readonly shown: (Item | Uint8Array)[] = [];
+  /** The JSON of what passed the filter. */
+  readonly shown: Uint8Array[] = [];
   #count = 0;
   #last: Uint8Array | undefined;
   /** The size of the items that were read, by Amazon's rules, without the {@link #unsized}. */
@@ -44,7 +53,7 @@ export class Page {
 
   /** The key of the last item that was read. */
   get lastKey(): Item | undefined {
-    return this.#last && pageKeyOf(this.selection, decodeItem(this.#last));
+    return this.#last && pageKeyOf(this.selection, this.#keysIn(this.#last));
   }
 
   get usage(): Usage {
@@ -57,7 +66,7 @@ export class Page {
     this.#last = stored;
     if (index !== undefined) this.#indexReadBytes += Math.max(1024, stored.length);
     // The scan of a local index reads the whole table.
-    if (index && !isGlobal(index) && range === undefined && !isIndexed(index.key, decodeItem(stored))) return;
+    if (index && !isGlobal(index) && range === undefined && !isIndexed(index.key, this.#keysIn(stored))) return;
     this.#count++;
     if (filter === undefined && projection === undefined && (index === undefined || index.projection.type === "ALL")) {
       this.#unsized.push(stored);
@@ -65,19 +74,25 @@ export class Page {
       this.shown.push(stored);
       return;
     }
-    const item = decodeItem(stored);
+    const item = neededOf(this.selection, stored);
     const entry = index === undefined ? item : entryOf(table.key, index, item);
-    const fetched = fetchedBytes(this.selection, item);
-    this.#bytes += itemSize(entry) + fetched;
+    const fetched = fetchedBytes(this.selection, stored);
+    this.#bytes += (entry === item ? storedSize(stored) : itemSize(entry)) + fetched;
     this.#fetchedBytes += fetched;
     if (isFetched) this.#fetchUnits += readUnits(fetched, isConsistent);
     if (filter !== undefined && !holds(filter, isFetched ? item : entry)) return;
-    this.shown.push(projection === undefined ? (isWhole === true ? item : entry) : project(projection, item));
+    const shown = projection === undefined ? (isWhole === true ? item : entry) : project(projection, item);
+    this.shown.push(shown === item ? stored : encodeItem(shown));
+  }
+
+  #keysIn(stored: Uint8Array): Item {
+    const { table, index = table } = this.selection;
+    return attributesIn(stored, namesOfKeys([table, index]));
   }
 
   /** Of the items that were read, by Amazon's rules. */
   get size(): number {
-    for (const stored of this.#unsized) this.#bytes += itemSize(decodeItem(stored));
+    for (const stored of this.#unsized) this.#bytes += storedSize(stored);
     this.#unsized = [];
     this.#unsizedBytes = 0;
     return this.#bytes;

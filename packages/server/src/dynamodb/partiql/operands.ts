@@ -4,7 +4,7 @@ import { Grammar } from "../expressions/grammar.js";
 import type { Syntax } from "../expressions/meaning.js";
 import type { JsonObject } from "../json.js";
 import { readNumber } from "../values/number.js";
-import { checkAttributeName, readValue } from "../values/read.js";
+import { checkAttributeName, readValue, type Allowance } from "../values/read.js";
 import { attributeOf, type AttributeValue, isKeyType, scalarOf, setAttribute, typeOf } from "../values/value.js";
 
 /** Comments are in the first group. The last alternative makes a token of each character that fits no other. */
@@ -151,9 +151,9 @@ export abstract class Operands extends Grammar {
     return this.call(name === "missing" ? "attribute_not_exists" : name, this.callArguments());
   }
 
-  /** A literal or a parameter. `readValue` makes its sets canonical, and checks its depth. */
+  /** A literal or a parameter. `readValue` makes a literal's sets canonical, and checks its depth. */
   private value(): AttributeValue {
-    return readValue(this.literal(ROOT));
+    return this.take("?") ? this.parameter() : readValue(this.literal(ROOT));
   }
 
   /** @param place Where in its attribute the value is. An item has none. A parameter cannot be a part of a value. */
@@ -214,13 +214,13 @@ function isBeyondScale(number: string): boolean {
 }
 
 /** `readValue` for one of a statement's `Parameters`. */
-export function readParameter(json: JsonObject): AttributeValue {
+export function readParameter(json: JsonObject, allowance?: Allowance): AttributeValue {
   const reword = (problem: string): string => {
     const numbers = /^Number (?:over|under)flow/.test(problem) ? JSON.stringify(json).match(WITH_EXPONENT) : null;
     const number = numbers?.find(isBeyondScale);
     return number === undefined ? problem : `The parameter cannot be converted to a numeric value: ${number}`;
   };
-  return rewording(reword, () => readValue(json));
+  return rewording(reword, () => readValue(json, allowance));
 }
 
 function numberOf(text: string, place: string): string {

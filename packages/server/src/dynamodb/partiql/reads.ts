@@ -2,7 +2,7 @@
 import { invalid } from "../errors.js";
 import { holds } from "../expressions/evaluate.js";
 import type { KeyRange } from "../expressions/key-condition.js";
-import type { Condition, KeyTerm } from "../expressions/tree.js";
+import { type Condition, type KeyTerm, operandsOf } from "../expressions/tree.js";
 import { SELECT_RANGES_MAX } from "../limits.js";
 import { compareValues, equalValues } from "../values/compare.js";
 import { checkKeyValue, type KeySchema } from "../values/keys.js";
@@ -18,6 +18,12 @@ export interface Reads {
 
 /** A term for each of the first attributes of a key. Only the last one may be other than an equality. */
 type Branch = readonly KeyTerm[];
+
+/**
+ * The WHERE is gone through for each partition key. Beyond so many operands, or terms that they give, whole partitions
+ * are read and filtered instead.
+ */
+const PLANNED_MAX = { operands: 2_000_000, terms: 20_000 };
 
 const firstValue = ({ values }: KeyTerm): KeyValue => values[0] as KeyValue;
 
@@ -35,7 +41,9 @@ export function readsOf(
   for (const [at, attribute] of [...schema.hash, ...schema.range].entries()) {
     const role = at < schema.hash.length ? "hash" : "range";
     const isReversed = role === "hash" ? isDescending([attribute]) : !isForward;
+    if (role === "range" && where && branches.length * operandsOf(where).length > PLANNED_MAX.operands) break;
     const longer: Branch[] = [];
+    let [planned, areTooMany] = [0, false];
     let count = 0;
     for (const branch of branches) {
       const isOpen = branch.length === at && branch.every(isEquality);
@@ -50,9 +58,11 @@ export function readsOf(
       if (isReversed) terms?.reverse();
       longer.push(...(terms?.map((term) => [...branch, term]) ?? [branch]));
       count = Math.max(count, terms?.every(isEquality) ? terms.length : Infinity);
-      if (longer.length > SELECT_RANGES_MAX) break;
+      planned += found?.length ?? 0;
+      areTooMany = longer.length > SELECT_RANGES_MAX || planned > PLANNED_MAX.terms;
+      if (areTooMany) break;
     }
-    if (longer.length > SELECT_RANGES_MAX) {
+    if (areTooMany) {
       if (role === "range") break;
       throw invalid("Too many decomposed read operations for a given query.");
     }

@@ -4,6 +4,7 @@ import { holds } from "../expressions/evaluate.js";
 import { isKeyOperator, MIRRORED } from "../expressions/key-condition.js";
 import { type Condition, type KeyTerm, type Operand, pathsOf } from "../expressions/tree.js";
 import { attributesOf } from "../items/keys.js";
+import { remembered } from "../remembered.js";
 import { compareValues, equalValues } from "../values/compare.js";
 import type { KeyAttribute, KeySchema } from "../values/keys.js";
 import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
@@ -78,6 +79,9 @@ export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
   });
 }
 
+/** A condition is looked at for each partition key that the SELECT names. */
+const pathsIn = remembered(pathsOf);
+
 export const isEquality = ({ operator }: KeyTerm): boolean => operator === "=";
 
 /**
@@ -91,7 +95,7 @@ export function termsOn(name: string, condition: Condition, known: Item): readon
     if (condition.op === "AND") return narrowest(name, lists);
     return lists.length === parts.length ? lists.flat() : undefined;
   }
-  const isDecided = pathsOf(condition).every(([each]) => attributeOf(known, each) !== undefined);
+  const isDecided = pathsIn(condition).every(([each]) => attributeOf(known, each) !== undefined);
   if (isDecided) return holds(condition, known) ? undefined : [];
   if (condition.op === "IN")
     return valuesAgainst(name, condition.operands)?.map((value) => ({ name, operator: "=", values: [value] }));

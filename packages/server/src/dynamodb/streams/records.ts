@@ -1,11 +1,10 @@
 /** The records of a table's stream: what is stored of a change, and how GetRecords shows it (docs/formats/stream.md). */
 import type { Recorder, StreamRecord } from "@kvorum/core";
-import { keyOf } from "../items/keys.js";
-import { decodeItem, textOf } from "../items/stored.js";
+import { keyOf, namesOfKeys } from "../items/keys.js";
+import { attributesIn, equalStored, storedSize } from "../items/outline.js";
+import { textOf } from "../items/stored.js";
 import { enabledStream, type Stream, type Table } from "../table.js";
-import { equalItems } from "../values/compare.js";
 import { itemSize } from "../values/size.js";
-import type { Item } from "../values/value.js";
 import { sequenceNumberOf } from "./positions.js";
 
 /** By a record's first character. An expiry is a removal by the service. */
@@ -25,16 +24,18 @@ export function recorderOf(table: Table | undefined): Recorder | undefined {
   if (table === undefined || stream === undefined) return undefined;
   const { viewType } = stream;
   const recordOf: Recorder["recordOf"] = (before, after, isExpiry) => {
-    const [old, now] = [before, after].map((bytes) => bytes && decodeItem(bytes));
-    if (equalItems(old, now)) return undefined;
-    const images = {
-      Keys: keyOf(table.key, (now ?? old) as Item),
-      NewImage: viewType.includes("NEW") ? now : undefined,
-      OldImage: viewType.includes("OLD") ? old : undefined,
-    };
-    const SizeBytes = Object.values(images).reduce((sum, image) => sum + (image ? itemSize(image) : 0), 0);
-    const event = old === undefined ? "I" : now !== undefined ? "M" : isExpiry ? "E" : "R";
-    return Buffer.from(event + JSON.stringify({ ...images, SizeBytes, StreamViewType: viewType }));
+    if (equalStored(before, after)) return undefined;
+    const keys = keyOf(table.key, attributesIn((after ?? before) as Uint8Array, namesOfKeys([table])));
+    const now = viewType.includes("NEW") ? after : undefined;
+    const old = viewType.includes("OLD") ? before : undefined;
+    const size = itemSize(keys) + storedSize(now) + storedSize(old);
+    const event = before === undefined ? "I" : after !== undefined ? "M" : isExpiry ? "E" : "R";
+    return Buffer.concat([
+      Buffer.from(`${event}{"Keys":${JSON.stringify(keys)}`),
+      ...(now ? [Buffer.from(',"NewImage":'), now] : []),
+      ...(old ? [Buffer.from(',"OldImage":'), old] : []),
+      Buffer.from(`,"SizeBytes":${size},"StreamViewType":"${viewType}"}`),
+    ]);
   };
   return { shard: shardOf(table, stream), recordOf };
 }

@@ -1,6 +1,6 @@
 /** Order and equality of canonical values. */
 import { compareNumbers } from "./number.js";
-import { attributeOf, bytesOf, isKeyType, MEMBER_TYPE, membersOf, scalarOf, typeOf } from "./value.js";
+import { attributeOf, bytesOf, isKeyType, membersOf, scalarOf, typeOf } from "./value.js";
 import type { AttributeValue, Item, KeyType, SetType } from "./value.js";
 
 /** In UTF-8, the characters that JavaScript writes as two surrogates come after all others. */
@@ -17,12 +17,17 @@ function compareStrings(a: string, b: string): number {
 const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> = {
   S: compareStrings,
   N: compareNumbers,
-  B: (a, b) => Buffer.compare(bytesOf(a), bytesOf(b)),
+  // Of the longer one, only so much is decoded as can decide.
+  B: (a, b) => Buffer.compare(bytesOf(a.slice(0, b.length + 4)), bytesOf(b.slice(0, a.length + 4))),
 };
 
-/** The members of a set in their order. Binaries are decoded once, and not for each comparison. */
+/** The members of a set in their order. Numbers and binaries are decoded once, and not for each comparison. */
 export function sortMembers(type: SetType, members: string[]): string[] {
-  if (type !== "BS") return members.sort(ORDER[MEMBER_TYPE[type]]);
+  if (type === "SS") return members.sort(compareStrings);
+  if (type === "NS") {
+    const rounded = members.map((text) => ({ text, about: Number(text) }));
+    return rounded.sort((a, b) => a.about - b.about || compareNumbers(a.text, b.text)).map(({ text }) => text);
+  }
   return members
     .map((base64) => bytesOf(base64).toString("latin1"))
     .sort()
@@ -48,7 +53,18 @@ export function equalValues(a: AttributeValue | undefined, b: AttributeValue | u
 }
 
 export function equalItems(a: Item | undefined, b: Item | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  const names = Object.keys(a);
-  return names.length === Object.keys(b).length && names.every((name) => equalValues(a[name], attributeOf(b, name)));
+  if (a === b || a === undefined || b === undefined) return a === b;
+  const names = namesIn(a);
+  return names.length === namesIn(b).length && names.every((name) => equalValues(a[name], attributeOf(b, name)));
+}
+
+/** So many names or elements cost less to go through again than to remember. */
+export const FEW = 16;
+const manyNames = new WeakMap<Item, readonly string[]>();
+
+/** One wide map may be compared with each element of a list, or with each item of a page. */
+export function namesIn(map: Item): readonly string[] {
+  const names = manyNames.get(map) ?? Object.keys(map);
+  if (names.length > FEW) manyNames.set(map, names);
+  return names;
 }

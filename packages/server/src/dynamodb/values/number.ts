@@ -5,7 +5,7 @@ import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../
 
 const CANONICAL = /^(?:0|-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/;
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
-const ZERO = 48;
+const [MINUS, ZERO] = [45, 48];
 const OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range";
 const UNDERFLOW = "Number underflow. Attempting to store a number with magnitude smaller than supported range";
 
@@ -78,9 +78,14 @@ export function compareNumbers(a: string, b: string): number {
 export function numberSize(number: string): number {
   if (number === "0") return 1;
   const point = pointOf(number);
-  const pairAt = (index: number): number => Math.floor((index < point ? point - index - 1 : point - index) / 2);
-  return 2 + pairAt(number.search(/[1-9]/)) - pairAt(lastNotZero(number)) + (number.startsWith("-") ? 1 : 0);
+  const isNegative = number.charCodeAt(0) === MINUS;
+  let first = 0;
+  // The sign and the point come before zero in ASCII.
+  while (number.charCodeAt(first) <= ZERO) first++;
+  return 2 + pairAt(first, point) - pairAt(lastNotZero(number), point) + (isNegative ? 1 : 0);
 }
+
+const pairAt = (index: number, point: number): number => (index < point ? point - index - 1 : point - index) >> 1;
 
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
 

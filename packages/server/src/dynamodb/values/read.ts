@@ -1,9 +1,10 @@
-/** Checks the values of a request, and returns them in their canonical form. */
+/** Checks the values of a request, and returns them in their canonical form. What has that form already is not copied. */
 import { type DynamoError, echo, invalid, invalidParameter } from "../errors.js";
 import { asArray, asBoolean, asObject, asString, unreadable } from "../json.js";
-import { ATTRIBUTE_NAME_BYTES_MAX, ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
+import { ATTRIBUTE_NAME_BYTES_MAX, ITEM_BYTES_MAX, NESTING_LEVELS_MAX, SUBSTITUTIONS_BYTES_MAX } from "../limits.js";
 import { sortMembers } from "./compare.js";
 import { readNumber } from "./number.js";
+import { valueSize } from "./size.js";
 import { bytesOf, setAttribute, VALUE_TYPES } from "./value.js";
 import type { AttributeValue, Item, SetType, ValueType } from "./value.js";
 
@@ -23,13 +24,30 @@ export const nestedTooDeeply = (): DynamoError =>
     "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit",
   );
 
-/** Reads an item or a key. It does not check the item's size, or the key against a schema. */
-export function readItem(json: unknown, level = 1): Item {
-  const attributes = asObject(json);
-  const item: Record<string, AttributeValue> = {};
-  for (const name of Object.keys(attributes)) {
+/**
+ * The bytes that the lists, maps and sets of some values may still take. It is charged less than their size, but while
+ * they are read, so that megabytes too many are refused unread. By default it is for the operands of one request.
+ */
+export class Allowance {
+  constructor(private bytes = SUBSTITUTIONS_BYTES_MAX) {}
+
+  take(bytes: number): void {
+    if ((this.bytes -= bytes) < 0) throw itemTooLarge();
+  }
+}
+
+/** Reads an item or a key. It does not check the item's exact size, or the key against a schema. */
+export function readItem(json: unknown, allowance = new Allowance(ITEM_BYTES_MAX), level = 1): Item {
+  const given = asObject(json) as Record<string, AttributeValue>;
+  let item = given;
+  for (const name of Object.keys(given)) {
     checkAttributeName(name);
-    setAttribute(item, name, readValue(attributes[name], level));
+    allowance.take(name.length);
+    const member = given[name];
+    const value = readValue(member, allowance, level);
+    if (value === member) continue;
+    if (item === given) item = { ...given };
+    setAttribute(item, name, value);
   }
   return item;
 }
@@ -42,21 +60,24 @@ export function checkAttributeName(name: string): void {
   }
 }
 
-export function readValue(json: unknown, level = 1): AttributeValue {
+export function readValue(json: unknown, allowance = new Allowance(), level = 1): AttributeValue {
   if (level > NESTING_LEVELS_MAX) throw nestedTooDeeply();
   const members = asObject(json ?? {});
   let value: AttributeValue | undefined;
+  let [count, isSame] = [0, false];
   for (const type in members) {
+    count++;
     if (members[type] === null || !TYPES.has(type)) continue;
-    const another = readContent(type as ValueType, members[type], level);
+    const another = readContent(type as ValueType, members[type], allowance, level);
     if (value !== undefined) throw invalid(`Supplied AttributeValue has more than one datatypes set, ${ONE_TYPE}`);
     value = another;
+    isSame = another[type as ValueType] === members[type];
   }
   if (value === undefined) throw invalid(`Supplied AttributeValue is empty, ${ONE_TYPE}`);
-  return value;
+  return count === 1 && isSame ? members : value;
 }
 
-function readContent(type: ValueType, json: unknown, level: number): AttributeValue {
+function readContent(type: ValueType, json: unknown, allowance: Allowance, level: number): AttributeValue {
   switch (type) {
     case "S":
       return { S: asString(json) };
@@ -70,15 +91,17 @@ function readContent(type: ValueType, json: unknown, level: number): AttributeVa
       if (!asBoolean(json)) throw invalidParameter("Null attribute value types must have the value of true");
       return { NULL: true };
     case "SS":
-      return { SS: sortedSet(type, textsOf(json, "string")) };
+      return { SS: sortedSet(type, textsOf(json, "string"), allowance) };
     case "NS":
-      return { NS: sortedSet(type, textsOf(json, "number").map(readNumber)) };
+      return { NS: sortedSet(type, textsOf(json, "number").map(readNumber), allowance) };
     case "BS":
-      return { BS: sortedSet(type, textsOf(json, "binary").map(readBinary)) };
+      return { BS: sortedSet(type, textsOf(json, "binary").map(readBinary), allowance) };
     case "L":
-      return { L: elementsOf(json).map((element) => readValue(element, level + 1)) };
+      allowance.take(3 + elementsOf(json).length);
+      return { L: elementsOf(json).map((element) => readValue(element, allowance, level + 1)) };
     case "M":
-      return { M: readItem(json, level + 1) };
+      allowance.take(3);
+      return { M: readItem(json, allowance, level + 1) };
   }
 }
 
@@ -105,7 +128,8 @@ function readBinary(text: string): string {
   return text;
 }
 
-function sortedSet(type: SetType, members: string[]): string[] {
+function sortedSet(type: SetType, members: string[], allowance: Allowance): string[] {
+  allowance.take(valueSize({ [type]: members }));
   if (members.length === 0) throw invalidParameter(EMPTY_SET[type]);
   if (new Set(members).size === members.length) return sortMembers(type, members);
   if (type === "NS") throw invalid("Input collection contains duplicates");

@@ -3,17 +3,30 @@ import type { Right } from "@kvorum/core";
 import { project } from "../../../dynamodb/expressions/project.js";
 import type { Projection } from "../../../dynamodb/expressions/tree.js";
 import { keyOf } from "../../../dynamodb/items/keys.js";
-import { decodeItem } from "../../../dynamodb/items/stored.js";
+import { attributesIn } from "../../../dynamodb/items/outline.js";
+import { encodeItem } from "../../../dynamodb/items/stored.js";
 import type { PlannedWrite, WriteRules } from "../../../dynamodb/items/write.js";
-import { itemSize } from "../../../dynamodb/values/size.js";
+import { rowOf } from "../../../dynamodb/partiql/plan.js";
+import type { Select } from "../../../dynamodb/partiql/statement.js";
 import type { Item } from "../../../dynamodb/values/value.js";
+import { jsonBytes, RawJson } from "../../../json-pieces.js";
 
-export function shownItem(stored: Uint8Array | undefined, projection: Projection | undefined): Item | undefined {
-  const item = stored && decodeItem(stored);
-  return item && projection ? project(projection, item) : item;
+/** The JSON of an answer. Its items are {@link RawJson}: parsed, those of one batch could fill the heap. */
+export const printed = (answer: object): Uint8Array => jsonBytes(answer, Infinity) as Uint8Array;
+
+const partOf = (stored: Uint8Array, paths: Projection): Item =>
+  attributesIn(
+    stored,
+    paths.map(([name]) => name),
+  );
+
+export function shownItem(stored: Uint8Array | undefined, projection?: Projection): RawJson | undefined {
+  return stored && new RawJson(projection ? encodeItem(project(projection, partOf(stored, projection))) : stored);
 }
 
-export const sizeOf = (stored: Uint8Array | undefined): number => (stored ? itemSize(decodeItem(stored)) : 0);
+export function shownRow(select: Select, stored: Uint8Array): Uint8Array {
+  return select.paths ? encodeItem(rowOf(select, partOf(stored, select.paths))) : stored;
+}
 
 /** A write whose answer may show the item is a read too. */
 export function rightsToWrite({

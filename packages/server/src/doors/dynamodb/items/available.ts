@@ -20,20 +20,15 @@ import {
   type OperationName,
 } from "@kvorum/core";
 import type { Failure, KeyState, PutDone, QuorumArg, Reply, RequestOptions, Sibling } from "@kvorum/core";
-import { besideConflicts } from "../../../dynamodb/items/beside-conflicts.js";
 import { unitsOf } from "../../../dynamodb/items/capacity.js";
-import {
-  buildsOnConflict,
-  changesOf,
-  hasIncrement,
-  merged,
-  needsNoItem,
-  stateIn,
-} from "../../../dynamodb/items/merging.js";
+import { MERGE_ITEM, PLAN_WRITE, RECORD_TOUCH, type Replacement } from "../../../dynamodb/items/computations.js";
+import { hasIncrement, merged, needsNoItem, stateIn } from "../../../dynamodb/items/merging.js";
 import { decodeItem, ITEM_TYPE } from "../../../dynamodb/items/stored.js";
-import { applyWrite, returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
+import { encodeWrite } from "../../../dynamodb/items/write-function.js";
+import { returned, type PlannedWrite, type Written } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";
 import { NodeFailure } from "../../../node-failure.js";
+import { computed } from "../../../pacing.js";
 import { type Calling, heldFor } from "./holding.js";
 import { answerForgotten, earlierAttemptsMs } from "./invocations.js";
 
@@ -54,8 +49,9 @@ export async function readAvailable(context: Calling, table: Table, id: Uint8Arr
     read(context, id, context.options("read"), reply),
   );
   const state = stateIn(context.primitives, found);
-  const { bytes, open } = merged(context.primitives, versionsOf(state));
-  if (bytes === undefined || state.siblings.length < 2 || open.length > 0 || found.from !== "quorum") return bytes;
+  if (state.siblings.length < 2) return merged(context.primitives, versionsOf(state)).bytes;
+  const { bytes, isOpen } = await computed(context.primitives, MERGE_ITEM, { versions: versionsOf(state) });
+  if (bytes === undefined || isOpen || found.from !== "quorum") return bytes;
   // A delete that the inbox does not show leaves nothing to decide.
   const { versions } = conflictStory(table.bucket, state, context.clock.wallMs());
   if (versions.length > 1 && versions.every(({ deleted }) => !deleted))
@@ -67,11 +63,19 @@ export async function readAvailable(context: Calling, table: Table, id: Uint8Arr
  * Stores what is shown of these versions, so that their conflict leaves the inbox. As a touch it is no newer than they are, and
  * nodes that store the same merge make one write. If it fails, the next request tries again.
  */
-function writeBack(context: Calling, put: Put, versions: readonly Sibling[], w: QuorumArg): Promise<unknown> {
+async function writeBack(context: Calling, put: Put, versions: readonly Sibling[], w: QuorumArg): Promise<unknown> {
   const { node, primitives } = context;
   const operation = node.operationOf(primitives.hash64(put.context).toString(16), put, 1);
-  const changes = changesOf(primitives, versions, put.value ?? NOTHING, [], NOTHING) ?? NO_CHANGES;
-  const command = { kind: "put", ...put, w, operation, changes, touch: touchOf(versions) } as const;
+  const changes = await computed(primitives, RECORD_TOUCH, { versions, value: put.value ?? NOTHING }).catch(() => null);
+  if (changes === null) return undefined;
+  const command = {
+    kind: "put",
+    ...put,
+    w,
+    operation,
+    changes: changes ?? NO_CHANGES,
+    touch: touchOf(versions),
+  } as const;
   return new Promise((done) => node.put(node.request(put.id, briefly(context.options("write"))), command, done));
 }
 
@@ -112,32 +116,29 @@ export async function writeAvailable(
   const found = await readToWrite(context, id, write);
   const state = stateIn(primitives, found);
   const versions = versionsOf(state);
-  const shown = merged(primitives, versions);
   const key = name.id.toString(16);
   const { id: operationId } = node.operationOf(key, putOf(id, undefined, NOTHING), 1);
   const receipt = operationId.subarray(0, 8);
   // Owners that have restarted remember no earlier attempt, and a merge finds a second receipt only among siblings.
-  if (hasOperation(state, operationId) || hasReceipt(versions, receipt)) return repeated(write, shown.bytes);
+  if (hasOperation(state, operationId) || hasReceipt(versions, receipt)) return repeated(context, write, versions);
   if (action === "expire" && mayBeHalfRestored(context, versions)) return {};
 
-  const { stored, written } = applyWrite(write, shown.bytes);
+  const { rules, given } = encodeWrite(write);
+  const plan = await computed(primitives, PLAN_WRITE, { versions, rules, given, receipt, mayDecide });
+  const { value, written, changes, touches } = plan;
+  const replacedBy = ({ replaced }: Replacement): Sibling[] => replaced.map((at) => versions[at] as Sibling);
   let w: QuorumArg = found.from === "quorum" ? "quorum" : "one";
-  // A write that decides a conflict replaces the whole value, and can't be merged with others. So the decision goes first.
-  if (mayDecide && buildsOnConflict(update, shown)) {
-    await writeBack(context, putOf(id, shown.bytes, found.context), versions, w);
+  if (written === undefined) {
+    await writeBack(context, putOf(id, value, found.context), versions, w);
     return writeAvailable(context, id, write, name, false);
   }
   // A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one. A retry
   // leaves it too, so that an earlier attempt that arrives late deletes no later item.
   const isNeedless = action !== "delete" || (found.from === "quorum" && earlierAttemptsMs(context) === undefined);
-  if (stored === undefined && isNeedless && versions.every(({ deleted }) => deleted)) return written;
-  const part = stored && action === "update" ? besideConflicts(primitives, versions, shown, update, stored) : undefined;
-  const value = part?.value ?? stored;
-  const replaced = part?.replaced ?? versions;
+  if (value === undefined && isNeedless && versions.every(({ deleted }) => deleted)) return written;
   // Without any context, a delete would ask for a quorum.
-  const isAsRead = part === undefined && (value !== undefined || found.context.length > 0);
-  const put = putOf(id, value, isAsRead ? found.context : contextOf(context, id, replaced));
-  const changes = value && changesOf(primitives, replaced, value, update, receipt);
+  const isAsRead = touches === undefined && (value !== undefined || found.context.length > 0);
+  const put = putOf(id, value, isAsRead ? found.context : contextOf(context, id, replacedBy(plan)));
   // Attempts may differ in what they have read. Then the coordinator takes the second for another write, and refuses it.
   const tag = node.operationOf(key, put, 1);
   const operation = action === "expire" ? asExpiring(tag) : hasIncrement(update) ? asCounting(tag) : tag;
@@ -150,12 +151,12 @@ export async function writeAvailable(
         reply(outcome);
       });
     });
-    for (const touch of part?.touches ?? [])
-      await writeBack(context, putOf(id, touch.value, contextOf(context, id, touch.replaced)), touch.replaced, w);
+    for (const touch of touches ?? [])
+      await writeBack(context, putOf(id, touch.value, contextOf(context, id, replacedBy(touch))), replacedBy(touch), w);
     return written;
   } catch (error) {
     if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
-      return repeated(write, shown.bytes);
+      return repeated(context, write, versions);
     throw error;
   }
 }
@@ -183,8 +184,14 @@ function hasOperation(state: KeyState, id: Uint8Array): boolean {
 }
 
 /** An earlier attempt has written. No answer is kept here, so this one shows the item of now, at the least cost. */
-function repeated({ rules }: PlannedWrite, now: Uint8Array | undefined): Written {
+async function repeated(
+  { primitives }: Calling,
+  { rules }: PlannedWrite,
+  versions: readonly Sibling[],
+): Promise<Written> {
   if (rules.returns === "ALL_OLD" || rules.returns === "UPDATED_OLD") throw answerForgotten();
+  const now =
+    (rules.returns ?? "NONE") === "NONE" ? undefined : (await computed(primitives, MERGE_ITEM, { versions })).bytes;
   return { attributes: returned(rules, undefined, now && decodeItem(now)), usage: unitsOf(1) };
 }
 

@@ -5,6 +5,7 @@ import type { Item } from "../../../dynamodb/values/value.js";
 import { NO_ROOM_TO_READ, type Reading } from "../../../http/reading.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
+import { inStep } from "../steps.js";
 import { fetchItem } from "./single.js";
 
 /** What a request keeps of an item: its memory, and the size that counts towards the answer's limit. */
@@ -38,7 +39,7 @@ export async function fetchInTurn<T extends Kept>(
   let kept: T;
   try {
     stored = await fetchItem(context, table, key);
-    kept = keep(stored);
+    kept = await inStep(context, () => keep(stored));
   } catch (error) {
     reading.failed();
     throw error;

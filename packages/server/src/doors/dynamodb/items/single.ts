@@ -30,7 +30,8 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   const id = itemId(context, table, key);
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
-  if (table.isAvailable) return inTurn(context, id, () => writeAvailable(context, id, write, name));
+  if (table.isAvailable)
+    return inTurn(context, id, () => writeAvailable(context, id, write, name)).catch(rethrowRefusal);
   const operation = { function: WRITE_ITEM, argument: write, name };
   const earlierMs = earlierAttemptsMs(context);
   const startedAtMs = clock.monotonicMs();
@@ -44,6 +45,10 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
     if ((rules.returns ?? "NONE") === "NONE") return {};
     throw answerForgotten();
   } catch (error) {
-    throw (error instanceof NodeFailure ? errorIn(error.problem) : undefined) ?? error;
+    return rethrowRefusal(error);
   }
+}
+
+function rethrowRefusal(error: unknown): never {
+  throw (error instanceof NodeFailure ? errorIn(error.problem) : undefined) ?? error;
 }

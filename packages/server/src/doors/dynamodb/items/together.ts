@@ -1,18 +1,24 @@
 /** Writes or reads several items as one transaction. */
-import { canonicalJson, type Json, type Outcome } from "@kvorum/core";
+import { canonicalJson, type Json, type Outcome, JSON_PIECE_BYTES } from "@kvorum/core";
+import { parsingBody } from "../../../dynamodb/body.js";
 import { DynamoError, invalid, SchemaMismatch } from "../../../dynamodb/errors.js";
 import { operandsOf } from "../../../dynamodb/expressions/tree.js";
 import { broughtBytes } from "../../../dynamodb/expressions/update.js";
 import { readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
+import { storedSize } from "../../../dynamodb/items/outline.js";
 import { decodeItem, textOf } from "../../../dynamodb/items/stored.js";
-import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-function.js";
-import { needsConsistency, type PlannedWrite } from "../../../dynamodb/items/write.js";
+import { errorIn, WRITE_ITEM, writtenIn, itemShownIn } from "../../../dynamodb/items/write-function.js";
+import { needsConsistency, type PlannedWrite, conditionFailed } from "../../../dynamodb/items/write.js";
 import { ITEM_BYTES_MAX, TRANSACTION_BYTES_MAX } from "../../../dynamodb/limits.js";
 import type { Table } from "../../../dynamodb/table.js";
-import { itemSize, valueSize } from "../../../dynamodb/values/size.js";
+import { valueSize } from "../../../dynamodb/values/size.js";
 import type { Item } from "../../../dynamodb/values/value.js";
+import { RawJson } from "../../../json-pieces.js";
 import { NodeFailure } from "../../../node-failure.js";
+import { withPauses } from "../../../pacing.js";
 import type { Context } from "../operation.js";
+import { mapInSteps } from "../steps.js";
+import { printed } from "./answers.js";
 import { held } from "./holding.js";
 import { areDistinct, itemId } from "./ids.js";
 import { earlierAttemptsMs, invocationOf } from "./invocations.js";
@@ -39,6 +45,8 @@ interface Kept {
   readonly usages?: readonly (Usage | null)[];
 }
 
+/** The start of a {@link Kept} with reasons, which may have megabytes of items. */
+const CANCELLED_BY = /^\{"invocation":"(\w+)","reasons"/;
 const INNOCENT: Reason = { Code: "None" };
 const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
 /** An item's JSON is larger than the size that Amazon counts, usually by a third at most. */
@@ -59,13 +67,14 @@ export function cancelled(reasons: readonly Reason[]): DynamoError {
  * Plans each step. One that does not fit its table cancels the transaction; other errors are plain ones.
  * @param blamed Which of those steps get a reason. Amazon names all such statements, but only the first such action.
  */
-export function planEach<Step, Planned>(
+export async function planEach<Step, Planned>(
+  context: Context,
   steps: readonly Step[],
   blamed: "first" | "all",
   plan: (step: Step) => Planned,
-): Planned[] {
+): Promise<Planned[]> {
   const planned: Planned[] = [];
-  const reasons = steps.map((step, at) => {
+  const reasons = await mapInSteps(context, steps, (step, at) => {
     try {
       planned.push(plan(step));
       return INNOCENT;
@@ -95,29 +104,27 @@ export async function writeTogether(
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
   const items = writes.map(({ given }) => given);
-  const bytes = oversizeOf(
-    items,
-    writes.reduce((sum, write) => sum + expressionBytes(write), 0),
-  );
+  const bytes = await oversizeOf(context, items, await mapInSteps(context, writes, expressionBytes));
   if (bytes !== undefined) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
   const invocation = invocationOf(context).toString(16);
+  const meanings = await mapInSteps(context, writes, (write) => Buffer.from(canonicalJson(meaningOf(write) as Json)));
   const transaction = {
     token:
       token === undefined ? (context.invocationId === undefined ? undefined : invocation) : `${accessKeyId} ${token}`,
-    request: primitives.hash64(Buffer.from(canonicalJson(writes.map(meaningOf) as Json))),
+    request: primitives.hash64(printed(meanings.map((json) => new RawJson(json)))),
     function: WRITE_ITEM,
     steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
-    answerOf: (outcomes: Outcomes) => Buffer.from(JSON.stringify(keptOf(invocation, outcomes))),
+    answerOf: (outcomes: Outcomes) => printed(keptOf(invocation, outcomes)),
     // A token stands for a transaction that took effect. One that was cancelled is tried again by the next call.
     isOutdated(answer: Uint8Array): boolean {
-      const kept = keptIn(answer);
-      return kept.reasons !== undefined && kept.invocation !== invocation;
+      const [, by = invocation] = CANCELLED_BY.exec(textOf(answer.subarray(0, 64))) ?? [];
+      return by !== invocation;
     },
   };
   const answer = await held<Uint8Array>(context, (reply) =>
     node.functions.transact(transaction, context.options("write"), reply),
   ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
-  const { reasons, usages = [], ...kept } = keptIn(answer);
+  const { reasons, usages = [], ...kept } = await keptIn(answer);
   if (reasons !== undefined) throw cancelled(reasons);
   const isReplayed = kept.invocation !== invocation;
   // The step's write units tell the item's size in KB.
@@ -134,18 +141,20 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
     return { invocation, usages: results.map((result) => writtenIn(result).usage ?? null) };
   let shownBytes = 0;
   const reasons = outcomes.map((outcome) => {
-    if (outcome === undefined) return CONFLICT;
+    if (outcome === undefined) return shownBytes > SHOWN_BYTES_MAX ? reasonOf(invalid(ANSWER_TOO_LARGE)) : CONFLICT;
     if (outcome.ok) return INNOCENT;
-    const reason = reasonOf(errorIn(outcome.failure) as DynamoError);
-    if (reason.Item === undefined) return reason;
+    const json = itemShownIn(outcome.failure);
+    if (json === undefined) return reasonOf(errorIn(outcome.failure) as DynamoError);
     shownBytes += Buffer.byteLength(outcome.failure.detail);
     // If the reason only left its item out, the client would conclude that the item does not exist.
-    return shownBytes > SHOWN_BYTES_MAX ? reasonOf(invalid(ANSWER_TOO_LARGE)) : reason;
+    if (shownBytes > SHOWN_BYTES_MAX) return reasonOf(invalid(ANSWER_TOO_LARGE));
+    return { ...reasonOf(conditionFailed(undefined)), Item: new RawJson(Buffer.from(json)) };
   });
   return { invocation, reasons };
 }
 
-const keptIn = (answer: Uint8Array): Kept => JSON.parse(textOf(answer)) as Kept;
+const keptIn = async (answer: Uint8Array): Promise<Kept> =>
+  (answer.length > JSON_PIECE_BYTES ? await withPauses(parsingBody(answer)) : JSON.parse(textOf(answer))) as Kept;
 
 /** What two requests with one token must share. Between them, the table may be changed or created again, and a map may get another order. */
 function meaningOf({ table, given, rules: { action, condition, update, isMetered } }: PlannedWrite): unknown {
@@ -176,7 +185,13 @@ export async function fetchTogether(
       return rethrow(error, reads.length, false);
     });
   if (items === undefined) throw noRoom();
-  if (oversizeOf(items.filter((item) => item !== undefined)) !== undefined) throw invalid(ANSWER_TOO_LARGE);
+  if (
+    (await oversizeOf(
+      context,
+      items.filter((item) => item !== undefined),
+    )) !== undefined
+  )
+    throw invalid(ANSWER_TOO_LARGE);
   return items;
 }
 
@@ -194,10 +209,15 @@ function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): n
   return operands.reduce((sum, each) => sum + ("value" in each ? valueSize(each.value) : 0), broughtBytes(update));
 }
 
-/** The size, if it is too much for a transaction. No item is larger than its JSON, so most need not be parsed. */
-function oversizeOf(items: readonly Uint8Array[], moreBytes = 0): number | undefined {
-  if (items.reduce((sum, { length }) => sum + length, moreBytes) <= TRANSACTION_BYTES_MAX) return undefined;
-  const bytes = items.reduce((sum, item) => sum + itemSize(decodeItem(item)), moreBytes);
+/** The size, if it is too much for a transaction. No item is larger than its JSON, so most need not be measured. */
+async function oversizeOf(
+  context: Context,
+  items: readonly Uint8Array[],
+  more: readonly number[] = [],
+): Promise<number | undefined> {
+  const total = (sizes: readonly number[]): number => [...sizes, ...more].reduce((sum, size) => sum + size, 0);
+  if (total(items.map(({ length }) => length)) <= TRANSACTION_BYTES_MAX) return undefined;
+  const bytes = total(await mapInSteps(context, items, storedSize));
   return bytes > TRANSACTION_BYTES_MAX ? bytes : undefined;
 }
 

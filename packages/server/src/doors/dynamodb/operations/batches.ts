@@ -1,24 +1,25 @@
 /** BatchGetItem and BatchWriteItem. A batch is checked whole, and then each item is read or written by itself. */
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
-import { project } from "../../../dynamodb/expressions/project.js";
+import type { Projection } from "../../../dynamodb/expressions/tree.js";
 import { checkCombination, readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf, type Usage } from "../../../dynamodb/items/capacity.js";
 import { checkKey, checkKeysAreScalars, keyOf } from "../../../dynamodb/items/keys.js";
-import { decodeItem, encodeItem } from "../../../dynamodb/items/stored.js";
+import { storedSize } from "../../../dynamodb/items/outline.js";
 import { checkItemSize, planWrite, type PlannedWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
-import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, BATCH_WRITES_MAX } from "../../../dynamodb/limits.js";
+import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, BATCH_WRITES_MAX, ITEM_BYTES_MAX } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
 import { boolean, list, map, type Read, readRequest, required, structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
-import { readItem } from "../../../dynamodb/values/read.js";
-import { itemSize } from "../../../dynamodb/values/size.js";
+import { readItem, Allowance } from "../../../dynamodb/values/read.js";
+import type { RawJson } from "../../../json-pieces.js";
 import { NodeFailure } from "../../../node-failure.js";
-import { collectionMetricsByTable } from "../items/answers.js";
+import { collectionMetricsByTable, printed, shownItem } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
 import { earlierAttemptsMs } from "../items/invocations.js";
 import { fetchInTurn, readingOf } from "../items/several.js";
 import { writeItem } from "../items/single.js";
 import type { Context, Operation } from "../operation.js";
+import { mapInSteps, inStep } from "../steps.js";
 
 const BY_TABLE = { min: 1, isTerse: true, keys: members.tableName };
 const KEYS = structure({
@@ -47,8 +48,9 @@ export const batchGetItem: Operation = async (json, context) => {
   const { RequestItems, ReturnConsumedCapacity } = readRequest(GET, json);
   const requests = Object.entries(RequestItems);
   if (requests.reduce((count, [, { Keys }]) => count + Keys.length, 0) > BATCH_KEYS_MAX) throw tooMany("BatchGetItem");
-  const asked = requests.map(([name, request]) => {
-    const keys = request.Keys.map((key) => readItem(key));
+  const asked = await mapInSteps(context, requests, ([name, request]) => {
+    const allowance = new Allowance(ITEM_BYTES_MAX);
+    const keys = request.Keys.map((key) => readItem(key, allowance));
     return { name, request, keys, projection: readExpressions(request, "projection").projection };
   });
   // One table may not use an expression while another uses the older parameter.
@@ -66,7 +68,7 @@ export const batchGetItem: Operation = async (json, context) => {
   const outcomes = await someOf(
     reads.map((read) => fetchInTurn(context, reading, read, (stored) => shownOf(stored, read.ofTable.projection))),
   );
-  const found = new Map(asked.map(({ name }): [string, Uint8Array[]] => [name, []]));
+  const found = new Map(asked.map(({ name }): [string, RawJson[]] => [name, []]));
   const unprocessed = new Map<string, Read<typeof KEYS>>();
   const usages: [string, Usage][] = [];
   let bytes = 0;
@@ -82,7 +84,8 @@ export const batchGetItem: Operation = async (json, context) => {
     if (shown.json !== undefined) found.get(name)?.push(shown.json);
     usages.push([name, unitsOf(readUnits(shown.wholeSize, request.ConsistentRead === true))]);
   }
-  return answerOf(found, {
+  return printed({
+    Responses: Object.fromEntries(found),
     UnprocessedKeys: Object.fromEntries(unprocessed),
     ConsumedCapacity: consumedByTable(ReturnConsumedCapacity, usages),
   });
@@ -90,47 +93,36 @@ export const batchGetItem: Operation = async (json, context) => {
 
 /** An item's part of an answer. The sizes are by Amazon's rules, after the projection and before it. */
 interface Shown {
-  readonly json: Uint8Array | undefined;
+  readonly json: RawJson | undefined;
   readonly bytes: number;
   readonly size: number;
   readonly wholeSize: number;
 }
 
-function shownOf(stored: Uint8Array | undefined, projection: Parameters<typeof project>[0] | undefined): Shown {
-  if (stored === undefined) return { json: undefined, bytes: 0, size: 0, wholeSize: 0 };
-  const item = decodeItem(stored);
-  const wholeSize = itemSize(item);
-  if (projection === undefined) return { json: stored, bytes: stored.length, size: wholeSize, wholeSize };
-  const projected = project(projection, item);
-  const json = encodeItem(projected);
-  return { json, bytes: json.length, size: itemSize(projected), wholeSize };
-}
-
-const COMMA = Buffer.from(",");
-
-/** Joins the items' JSON as it is. As objects and then as one string, they would take three times the memory. */
-function answerOf(found: ReadonlyMap<string, readonly Uint8Array[]>, others: object): Uint8Array {
-  const parts: Uint8Array[] = [];
-  for (const [name, items] of found) {
-    parts.push(Buffer.from(`${parts.length === 0 ? '{"Responses":{' : "],"}${JSON.stringify(name)}:[`));
-    for (const [at, item] of items.entries()) parts.push(...(at === 0 ? [item] : [COMMA, item]));
-  }
-  parts.push(Buffer.from(`]},${JSON.stringify(others).slice(1)}`));
-  return Buffer.concat(parts);
+function shownOf(stored: Uint8Array | undefined, projection: Projection | undefined): Shown {
+  const json = shownItem(stored, projection);
+  const wholeSize = storedSize(stored);
+  return { json, bytes: json?.bytes.length ?? 0, size: projection ? storedSize(json?.bytes) : wholeSize, wholeSize };
 }
 
 export const batchWriteItem: Operation = async (json, context) => {
   const { RequestItems, ReturnConsumedCapacity: metering, ReturnItemCollectionMetrics } = readRequest(WRITE, json);
   const requests = Object.entries(RequestItems).flatMap(([name, all]) => all.map((request) => ({ name, request })));
   if (requests.length > BATCH_WRITES_MAX) throw tooMany("BatchWriteItem");
-  const asked = requests.map((each) => ({ ...each, change: changeOf(context, each.request, isMetered(metering)) }));
-  const writes = asked.map((each) => ({ ...each, write: planned(context.table(each.name, "write"), each.change) }));
+  const asked = await mapInSteps(context, requests, (each) => ({
+    ...each,
+    change: changeOf(context, each.request, isMetered(metering)),
+  }));
+  const writes = await mapInSteps(context, asked, (each) => ({
+    ...each,
+    write: planned(context.table(each.name, "write"), each.change),
+  }));
   checkDistinct(
     context,
     writes.map(({ write }) => write),
   );
 
-  const outcomes = await someOf(writes.map(({ write }) => writeItem(context, write)));
+  const outcomes = await someOf(writes.map(({ write }) => inStep(context, () => writeItem(context, write))));
   const unprocessed = new Map<string, object[]>();
   const usages: [string, Usage | undefined][] = [];
   for (const [at, { name, request }] of writes.entries()) {

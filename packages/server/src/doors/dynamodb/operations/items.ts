@@ -3,11 +3,12 @@ import { invalid } from "../../../dynamodb/errors.js";
 import { readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
 import { checkKey, checkKeysAreScalars } from "../../../dynamodb/items/keys.js";
+import { storedSize } from "../../../dynamodb/items/outline.js";
 import { checkItemSize, planWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
 import * as members from "../../../dynamodb/members.js";
 import { boolean, readRequest, required, structure, type Structure } from "../../../dynamodb/shapes.js";
 import { readItem } from "../../../dynamodb/values/read.js";
-import { collectionMetrics, rightsToWrite, shownItem, sizeOf } from "../items/answers.js";
+import { collectionMetrics, rightsToWrite, shownItem, printed } from "../items/answers.js";
 import { fetchItem, writeItem } from "../items/single.js";
 import type { Context, Operation } from "../operation.js";
 
@@ -41,11 +42,13 @@ export const getItem: Operation = async (json, context) => {
   if (stored !== undefined && projection === undefined && !isMetered(metering)) {
     return Buffer.concat([ITEM_START, stored, ITEM_END]);
   }
-  const usage = isMetered(metering) ? unitsOf(readUnits(sizeOf(stored), request.ConsistentRead === true)) : undefined;
-  return {
+  const usage = isMetered(metering)
+    ? unitsOf(readUnits(storedSize(stored), request.ConsistentRead === true))
+    : undefined;
+  return printed({
     Item: shownItem(stored, projection),
     ConsumedCapacity: usage && consumedCapacity(metering, request.TableName, usage),
-  };
+  });
 };
 
 export const putItem: Operation = async (json, context) => {
@@ -84,9 +87,9 @@ async function write(context: Context, request: Shared, change: WriteRequest): P
   const { attributes, usage } = await writeItem(context, planned);
   const metrics = request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetrics(planned) : undefined;
   if ((attributes ?? usage ?? metrics) === undefined) return NO_MEMBERS;
-  return {
-    Attributes: attributes,
+  return printed({
+    Attributes: shownItem(attributes),
     ConsumedCapacity: usage && consumedCapacity(metering, TableName, usage),
     ItemCollectionMetrics: metrics,
-  };
+  });
 }

@@ -2,7 +2,6 @@
 import { invalid, rewording } from "../../../dynamodb/errors.js";
 import { readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedCapacity, isMetered } from "../../../dynamodb/items/capacity.js";
-import { encodeItem } from "../../../dynamodb/items/stored.js";
 import { SEGMENTS_MAX } from "../../../dynamodb/limits.js";
 import * as member from "../../../dynamodb/members.js";
 import { selectionOf, type Asked } from "../../../dynamodb/pages/selection.js";
@@ -53,7 +52,7 @@ async function answer(request: Request, kind: "query" | "scan", context: Context
   const parts: Uint8Array[] = [Buffer.from('{"Items":[')];
   for (const item of page.shown) {
     if (parts.length > 1) parts.push(COMMA);
-    parts.push(item instanceof Uint8Array ? item : encodeItem(item));
+    parts.push(item);
   }
   return Buffer.concat([...parts, Buffer.from(`],${rest.slice(1)}`)]);
 }

@@ -1,30 +1,32 @@
 /** PartiQL's operations: ExecuteStatement, BatchExecuteStatement and ExecuteTransaction. */
 import { DynamoError, invalid, rewording, Denial } from "../../../dynamodb/errors.js";
-import { project } from "../../../dynamodb/expressions/project.js";
 import { consumedByTable, consumedCapacity, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
 import type { Metering, Usage } from "../../../dynamodb/items/capacity.js";
 import { checkKey } from "../../../dynamodb/items/keys.js";
-import { decodeItem } from "../../../dynamodb/items/stored.js";
+import { storedSize } from "../../../dynamodb/items/outline.js";
+import { encodeItem } from "../../../dynamodb/items/stored.js";
 import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
 import { BATCH_WRITES_MAX, STATEMENT_LENGTH_MAX, TRANSACTION_ACTIONS_MAX, isName } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
 import { readParameter } from "../../../dynamodb/partiql/operands.js";
 import { parseStatement } from "../../../dynamodb/partiql/parser.js";
-import { checkExists, checkStatement, keyOfSelect, planStatement, rowOf } from "../../../dynamodb/partiql/plan.js";
+import { checkExists, checkStatement, keyOfSelect, planStatement } from "../../../dynamodb/partiql/plan.js";
 import type { Select, Statement, Write } from "../../../dynamodb/partiql/statement.js";
 import { boolean, integer, list, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
 import type { Structure } from "../../../dynamodb/shapes.js";
 import type { Table } from "../../../dynamodb/table.js";
+import { Allowance } from "../../../dynamodb/values/read.js";
 import type { AttributeValue, Item } from "../../../dynamodb/values/value.js";
 import type { Reading } from "../../../http/reading.js";
 import { NodeFailure } from "../../../node-failure.js";
-import { rightsToWrite, sizeOf } from "../items/answers.js";
+import { rightsToWrite, printed, shownItem, shownRow } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
 import { fetchInTurn, readingOf } from "../items/several.js";
 import { writeItem } from "../items/single.js";
 import { cancelled, fetchTogether, planEach, type Reason, writeTogether } from "../items/together.js";
 import type { Context, Operation } from "../operation.js";
 import { readRows } from "../partiql/select.js";
+import { inStep, mapInSteps } from "../steps.js";
 
 const GIVEN = {
   Statement: required(text({ min: 1, max: STATEMENT_LENGTH_MAX })),
@@ -56,7 +58,8 @@ const DUPLICATE = "Duplicate primary key exists in table";
 
 const isSelect = (statement: Statement): statement is Select => statement.kind === "select";
 
-const parametersOf = ({ Parameters = [] }: Given): AttributeValue[] => Parameters.map(readParameter);
+const parametersOf = ({ Parameters = [] }: Given, allowance = new Allowance()): AttributeValue[] =>
+  Parameters.map((json) => readParameter(json, allowance));
 
 /** A table may also be named by its ARN. */
 const isNameOrArn = (text: string): boolean => isName(text) || text.startsWith("arn:");
@@ -105,17 +108,17 @@ export const executeStatement: Operation = async (json, context) => {
   const capacity = (usage: Usage | undefined): unknown => usage && consumedCapacity(metering, statement.table, usage);
   if (isSelect(statement)) {
     const read = await readRows(context, statement, { isConsistent, limit: Limit, nextToken: NextToken });
-    return {
+    return printed({
       Items: read.rows,
       NextToken: read.nextToken,
       LastEvaluatedKey: read.lastKey,
       ConsumedCapacity: capacity(read.usage),
-    };
+    });
   }
   const table = tableOf(context, statement, request);
   checkStatement(table, statement);
   const { attributes, usage } = await write(context, plan(table, statement, request, metering));
-  return { Items: attributes === undefined ? [] : [attributes], ConsumedCapacity: capacity(usage) };
+  return printed({ Items: attributes === undefined ? [] : [shownItem(attributes)], ConsumedCapacity: capacity(usage) });
 };
 
 /** A statement of a batch that has passed its checks. */
@@ -126,17 +129,17 @@ interface Step {
 }
 
 function writeStep(context: Context, planned: PlannedWrite): Step {
-  return { table: planned.table, key: planned.key, run: () => write(context, planned) };
+  return { table: planned.table, key: planned.key, run: () => inStep(context, () => write(context, planned)) };
 }
 
 function readStep(context: Context, table: Table, key: Item, select: Select, given: Given): Step {
   checkKey(table.key, key);
-  const run = async (reading: Reading): Promise<Written> => {
-    const keep = (stored: Uint8Array | undefined) => ({ stored, bytes: stored?.length ?? 0, size: 0 });
-    const stored = (await fetchInTurn(context, reading, { table, key }, keep))?.stored;
-    const usage = unitsOf(readUnits(sizeOf(stored), given.ConsistentRead === true));
-    return { attributes: stored && rowOf(select, decodeItem(stored)), usage };
+  const keep = (stored: Uint8Array | undefined) => {
+    const usage = unitsOf(readUnits(storedSize(stored), given.ConsistentRead === true));
+    return { attributes: stored && shownRow(select, stored), usage, bytes: stored?.length ?? 0, size: 0 };
   };
+  const run = async (reading: Reading): Promise<Written> =>
+    (await fetchInTurn(context, reading, { table, key }, keep)) as Written;
   return { table, key, run };
 }
 
@@ -150,33 +153,37 @@ function ownError(error: unknown): DynamoError {
   throw error instanceof NodeFailure ? new NodeFailure({ ...error.problem, effect: "unknown" }) : error;
 }
 
-function shownError({ type, message, members: more }: DynamoError): object {
+function shownError({ type, message, members: { Item: item } }: DynamoError): object {
   const Code = type === "ValidationException" ? "ValidationError" : type.replace(/Exception$/, "");
-  return { Code, Message: message, ...more };
+  return { Code, Message: message, Item: item && shownItem(encodeItem(item as Item)) };
 }
 
 export const batchExecuteStatement: Operation = async (json, context) => {
   const { Statements, ReturnConsumedCapacity: metering } = readRequest(BATCH, json);
   const kinds = new Set<boolean>();
-  const steps = Statements.map((given): (Step & { readonly name: string }) | { readonly refusal: object } => {
-    // Amazon names the table once a statement has become the request of an item operation.
-    let TableName: string | undefined;
-    try {
-      const statement = parseAlone(given);
-      const table = tableOf(context, statement, given);
-      checkStatement(table, statement);
-      kinds.add(isSelect(statement));
-      const key = isSelect(statement) ? keyOfSelect(table, statement, context.operation) : {};
-      TableName = table.name;
-      const step = isSelect(statement)
-        ? readStep(context, table, key, statement, given)
-        : writeStep(context, plan(table, statement, given, metering));
-      return { ...step, name: statement.table };
-    } catch (error) {
-      if (error instanceof Denial && context.isConfirmed !== true) throw error;
-      return { refusal: { TableName, Error: shownError(ownError(error)) } };
-    }
-  });
+  const steps = await mapInSteps(
+    context,
+    Statements,
+    (given): (Step & { readonly name: string }) | { readonly refusal: object } => {
+      // Amazon names the table once a statement has become the request of an item operation.
+      let TableName: string | undefined;
+      try {
+        const statement = parseAlone(given);
+        const table = tableOf(context, statement, given);
+        checkStatement(table, statement);
+        kinds.add(isSelect(statement));
+        const key = isSelect(statement) ? keyOfSelect(table, statement, context.operation) : {};
+        TableName = table.name;
+        const step = isSelect(statement)
+          ? readStep(context, table, key, statement, given)
+          : writeStep(context, plan(table, statement, given, metering));
+        return { ...step, name: statement.table };
+      } catch (error) {
+        if (error instanceof Denial && context.isConfirmed !== true) throw error;
+        return { refusal: { TableName, Error: shownError(ownError(error)) } };
+      }
+    },
+  );
   if (kinds.size > 1) throw invalid("Read and write requests together in the same batch is not supported.");
   const checked = steps.filter((step) => "run" in step);
   checkDistinct(context, checked);
@@ -187,18 +194,22 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     Infinity,
   );
   const outcomes = await Promise.all(
-    steps.map(async (step) => ("refusal" in step ? step : { ...step, done: await step.run(reading).catch(ownError) })),
+    steps.map(async (step) => {
+      if ("refusal" in step) return step;
+      const done = await step.run(reading).catch(ownError);
+      return done instanceof DynamoError
+        ? { refusal: { TableName: step.table.name, Error: shownError(done) } }
+        : { ...step, done };
+    }),
   );
   const usages: [string, Usage | undefined][] = [];
   const Responses = outcomes.map((outcome) => {
     if ("refusal" in outcome) return outcome.refusal;
     const { table, name, done } = outcome;
-    const TableName = table.name;
-    if (done instanceof DynamoError) return { TableName, Error: shownError(done) };
     usages.push([name, done.usage]);
-    return { TableName, Item: done.attributes };
+    return { TableName: table.name, Item: shownItem(done.attributes) };
   });
-  return { Responses, ConsumedCapacity: consumedByTable(metering, usages) };
+  return printed({ Responses, ConsumedCapacity: consumedByTable(metering, usages) });
 };
 
 const inStatement = <T>(at: number, check: () => T): T =>
@@ -222,7 +233,7 @@ export const executeTransaction: Operation = async (json, context) => {
   const request = readRequest(TRANSACTION, json);
   const { TransactStatements, ReturnConsumedCapacity: metering } = request;
   const kinds = new Set<boolean>();
-  const steps = TransactStatements.map((given, at) => {
+  const steps = await mapInSteps(context, TransactStatements, (given, at) => {
     const parameters = parametersOf(given);
     const statement = inStatement(at, () => parse(given.Statement, parameters));
     inStatement(at, () => checkInTransaction(context, statement));
@@ -231,7 +242,7 @@ export const executeTransaction: Operation = async (json, context) => {
   });
   const statements = steps.map(({ statement }) => statement);
   if (statements.every(isSelect)) return selectTogether(context, statements, metering);
-  const writes = planEach(steps, "all", ({ statement, given }) =>
+  const writes = await planEach(context, steps, "all", ({ statement, given }) =>
     plan(tableOf(context, statement, given), statement as Write, given, metering),
   );
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken).catch(
@@ -252,20 +263,21 @@ function rethrowNamingDuplicates(error: unknown, writes: readonly PlannedWrite[]
 }
 
 async function selectTogether(context: Context, selects: readonly Select[], metering: Metering): Promise<object> {
-  const reads = planEach(selects, "all", (select) => {
+  const reads = await planEach(context, selects, "all", (select) => {
     const table = context.table(select.table, "read");
     const key = keyOfSelect(table, select, context.operation);
     checkKey(table.key, key);
     return { table, key };
   });
   const items = await fetchTogether(context, reads);
-  const usages = selects.map(({ table }, at) => [table, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const);
-  return {
+  const usages = await mapInSteps(
+    context,
+    selects,
+    ({ table }, at) => [table, unitsOf(2 * readUnits(storedSize(items[at]), true))] as const,
+  );
+  return printed({
     // Only here do paths keep their shape, as those of a ProjectionExpression do.
-    Responses: selects.map(({ paths }, at) => {
-      const item = items[at] && decodeItem(items[at]);
-      return { Item: item && paths ? project(paths, item) : item };
-    }),
+    Responses: await mapInSteps(context, selects, ({ paths }, at) => ({ Item: shownItem(items[at], paths) })),
     ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
-  };
+  });
 }

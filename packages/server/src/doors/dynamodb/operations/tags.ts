@@ -22,8 +22,9 @@ export const tagResource: Operation = async (json, context) => {
 export const untagResource: Operation = async (json, context) => {
   const { ResourceArn: arn, TagKeys: keys } = readRequest(UNTAG, json);
   if (keys.length === 0) throw invalid("Atleast one Tag Key needs to be provided as Input.");
-  for (const key of keys) checkTagKey(key);
-  return await retag(context, arn, (tags) => tags.filter(([key]) => !keys.includes(key)));
+  const removed = new Set(keys);
+  for (const key of removed) checkTagKey(key);
+  return await retag(context, arn, (tags) => tags.filter(([key]) => !removed.has(key)));
 };
 
 export const listTagsOfResource: Operation = async (json, context) => {

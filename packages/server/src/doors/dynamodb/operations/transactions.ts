@@ -3,14 +3,16 @@ import { invalid } from "../../../dynamodb/errors.js";
 import { readExpressions } from "../../../dynamodb/expressions/read.js";
 import { consumedByTable, isMetered, readUnits, unitsOf } from "../../../dynamodb/items/capacity.js";
 import { checkKey, checkKeysAreScalars } from "../../../dynamodb/items/keys.js";
+import { storedSize } from "../../../dynamodb/items/outline.js";
 import { checkItemSize, planWrite, type WriteRequest } from "../../../dynamodb/items/write.js";
 import { TRANSACTION_ACTIONS_MAX } from "../../../dynamodb/limits.js";
 import * as members from "../../../dynamodb/members.js";
 import { list, type Read, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
 import { readItem } from "../../../dynamodb/values/read.js";
-import { collectionMetricsByTable, rightsToWrite, shownItem, sizeOf } from "../items/answers.js";
+import { collectionMetricsByTable, rightsToWrite, shownItem, printed } from "../items/answers.js";
 import { fetchTogether, planEach, writeTogether } from "../items/together.js";
 import type { Context, Operation } from "../operation.js";
+import { mapInSteps } from "../steps.js";
 
 const ACTIONS = { min: 1, max: TRANSACTION_ACTIONS_MAX };
 const TableName = required(members.tableName);
@@ -45,12 +47,17 @@ const GET = structure({
 export const transactWriteItems: Operation = async (json, context) => {
   const request = readRequest(WRITE, json);
   const metering = request.ReturnConsumedCapacity;
-  const actions = request.TransactItems.map((action) => actionOf(context, action, isMetered(metering)));
+  const actions = await mapInSteps(context, request.TransactItems, (action) =>
+    actionOf(context, action, isMetered(metering)),
+  );
   const steps = actions.map(({ name, change }) => {
     const rights = change.action === "check" ? "read" : rightsToWrite(change);
     return { name, table: context.table(name, rights), change };
   });
-  const planned = planEach(steps, "first", ({ name, table, change }) => ({ name, write: planWrite(table, change) }));
+  const planned = await planEach(context, steps, "first", ({ name, table, change }) => ({
+    name,
+    write: planWrite(table, change),
+  }));
   const writes = planned.map(({ write }) => write);
   const { usages, isReplayed } = await writeTogether(context, writes, request.ClientRequestToken);
   const byTable = actions.map(({ name }, at) => [name, usages[at]] as const);
@@ -88,26 +95,30 @@ function actionOf(
 
 export const transactGetItems: Operation = async (json, context) => {
   const { TransactItems, ReturnConsumedCapacity: metering } = readRequest(GET, json);
-  const asked = TransactItems.map(({ Get: get }) => ({
+  const asked = await mapInSteps(context, TransactItems, ({ Get: get }) => ({
     name: get.TableName,
     key: readItem(get.Key),
     projection: readExpressions(get, "projection").projection,
   }));
   const reads = asked.map((each) => ({ ...each, table: context.table(each.name, "read") }));
-  planEach(reads, "first", ({ table, key, projection }) => {
+  await planEach(context, reads, "first", ({ table, key, projection }) => {
     checkKey(table.key, key);
     checkKeysAreScalars(table, projection);
   });
   const items = await fetchTogether(context, reads);
   const usages = isMetered(metering)
-    ? asked.map(({ name }, at) => [name, unitsOf(2 * readUnits(sizeOf(items[at]), true))] as const)
+    ? await mapInSteps(
+        context,
+        asked,
+        ({ name }, at) => [name, unitsOf(2 * readUnits(storedSize(items[at]), true))] as const,
+      )
     : [];
-  return {
+  return printed({
     // Unlike GetItem, it shows no item of which the projection leaves nothing.
-    Responses: asked.map(({ projection }, at) => {
-      const Item = shownItem(items[at], projection) ?? {};
-      return Object.keys(Item).length === 0 ? {} : { Item };
+    Responses: await mapInSteps(context, asked, ({ projection }, at) => {
+      const Item = shownItem(items[at], projection);
+      return Item?.bytes.length === "{}".length ? {} : { Item };
     }),
     ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
-  };
+  });
 };

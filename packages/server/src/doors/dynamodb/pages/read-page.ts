@@ -5,8 +5,10 @@ import { Page } from "../../../dynamodb/pages/page.js";
 import type { Selection } from "../../../dynamodb/pages/selection.js";
 import { BAD_START_KEY } from "../../../dynamodb/pages/start-key.js";
 import type { Item } from "../../../dynamodb/values/value.js";
+import { advancing } from "../items/holding.js";
 import { itemId } from "../items/ids.js";
 import type { Context } from "../operation.js";
+import { someInSteps } from "../steps.js";
 import { storedItems } from "./sources.js";
 
 export interface PageRead {
@@ -18,12 +20,12 @@ export interface PageRead {
 export async function readPage(context: Context, selection: Selection): Promise<PageRead> {
   checkStartsInSegment(context, selection);
   const page = new Page(selection);
-  for await (const batch of storedItems(context, selection, () => page.room)) {
-    for (const stored of batch) {
-      page.add(stored);
-      if (page.room === 0) return { page, lastKey: page.lastKey };
-    }
-  }
+  const fills = (stored: Uint8Array): boolean => {
+    page.add(stored);
+    return page.room === 0;
+  };
+  for await (const batch of storedItems(context, selection, () => page.room))
+    if (await advancing(context, () => someInSteps(context, batch, fills))) return { page, lastKey: page.lastKey };
   return { page, lastKey: undefined };
 }
 

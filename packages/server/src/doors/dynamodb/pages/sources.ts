@@ -3,7 +3,6 @@ import type { ItemPage, PageItem, PageQuery, Reply } from "@kvorum/core";
 import type { KeyRange } from "../../../dynamodb/expressions/key-condition.js";
 import { indexIdOf, indexKeyOf } from "../../../dynamodb/items/index-keys.js";
 import { namesOfKey } from "../../../dynamodb/items/keys.js";
-import { itemBytesIn } from "../../../dynamodb/items/merging.js";
 import { decodeItem } from "../../../dynamodb/items/stored.js";
 import { PAGE_BYTES_MAX } from "../../../dynamodb/limits.js";
 import { boundsOf, only } from "../../../dynamodb/pages/bounds.js";
@@ -11,8 +10,10 @@ import { FirstInIndex } from "../../../dynamodb/pages/first-in-index.js";
 import type { Selection } from "../../../dynamodb/pages/selection.js";
 import { isGlobal, type Index } from "../../../dynamodb/table.js";
 import { keyText } from "../../../dynamodb/values/keys.js";
+import { storedIn } from "../../../tables/page-items.js";
 import { heldFor, advancing } from "../items/holding.js";
 import type { Context } from "../operation.js";
+import { inStep } from "../steps.js";
 
 type Batches = AsyncIterable<readonly Uint8Array[]>;
 /** How many more items the reader can use. */
@@ -81,7 +82,8 @@ function indexed(context: Context, selection: Selection, index: Index, room: Roo
 async function* sortedNow(context: Context, selection: Selection, index: Index, range: KeyRange): Batches {
   const first = new FirstInIndex(selection, index, range);
   const whole = { ...selection, startKey: undefined, isReverse: false };
-  for await (const batch of ranged(context, whole, { hash: range.hash, equal: [] }, () => Infinity)) first.offer(batch);
+  for await (const batch of ranged(context, whole, { hash: range.hash, equal: [] }, () => Infinity))
+    await inStep(context, () => first.offer(batch));
   yield first.items;
 }
 
@@ -90,14 +92,8 @@ async function* batches(
   { table, index }: Selection,
   room: Room,
   ask: (query: PageQuery, reply: Reply<ItemPage>) => void,
-  isShownAt: (merged: Uint8Array, item: PageItem) => boolean = () => true,
+  isShownAt?: (merged: Uint8Array, item: PageItem) => boolean,
 ): Batches {
-  const storedOf = (item: PageItem): Uint8Array | undefined => {
-    const { value } = item;
-    if (value !== undefined) return value;
-    const merged = itemBytesIn(context.primitives, item.got);
-    return merged !== undefined && isShownAt(merged, item) ? merged : undefined;
-  };
   for (let cursor: string | null | undefined; cursor !== null;) {
     const limit = Math.min(room(), BATCH_ITEMS_MAX);
     const query: PageQuery = {
@@ -109,6 +105,6 @@ async function* batches(
     };
     const page = await advancing(context, () => heldFor<ItemPage>(context, table, index, (reply) => ask(query, reply)));
     cursor = page.cursor;
-    yield page.items.map(storedOf).filter((stored) => stored !== undefined);
+    yield await advancing(context, () => storedIn(context.primitives, page.items, isShownAt));
   }
 }

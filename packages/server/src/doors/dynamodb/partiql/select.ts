@@ -2,21 +2,23 @@
 import { invalid } from "../../../dynamodb/errors.js";
 import { sumOf, type Usage } from "../../../dynamodb/items/capacity.js";
 import { attributesOf } from "../../../dynamodb/items/keys.js";
-import { decodeItem } from "../../../dynamodb/items/stored.js";
 import { PAGE_BYTES_MAX } from "../../../dynamodb/limits.js";
 import { Page } from "../../../dynamodb/pages/page.js";
 import type { Selection } from "../../../dynamodb/pages/selection.js";
 import { checkStartKey } from "../../../dynamodb/pages/start-key.js";
-import { planSelect, type PlannedSelect, rowOf } from "../../../dynamodb/partiql/plan.js";
+import { planSelect, type PlannedSelect } from "../../../dynamodb/partiql/plan.js";
 import { endsRange } from "../../../dynamodb/partiql/reads.js";
 import type { Select } from "../../../dynamodb/partiql/statement.js";
 import { readItem } from "../../../dynamodb/values/read.js";
 import type { Item } from "../../../dynamodb/values/value.js";
 import type { Reading } from "../../../http/reading.js";
+import { RawJson } from "../../../json-pieces.js";
+import { shownRow } from "../items/answers.js";
 import { advancing } from "../items/holding.js";
 import { fetchInTurn, readingOf } from "../items/several.js";
 import type { Context } from "../operation.js";
 import { type PageRead, readPage } from "../pages/read-page.js";
+import { mapInSteps } from "../steps.js";
 
 export interface Paging {
   readonly isConsistent: boolean;
@@ -25,7 +27,7 @@ export interface Paging {
 }
 
 export interface Rows {
-  readonly rows: readonly Item[];
+  readonly rows: readonly RawJson[];
   readonly usage: Usage;
   /** Only if a limit has ended the page. */
   readonly lastKey: Item | undefined;
@@ -75,8 +77,10 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   }
   const next: Position = { of, at, after };
   return {
-    rows: pages.flatMap(({ shown }) =>
-      shown.map((item) => rowOf(select, item instanceof Uint8Array ? decodeItem(item) : item)),
+    rows: await mapInSteps(
+      context,
+      pages.flatMap(({ shown }) => shown),
+      (item) => new RawJson(shownRow(select, item)),
     ),
     usage: sumOf(pages.map(({ usage }) => usage)),
     lastKey: after ?? (room === 0 && at < ranges.length ? pages.at(-1)?.lastKey : undefined),

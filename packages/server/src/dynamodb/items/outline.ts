@@ -1,0 +1,142 @@
+/**
+ * What can be told of a stored item without building it. An item may have 200,000 values, and parsing it takes several
+ * times longer than going through its text. This relies on the stored JSON having no blanks.
+ */
+import { equalItems } from "../values/compare.js";
+import { numberSize } from "../values/number.js";
+import { type AttributeValue, type Item, setAttribute } from "../values/value.js";
+import { decodeItem, textOf } from "./stored.js";
+
+const [QUOTE, BACKSLASH, OPEN_MAP, CLOSE_MAP, CLOSE_LIST, COMMA] = [0x22, 0x5c, 0x7b, 0x7d, 0x5d, 0x2c];
+/** A shorter item is parsed at least as quickly. */
+const OUTLINED_FROM_BYTES = 4096;
+const QUOTES_COUNTED_MAX = 32 * 1024;
+
+const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** The cost of parsing this JSON, as the bytes of short values that cost the same. Long strings are nearly free. */
+export function weightOf(json: Uint8Array | undefined): number {
+  if (json === undefined || json.length < OUTLINED_FROM_BYTES) return json?.length ?? 0;
+  const bytes = bufferOf(json);
+  let quotes = 0;
+  for (let at = bytes.indexOf(QUOTE); at >= 0; at = bytes.indexOf(QUOTE, at + 1))
+    if (++quotes > QUOTES_COUNTED_MAX) return json.length;
+  return 2 * quotes + json.length / 32;
+}
+
+/** An item with at least those of these attributes that the stored one has. */
+export function attributesIn(stored: Uint8Array, names: readonly string[]): Item {
+  if (stored.length < OUTLINED_FROM_BYTES) return decodeItem(stored);
+  const bytes = bufferOf(stored);
+  const item: Record<string, AttributeValue> = {};
+  const sought = new Map(names.map((name) => [Buffer.from(JSON.stringify(name)).toString("latin1"), name]));
+  const text = bytes.toString("latin1");
+  for (let at = 1; bytes[at] === QUOTE && sought.size > 0;) {
+    const colon = endOfString(bytes, at);
+    const end = endOfValue(bytes, colon + 1);
+    const quoted = text.slice(at, colon);
+    const name = sought.get(quoted);
+    if (name !== undefined) {
+      setAttribute(item, name, JSON.parse(textOf(stored.subarray(colon + 1, end))) as AttributeValue);
+      sought.delete(quoted);
+    }
+    at = end + 1;
+  }
+  return item;
+}
+
+/** Behind the string whose opening quote is at `from`. */
+function endOfString(bytes: Uint8Array, from: number): number {
+  let at = from + 1;
+  while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
+  return at + 1;
+}
+
+/** Behind the value whose opening brace is at `from`. */
+function endOfValue(bytes: Uint8Array, from: number): number {
+  let at = from + 1;
+  for (let depth = 1; depth > 0 && at < bytes.length;) {
+    const byte = bytes[at];
+    at = byte === QUOTE ? endOfString(bytes, at) : at + 1;
+    if (byte === OPEN_MAP) depth++;
+    else if (byte === CLOSE_MAP) depth--;
+  }
+  return at;
+}
+
+/** Whether two stored items are equal. Attributes may be in another order, but then the same bytes occur equally often. */
+export function equalStored(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  if (a === undefined || b === undefined || a.length !== b.length) return a === b;
+  if (Buffer.compare(a, b) === 0) return true;
+  const surplus = new Int32Array(256);
+  for (let at = 0; at < a.length; at++) {
+    if (a[at] === b[at]) continue;
+    (surplus[a[at] as number] as number)++;
+    (surplus[b[at] as number] as number)--;
+  }
+  return surplus.every((count) => count === 0) && equalItems(decodeItem(a), decodeItem(b));
+}
+
+/** The `itemSize` of the item; 0 without one. */
+export function storedSize(stored: Uint8Array | undefined): number {
+  return stored === undefined ? 0 : new Measure(bufferOf(stored)).parts("item");
+}
+
+/** Each method passes what it measures. */
+class Measure {
+  /** One character for each byte. */
+  readonly #text: string;
+  #at = 0;
+
+  constructor(private readonly bytes: Buffer) {
+    this.#text = bytes.toString("latin1");
+  }
+
+  /** `kind`: "item", "M", "L", or the type of a set's members. */
+  parts(kind: string): number {
+    const { bytes } = this;
+    let size = 0;
+    const first = bytes[this.#at + 1];
+    if (first === CLOSE_MAP || first === CLOSE_LIST) this.#at++;
+    else
+      do {
+        this.#at++;
+        size += this.#part(kind);
+      } while (bytes[this.#at] === COMMA);
+    this.#at++;
+    return size;
+  }
+
+  #part(kind: string): number {
+    if (kind === "L") return 1 + this.#value();
+    if (kind !== "M" && kind !== "item") return this.#scalar(kind);
+    const ofName = this.#scalar("S");
+    this.#at += ":".length;
+    return ofName + this.#value() + (kind === "M" ? 1 : 0);
+  }
+
+  #value(): number {
+    const from = this.#at + '{"'.length;
+    const letter = this.#text.charAt(from);
+    this.#at = endOfString(this.bytes, from - 1) + ":".length;
+    const letters = this.#at - '":'.length - from;
+    let size = 1;
+    if (letter === "L" || letter === "M") size = 3 + this.parts(letter);
+    else if (letters === 1) size = this.#scalar(letter);
+    else if (letters === 2) size = this.parts(letter);
+    else this.#at += this.#text[this.#at] === "t" ? "true".length : "false".length;
+    this.#at += "}".length;
+    return size;
+  }
+
+  #scalar(type: string): number {
+    const from = this.#at;
+    this.#at = endOfString(this.bytes, from);
+    const text = this.#text.slice(from + 1, this.#at - 1);
+    if (type === "N") return numberSize(text);
+    if (type === "B") return Buffer.byteLength(text, "base64");
+    return text.includes("\\")
+      ? Buffer.byteLength(JSON.parse(this.bytes.toString("utf8", from, this.#at)) as string)
+      : text.length;
+  }
+}
