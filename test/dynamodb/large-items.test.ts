@@ -1,4 +1,4 @@
-// tier: short
+// tier: more
 /** With a heap of 512 MB, requests on the items that take the most memory end no node, and leave no item blocked (I524). */
 import { expect, test } from "vitest";
 import { useCluster } from "../support/cluster.js";

@@ -4,12 +4,14 @@ import { MERGE_READ } from "../doors/rest/keys/merge-document.js";
 import { MERGE_ITEM, PLAN_WRITE, RECORD_TOUCH } from "../dynamodb/items/computations.js";
 import { APPLY_WRITE } from "../dynamodb/items/write-function.js";
 import { inboxComputations } from "../inbox/computations.js";
+import { rememberingRepeats } from "./repeats.js";
 
 /** A key takes no other write while one of these runs for it. */
 export const writeComputations: readonly Computation<unknown, unknown>[] = [...patchComputations, APPLY_WRITE];
 
 export const computations: readonly Computation<unknown, unknown>[] = [
-  ...writeComputations,
+  ...patchComputations,
+  rememberingRepeats(APPLY_WRITE),
   ...inboxComputations,
   MERGE_READ,
   MERGE_ITEM,

@@ -1,12 +1,15 @@
 /** Work on values is counted, not timed: by how often their parts are looked at (I523). */
 import { Rng } from "@kvorum/core";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { testPrimitives } from "../../../core/test/primitives.js";
 import { holds } from "../../src/dynamodb/expressions/evaluate.js";
 import { checkDisjoint } from "../../src/dynamodb/expressions/meaning.js";
 import { readExpressions } from "../../src/dynamodb/expressions/read.js";
 import type { Condition, Operand, Path, Test } from "../../src/dynamodb/expressions/tree.js";
+import { APPLY_WRITE } from "../../src/dynamodb/items/write-function.js";
 import { readItem } from "../../src/dynamodb/values/read.js";
 import type { AttributeValue } from "../../src/dynamodb/values/value.js";
+import { rememberingRepeats } from "../../src/workers/repeats.js";
 
 let looks = 0;
 const watched = <T extends object>(parts: T): T =>
@@ -81,4 +84,16 @@ test("a list that is searched often finds a map in any order, and nothing of ano
       false,
       false,
     ]);
+});
+
+test("a worker applies a repeated write once, and again when the item has changed", () => {
+  const run = vi.fn<typeof APPLY_WRITE.run>((input, primitives) => APPLY_WRITE.run(input, primitives));
+  const remembering = rememberingRepeats({ ...APPLY_WRITE, run });
+  const rules = Buffer.from(JSON.stringify({ action: "update", update: [{ op: "ADD", path: ["n"], value: ONE }] }));
+  const itemOf = (n: number): Buffer => Buffer.from(`{"n":{"N":"${n}"}}`);
+  for (const n of [1, 2, 1]) {
+    const input = { rules, given: Buffer.from("{}"), before: itemOf(n), weight: 0 };
+    expect(remembering.run(input, testPrimitives)).toMatchObject({ value: { bytes: itemOf(n + 1) } });
+  }
+  expect(run).toHaveBeenCalledTimes(2);
 });

@@ -2,6 +2,7 @@
  * This node's indexes of its own records, in memory (decision 73). Repair, transfers and reaping change records like any
  * write, so an index follows them without knowing of them. It may have entries too many, but lacks none (I416).
  */
+import { equalBytes } from "../../base/bytes.js";
 import { BucketNames, countedAs, idPrefixOf, SLASH, type KeyId } from "../../base/key-id.js";
 import { repeat } from "../../base/repeat.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
@@ -48,6 +49,8 @@ const LOOK_MS = 1_000;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 /** After reading so many records, the build lets requests have their turn before the next partition. */
 const TURN_RECORDS = 256;
+/** A larger record counts as several. */
+const RECORD_BYTES = 4096;
 const NOT_BUILT: CandidatesSaid = { kind: "candidates-said", covered: new Uint8Array(), positions: [], more: false };
 
 export class OwnIndexes implements Follower {
@@ -95,8 +98,11 @@ export class OwnIndexes implements Follower {
     const indexes = this.#indexes.size > 0 && before !== after ? this.#indexes.get(this.#names.of(id)) : undefined;
     if (indexes === undefined) return;
     const keepsOld = this.#options.environment.injectedBugs.has("candidate-not-checked");
-    if (before !== undefined && !keepsOld) this.#change(indexes, "delete", id, before);
-    if (after !== undefined) this.#change(indexes, "add", id, after);
+    const [old = [], now = []] = [before, after].map((body) => body && this.#valuesIn(body, indexes[0]?.definition));
+    // A register is also written to empty its outbox, and finding the keys in a large value takes long.
+    if (old.length === now.length && old.every((value, at) => equalBytes(value, now[at] as Uint8Array))) return;
+    if (!keepsOld) this.#change(indexes, "delete", id, old);
+    this.#change(indexes, "add", id, now);
   }
 
   undone(key: KeyId): void {
@@ -156,10 +162,10 @@ export class OwnIndexes implements Follower {
       !this.#isStopped && indexes.some((index) => this.#indexes.get(bucket)?.includes(index));
     let [partition, records] = [-1, 0];
     const visit = (record: StoredRecord): void => {
-      records++;
+      records += Math.ceil(record.value.length / RECORD_BYTES);
       // A damaged record is indexed when its repair writes it.
       const body = replica.decode(record)?.body;
-      if (body !== undefined) this.#change(indexes, "add", record.key, body);
+      if (body !== undefined) this.#change(indexes, "add", record.key, this.#valuesIn(body, indexes[0]?.definition));
     };
     repeat((again) => {
       if (++partition === identity.partitions) {
@@ -175,11 +181,11 @@ export class OwnIndexes implements Follower {
     });
   }
 
-  #change(indexes: readonly Index[], change: "add" | "delete", id: Uint8Array, body: Uint8Array): void {
+  #change(indexes: readonly Index[], change: "add" | "delete", id: Uint8Array, values: readonly Uint8Array[]): void {
     const { text } = this.#options.environment.primitives;
     const counted = this.#names.countedAs(id);
     const name = id.subarray(id.indexOf(SLASH) + 1);
-    for (const value of this.#valuesIn(body, indexes[0]?.definition)) {
+    for (const value of values) {
       for (const index of indexes) {
         const indexKey = index.counted === counted ? index.definition.keyOf(value) : undefined;
         if (indexKey !== undefined) index.positions[change](indexPosition(text, indexKey, name));

@@ -216,8 +216,14 @@ export class PageRead {
     const items: (Item | null)[] = [];
     let failure: Outcome<never> | undefined;
     let open = 1;
+    let [arrivedBytes, useful] = [0, Infinity];
+    // Confirming a large item takes long, and is in vain if earlier ones fill the page.
+    const isBeyondPage = (place: number): boolean =>
+      place > 0 &&
+      arrivedBytes > this.wantedBytes &&
+      items.slice(0, place).reduce((sum, item) => sum + (item?.bytes ?? 0), 0) > this.wantedBytes;
     const one = (): void => {
-      if (--open === 0) done(failure ?? ok(items));
+      if (--open === 0) done(failure ?? ok(items.slice(0, useful)));
     };
     for (let at = from, wanted = this.wanted; at < candidates.length && wanted > 0 && reads > 0; at++) {
       const candidate = candidates[at] as Candidate;
@@ -232,7 +238,9 @@ export class PageRead {
       readAlone(id, this.#r, this.leftMs, (outcome) => {
         if (!outcome.ok && this.order.query.skipsUnreached !== true) failure ??= outcome;
         const item = outcome.ok ? Item.of(states, id, outcome.value) : null;
-        if (item !== null && source.confirms(candidate, item)) {
+        if (isBeyondPage(at - from)) useful = Math.min(useful, at - from);
+        else if (item !== null && source.confirms(candidate, item)) {
+          arrivedBytes += item.bytes;
           items[at - from] = item;
           this.hold(item.bytes);
         }

@@ -1,5 +1,6 @@
 /** Lets a request that is about several items pause between them, so that other requests go on (I524). */
-import type { Primitives } from "@kvorum/core";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { JSON_PIECE_BYTES, type Primitives } from "@kvorum/core";
 import { paced } from "../../pacing.js";
 
 interface Stepping {
@@ -42,4 +43,11 @@ export async function mapInSteps<T, Made>(
   const made: Made[] = [];
   await someInSteps(context, parts, (part, at) => made.push(make(part, at)) === parts.length);
   return made;
+}
+
+export const isLarge = ({ body }: { readonly body: Uint8Array }): boolean => body.length > JSON_PIECE_BYTES;
+
+/** Between the stages of a large request about one item. */
+export async function pause({ primitives }: Stepping): Promise<void> {
+  if (primitives.offload !== undefined) await nextTurn();
 }

@@ -11,6 +11,7 @@ import { readItem } from "../../../dynamodb/values/read.js";
 import { collectionMetrics, rightsToWrite, shownItem, printed } from "../items/answers.js";
 import { fetchItem, writeItem } from "../items/single.js";
 import type { Context, Operation } from "../operation.js";
+import { isLarge, pause } from "../steps.js";
 
 const TABLE = { ReturnConsumedCapacity: members.returnConsumedCapacity, TableName: required(members.tableName) };
 const Key = required(members.attributeMap);
@@ -62,6 +63,7 @@ export const putItem: Operation = async (json, context) => {
 export const updateItem: Operation = async (json, context) => {
   const request = readRequest(UPDATE, json);
   const key = readItem(request.Key);
+  if (isLarge(context)) await pause(context);
   const { condition, update } = readExpressions(request, "update");
   return write(context, request, { action: "update", key, condition, update });
 };
@@ -83,7 +85,9 @@ async function write(context: Context, request: Shared, change: WriteRequest): P
   const { TableName, ReturnConsumedCapacity: metering, ReturnValues: returns } = request;
   const showsFailed = request.ReturnValuesOnConditionCheckFailure === "ALL_OLD" || undefined;
   const options = { returns, showsFailed, isMetered: isMetered(metering) || undefined };
+  if (isLarge(context)) await pause(context);
   const planned = planWrite(context.table(TableName, rightsToWrite(options)), Object.assign(change, options));
+  if (isLarge(context)) await pause(context);
   const { attributes, usage } = await writeItem(context, planned);
   const metrics = request.ReturnItemCollectionMetrics === "SIZE" ? collectionMetrics(planned) : undefined;
   if ((attributes ?? usage ?? metrics) === undefined) return NO_MEMBERS;
