@@ -159,7 +159,7 @@ export const restCases: readonly RequestCase[] = [
   request("patch by the client: one field of a wide value", 200, async (b, bytes) => {
     await b.siblings(1, dense, bytes);
     const bucket = b.target.kv.bucket(b.target.name, { codec: json<{ z: number }>() });
-    return () => bucket.patch("k", { z: 1 }).then(() => ({ status: 200, bytes }));
+    return () => bucket.patch("k", { z: 1 }, { timeout: 60_000 }).then(() => ({ status: 200, bytes }));
   }),
   ...conflicts("wide", [2, wide], { view: 200, merge: 300, resolve: 200, patch: 409 }),
   ...conflicts("deep", [2, deep], { view: 200, resolve: 200 }),

@@ -21,7 +21,7 @@ export { firstPageAt } from "./consensus/streams/shard.js";
 export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export * from "./merging/answers.js";
 export { JsonNumber, compareDecimals } from "./merging/decimal.js";
-export { patchComputations } from "./merging/patching.js";
+export { patchComputations, RECORD_CHANGES } from "./merging/patching.js";
 export * from "./merging/paths.js";
 export { hasReceipt, receiptsIn } from "./merging/record/codec.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";

@@ -12,7 +12,18 @@ const PIECE_CHARS = 256 * 1024;
 const PART_CHARS = 16;
 
 /** The text of `JSON.stringify`, for plain data. */
-export function* jsonPieces(value: unknown): Pieces {
+export function* jsonPieces(root: unknown): Pieces {
+  // Nested generators would pass each piece through all levels.
+  const open = [partsOf(root)];
+  for (let top = open[0]; top !== undefined; top = open.at(-1)) {
+    const { done, value } = top.next();
+    if (done === true) open.pop();
+    else if (typeof value === "string" || value instanceof Uint8Array) yield value;
+    else open.push(partsOf(value.part));
+  }
+}
+
+function* partsOf(value: unknown): Generator<string | Uint8Array | { readonly part: unknown }, void, void> {
   if (value instanceof RawJson) return yield value.bytes;
   if (typeof value !== "object" || value === null || roomAfter(value, PIECE_CHARS) > 0)
     return yield JSON.stringify(value ?? null);
@@ -22,7 +33,7 @@ export function* jsonPieces(value: unknown): Pieces {
   for (const [name, part] of Object.entries(value)) {
     if (part === undefined && !isList) continue;
     yield isList ? comma : `${comma}${JSON.stringify(name)}:`;
-    yield* jsonPieces(part);
+    yield { part };
     comma = ",";
   }
   yield isList ? "]" : "}";

@@ -93,11 +93,16 @@ export interface Row {
 }
 
 /** All parts, from top to bottom. The order of a list follows its elements. */
-export function rowsOf(node: Part | Group, within: readonly string[] = [], isRoot = true): readonly Row[] {
-  if (!isGroup(node)) return [{ part: node, within }];
-  const inner = isRoot ? within : [...within, node.name];
-  const parts = node.order === undefined ? node.parts : [...node.parts, node.order];
-  return parts.flatMap((part) => rowsOf(part, inner, false));
+export function rowsOf(root: Part | Group): readonly Row[] {
+  const rows: Row[] = [];
+  const visit = (node: Part | Group, within: readonly string[]): void => {
+    if (!isGroup(node)) return void rows.push({ part: node, within });
+    const inner = node === root ? within : [...within, node.name];
+    for (const part of node.parts) visit(part, inner);
+    if (node.order !== undefined) visit(node.order, inner);
+  };
+  visit(root, []);
+  return rows;
 }
 
 /** What the result has for a part; undefined for a question without a pick. */

@@ -2,7 +2,7 @@
 import type { VersionVector } from "../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
 import type { Old } from "./earlier.js";
-import { sameJson } from "./json.js";
+import { sameJson, type Json } from "./json.js";
 import type { Same } from "./judging.js";
 import { ORDER } from "./record/trail.js";
 import { inSameOrder, interleaved, isKeyed } from "./shapes.js";
@@ -17,6 +17,8 @@ export function changedPaths(root: Site, ancestors: Ancestors, count: number): C
   const newest = root.sides.map(({ version }) => version.clock).reduce((a, b) => a.union(b));
   const oldAt = (site: Site): Old => ancestors.between(site, shared, newest);
 
+  const unequal = new Map<Json, Json>();
+
   const note = (site: Site, same: Same): void => {
     const old = oldAt(site);
     const ancestor = typeof old === "object" ? old : undefined;
@@ -30,7 +32,7 @@ export function changedPaths(root: Site, ancestors: Ancestors, count: number): C
 
   const visit = (site: Site): void => {
     const { sides } = site;
-    const isEqual = sides.every(({ at }) => sameJson(at.value, sides[0]?.at.value));
+    const isEqual = sides.every(({ at }) => sameJson(at.value, sides[0]?.at.value, unequal));
     if (isEqual && !sides.some((side) => hasUnseenEntry(side, shared))) return;
     const shape = sides[0]?.at.isWhole === true ? undefined : site.shapeOf(sides);
     if (shape === undefined) return note(site, sameJson);
@@ -53,7 +55,7 @@ export function changedPaths(root: Site, ancestors: Ancestors, count: number): C
   };
 
   const isNewInAll = (site: Site): boolean => {
-    if (!site.sides.every(({ at }) => sameJson(at.value, site.sides[0]?.at.value))) return false;
+    if (!site.sides.every(({ at }) => sameJson(at.value, site.sides[0]?.at.value, unequal))) return false;
     const old = oldAt(site);
     return typeof old === "object" && old.value === undefined;
   };

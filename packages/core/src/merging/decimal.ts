@@ -41,6 +41,16 @@ function partsOf(number: Decimal): Parts {
 /** One text for each value: the one that JavaScript would write, if its numbers were exact. */
 export function canonicalNumber(number: Decimal): string {
   if (typeof number === "number") return String(number);
+  if (number.text.length <= DIGITS_MAX) return canonicalText(number);
+  const text = longTexts.get(number) ?? canonicalText(number);
+  longTexts.set(number, text);
+  return text;
+}
+
+/** An exponent of a million digits takes a second to read and print, and a merge compares a number many times. */
+const longTexts = /* @__PURE__ */ new WeakMap<JsonNumber, string>();
+
+function canonicalText(number: JsonNumber): string {
   const parts = partsOf(number);
   const { sign, digits, point } = parts;
   if (point > -6n && point <= 21n) return withoutExponent(parts);

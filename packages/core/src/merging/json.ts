@@ -69,15 +69,26 @@ export function memberOf(object: JsonObject, name: string): Json | undefined {
   return Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
-/** The order of members and the spelling of numbers make no difference. */
-export function sameJson(a: Json | undefined, b: Json | undefined): boolean {
+/**
+ * The order of members and the spelling of numbers make no difference. `unequal` remembers pairs for a caller that asks
+ * again at each level on its way down, whose time would otherwise grow with depth times size.
+ */
+export function sameJson(a: Json | undefined, b: Json | undefined, unequal?: Map<Json, Json>): boolean {
   if (a === b) return true;
-  if (typeof a !== "object" && typeof b !== "object") return false;
+  if (a === undefined || b === undefined || (typeof a !== "object" && typeof b !== "object")) return false;
   if (isJsonNumber(a)) return isJsonNumber(b) && canonicalNumber(a) === canonicalNumber(b);
-  if (isJsonList(a)) return isJsonList(b) && a.length === b.length && a.every((each, at) => sameJson(each, b[at]));
+  if (unequal?.get(a) === b) return false;
+  const isSame = hasSameParts(a, b, unequal);
+  if (!isSame) unequal?.set(a, b);
+  return isSame;
+}
+
+function hasSameParts(a: Json, b: Json, unequal: Map<Json, Json> | undefined): boolean {
+  if (isJsonList(a))
+    return isJsonList(b) && a.length === b.length && a.every((each, at) => sameJson(each, b[at], unequal));
   if (!isJsonObject(a) || !isJsonObject(b)) return false;
   const names = Object.keys(a);
-  return names.length === Object.keys(b).length && names.every((name) => sameJson(a[name], memberOf(b, name)));
+  return names.length === Object.keys(b).length && names.every((name) => sameJson(a[name], memberOf(b, name), unequal));
 }
 
 /** JSON text that is equal exactly for values that are {@link sameJson}. */

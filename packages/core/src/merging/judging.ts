@@ -7,7 +7,13 @@ export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
 
 /** Without the sides whose changes another side has seen, and has gone on from. */
 export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
-  const left = sides.filter((side) => !sides.some((other) => hasSeen(other, side) && !hasSeen(side, other)));
+  // Usually one side supersedes all others, so the last such side is tried first.
+  let last: Side | undefined;
+  const left = sides.filter((side) => {
+    const supersedes = (other: Side): boolean => hasSeen(other, side) && !hasSeen(side, other);
+    if (last === undefined || !supersedes(last)) last = sides.find(supersedes);
+    return last === undefined;
+  });
   // Upper bounds can form a circle.
   return left.length === 0 ? sides : left;
 }

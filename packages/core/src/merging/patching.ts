@@ -111,7 +111,24 @@ export const PATCH_VERSIONS: Computation<VersionsPatching, PatchedVersions> = {
   },
 };
 
-export const patchComputations: readonly Computation<unknown, unknown>[] = [CHECK_PATCH, PATCH_VALUE, PATCH_VERSIONS];
+export interface Recording extends Pick<VersionsPatching, "versions" | "rules" | "changes"> {
+  readonly written: Pick<Sibling, "value" | "contentType">;
+}
+
+/** The last step alone, for a write of a whole value. */
+export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
+  name: "change record",
+  weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
+  run: ({ versions, written, rules, changes }, { text, keyedHash, mergeText }) =>
+    ok(recordChanges(versions, written, rules, { text, keyedHash, mergeText, changes })),
+};
+
+export const patchComputations: readonly Computation<unknown, unknown>[] = [
+  CHECK_PATCH,
+  PATCH_VALUE,
+  PATCH_VERSIONS,
+  RECORD_CHANGES,
+];
 
 function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   if (!isUtf8(text, bytes)) return fail("bad-parameter", "the patch is not UTF-8");

@@ -106,6 +106,7 @@ function forgetValues(node: ChangeNode): void {
 
 class Recorder {
   #point: number | undefined;
+  readonly #unequal = new Map<Json, Json>();
 
   constructor(
     private readonly written: Written,
@@ -129,7 +130,7 @@ class Recorder {
     const above = old.forParts;
     const hasOpen = old.node?.open !== undefined;
     const compare = (key: string, was: Json | undefined, is: Json | undefined, index?: number): void => {
-      if (!hasOpen && sameJson(was, is)) return;
+      if (!hasOpen && sameJson(was, is, this.#unequal)) return;
       const below = trail.below(stepTo(shape, key, was === undefined ? (is as Json) : was));
       const child = this.changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
       if (child !== undefined) children.set(below.token, child);

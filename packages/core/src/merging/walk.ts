@@ -4,7 +4,6 @@ import type { Ancestors } from "./ancestors.js";
 import { combined, summed } from "./combining.js";
 import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
 import { Judge, withoutSuperseded, type Same } from "./judging.js";
-import { pointerOf } from "./paths.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
 import { coversAll } from "./record/marks.js";
 import { leafOf, type ChangeNode, type Tally } from "./record/record.js";
@@ -32,6 +31,7 @@ export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> 
 
 export class Walk {
   readonly open: OpenPath[] = [];
+  readonly #unequal = new Map<Json, Json>();
 
   constructor(private readonly options: WalkOptions) {}
 
@@ -44,7 +44,7 @@ export class Walk {
       return plain(first.at.value, this.options.isRecorded ? takenAmong(first.at, others) : undefined);
     }
     const { rules } = site.trail;
-    const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value));
+    const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value, this.#unequal));
     // Equal numbers may hide changes: 10 became 9 twice.
     if (isEqual && !rules.maySum) return this.#equal(sides);
 
@@ -147,7 +147,7 @@ export class Walk {
     for (const key of interleaved(orders)) {
       const last = parts.at(-1)?.get(key);
       let outcome = plain(last, undefined);
-      if (maySum || !parts.every((each) => sameJson(each.get(key), last))) {
+      if (maySum || !parts.every((each) => sameJson(each.get(key), last, this.#unequal))) {
         // An answer about the order may name an element that no version has.
         if (parts.every((each) => !each.has(key))) continue;
         const child = site.below(shape, key);
@@ -202,8 +202,7 @@ export function keysOf(ids: Json | undefined): string[] {
   return isJsonList(ids) ? ids.map(canonicalJson) : [];
 }
 
-export function placeOf({ trail: { steps }, way }: Site): Place {
-  const path = pointerOf(steps);
+export function placeOf({ trail: { steps, pointer: path }, way }: Site): Place {
   return way?.isOrder === true ? { path, steps, order: { by: way.shape.slice(1) } } : { path, steps };
 }
 

@@ -1,7 +1,6 @@
 /** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
-import { mergeText } from "@kvorum/client/internal";
-import { limits, ok, recordChanges, weightOfVersions } from "@kvorum/core";
-import type { ChangesSetting, Computation, MergeRules, Sibling } from "@kvorum/core";
+import { limits, ok, RECORD_CHANGES, weightOfVersions } from "@kvorum/core";
+import type { Computation, MergeRules, Sibling } from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
 import { valuesToRestore } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
@@ -49,15 +48,8 @@ export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | U
   run: ({ versions, rules, way }, primitives) => ok(decide(mergerWith(rules, primitives), way, versions)),
 };
 
-export const RECORD: Computation<
-  Conflict & { readonly written: Pick<Sibling, "value" | "contentType">; readonly changes: ChangesSetting | undefined },
-  Uint8Array | undefined
-> = {
-  name: "change record",
-  weightOf: (input) => weightOf(input) + input.written.value.length,
-  run: ({ versions, written, rules, changes }, { text, keyedHash }) =>
-    ok(recordChanges(versions, written, rules, { text, keyedHash, mergeText, changes })),
-};
+/** Under another name, so that it does not run in the worker for which patches wait. */
+export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
 
 export const ITEM_WRITE: Computation<
   Versions & { readonly table: Table; readonly name: Name; readonly write: KeyWrite },

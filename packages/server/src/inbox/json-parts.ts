@@ -15,6 +15,7 @@ import { joinedLists } from "./rules.js";
 
 /** What stands at one path. */
 interface Place {
+  readonly id: string;
   readonly steps: readonly Step[];
   readonly rules: RulesAt;
   readonly values: readonly (Json | undefined)[];
@@ -31,6 +32,7 @@ export class JsonParts {
   /** For each path, the versions that are known to have changed it or something below it. */
   readonly #changers = new Map<string, Set<number>>();
   readonly #ancestors = new Map<string, Held>();
+  readonly #unequal = new Map<Json, Json>();
   readonly #isNew: boolean;
 
   constructor(
@@ -40,38 +42,37 @@ export class JsonParts {
   ) {
     this.#isNew = ancestor !== undefined && ancestor.value === undefined;
     for (const open of merge.open) {
-      const paths = pathsTo(open.steps);
-      (open.order === undefined ? this.#open : this.#openOrders).set(pointerOf(open.steps), open);
-      for (const path of open.order === undefined ? paths.slice(0, -1) : paths) this.#aboveOpen.add(path);
+      (open.order === undefined ? this.#open : this.#openOrders).set(open.path, open);
+      addWithParents(this.#aboveOpen, open.order === undefined ? parentOf(open.path) : open.path);
     }
     for (const [version, changes] of merge.changed().entries()) {
-      for (const { steps, order, ancestor } of changes) {
-        for (const path of pathsTo(steps))
-          this.#changers.set(path, (this.#changers.get(path) ?? new Set()).add(version));
-        if (order === undefined && ancestor !== undefined) this.#ancestors.set(pointerOf(steps), ancestor);
+      const paths = new Set<string>();
+      for (const { path, order, ancestor } of changes) {
+        addWithParents(paths, path);
+        if (order === undefined && ancestor !== undefined) this.#ancestors.set(path, ancestor);
       }
+      for (const path of paths) this.#changers.set(path, (this.#changers.get(path) ?? new Set()).add(version));
     }
   }
 
   root(values: readonly Json[]): Part | Group {
     const { rules, merge, ancestor } = this;
-    return this.#node({ steps: [], rules: RulesAt.root(rules), values, result: merge.draft, ancestor });
+    return this.#node({ id: "", steps: [], rules: RulesAt.root(rules), values, result: merge.draft, ancestor });
   }
 
   #node(place: Place): Part | Group {
-    const { steps, values, result } = place;
-    const placed = placedOf(steps);
-    const { id } = placed;
+    const { id, values, result } = place;
+    const placed = placedOf(place);
     const open = this.#open.get(id);
     const ancestor = open?.ancestor ?? place.ancestor ?? this.#ancestors.get(id);
-    if (open !== undefined) return { ...placed, ...question(open, values.map(textOf), ancestor) };
+    if (open !== undefined) return Object.assign(placed, question(open, values.map(textOf), ancestor));
     // Writers who both created the key have "added" all that they agree on, which is not worth a row each.
     const isChanged = this.#aboveOpen.has(id) || (this.#changers.has(id) && !this.#isNew);
-    if (!isChanged && values.every((value) => sameJson(value, result))) {
-      return { ...placed, state: "same", values: [], changedBy: [], result: textOf(result) };
+    if (!isChanged && values.every((value) => sameJson(value, result, this.#unequal))) {
+      return Object.assign(placed, { state: "same" as const, values: [], changedBy: [], result: textOf(result) });
     }
     const group = this.#group({ ...place, ancestor }, id);
-    if (group !== undefined) return { ...placed, ...group };
+    if (group !== undefined) return Object.assign(placed, group);
     const differs = (at: number): boolean => ancestor !== undefined && !sameJson(values[at], ancestor.value);
     const changedBy = [...values.keys()].filter((at) => differs(at) || this.#changers.get(id)?.has(at) === true);
     const { rule } = place.rules;
@@ -99,6 +100,7 @@ export class JsonParts {
     const before = ancestor && childrenOf(ancestor.value, children[0]?.step);
     const parts = children.map(({ step, values: [inResult, ...inVersions] }) =>
       this.#node({
+        id: id + pointerOf([step]),
         steps: [...steps, step],
         rules: rules.below(step),
         values: inVersions,
@@ -144,8 +146,7 @@ function question(open: OpenPath, values: readonly PartValue[], ancestor: Held |
   };
 }
 
-function placedOf(steps: readonly Step[]): Pick<Part, "id" | "name" | "identity"> {
-  const id = pointerOf(steps);
+function placedOf({ id, steps }: Place): Pick<Part, "id" | "name" | "identity"> {
   const step = steps.at(-1) ?? "";
   if (typeof step === "string") return { id, name: step };
   const identity = keyOf(step);
@@ -164,10 +165,12 @@ function keyOf(step: Step): string {
   return typeof step === "string" ? step : canonicalJson(step.id);
 }
 
-/** The path of `steps`, and all paths above it. */
-function pathsTo(steps: readonly Step[]): readonly string[] {
-  let path = "";
-  return ["", ...steps.map((step) => (path += pointerOf([step])))];
+function parentOf(path: string): string | undefined {
+  return path === "" ? undefined : path.slice(0, path.lastIndexOf("/"));
+}
+
+function addWithParents(paths: Set<string>, first: string | undefined): void {
+  for (let path = first; path !== undefined && !paths.has(path); path = parentOf(path)) paths.add(path);
 }
 
 function textOf(value: Json | undefined): PartValue {

@@ -3,7 +3,7 @@ import { encodeBase64url } from "../../base/base64url.js";
 import { formatDot } from "../../versions/actor.js";
 import { JsonNumber } from "../decimal.js";
 import { canonicalJson, isJsonList, type Json } from "../json.js";
-import type { Step } from "../paths.js";
+import { pointerOf, type Step } from "../paths.js";
 import type { RulesAt } from "../rules.js";
 import type { Hashing } from "../types.js";
 import type { Marks } from "./marks.js";
@@ -25,6 +25,10 @@ let recent = { by: undefined as unknown, tokens: /* @__PURE__ */ new Map<string,
 
 export class Trail {
   #token: string | undefined;
+  // Kept, because each of many paths below would go up to the root for them.
+  #pointer: string | undefined;
+  #tokens: string | undefined;
+  #secrecy: boolean | undefined;
 
   /** `step` is missing at the root, for the order of a list, and where only the token is known. */
   private constructor(
@@ -55,6 +59,10 @@ export class Trail {
     return above;
   }
 
+  get pointer(): string {
+    return (this.#pointer ??= (this.parent?.pointer ?? "") + (this.step === undefined ? "" : pointerOf([this.step])));
+  }
+
   /** What a record calls the last step. A name or an identity may be a secret too, and is then replaced by its digest. */
   get token(): string {
     if (this.#token !== undefined) return this.#token;
@@ -75,12 +83,12 @@ export class Trail {
 
   /** Equal for writers that replace the same value at this path, and different for all others. */
   salt(since: Marks): string {
-    return `${this.parent?.salt([]) ?? ""}${this.token}/${since.map(formatDot).join()}`;
+    return (this.#tokens ??= `${this.parent?.salt([]) ?? ""}${this.token}/`) + since.map(formatDot).join();
   }
 
   get #isSecret(): boolean {
     if (this.parent === undefined) return false;
-    return (typeof this.step === "string" && SECRET_NAME.test(this.step)) || this.parent.#isSecret;
+    return (this.#secrecy ??= (typeof this.step === "string" && SECRET_NAME.test(this.step)) || this.parent.#isSecret);
   }
 }
 

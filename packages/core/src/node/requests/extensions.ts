@@ -1,7 +1,8 @@
 /** Gives a new version its change record, and marks it as a touch (decision 63). */
+import { computedHere } from "../../base/computation.js";
 import type { Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
-import { recordChanges } from "../../merging/recording.js";
+import { RECORD_CHANGES, type Recording } from "../../merging/patching.js";
 import type { CausalContext } from "../../versions/context.js";
 import type { KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";
@@ -39,8 +40,14 @@ function touchOf({ injectedBugs }: ExtensionParts, { command, context }: Extende
   return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };
 }
 
-/** Compares the new value with what its writer had read. Without those versions there is no record, and never a guess. */
 function compared(node: ExtensionParts, write: Extended, held: KeyState): Uint8Array | undefined {
+  const input = comparisonOf(node, write, held);
+  const record = input && computedHere(node.states.primitives, RECORD_CHANGES, input);
+  return record?.ok === true ? record.value : undefined;
+}
+
+/** The new value, and what its writer had read. Without those versions there is no record, and never a guess. */
+export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, command, context } = write;
   const { value, contentType } = command;
   const read = seenVersions(context.vector, knownStates(node, request.key.hash, held));
@@ -50,8 +57,7 @@ function compared(node: ExtensionParts, write: Extended, held: KeyState): Uint8A
   if (read.some((version) => isExpired(version, nowMs))) return undefined;
   if (read.reduce((bytes, version) => bytes + version.value.length, 0) > limits.recordedReadBytesMax) return undefined;
   const { merge = NO_RULES, changes } = node.buckets.configOf(command.id);
-  const { text, keyedHash, mergeText } = node.states.primitives;
-  return recordChanges(read, { value, contentType }, merge, { text, keyedHash, mergeText, changes });
+  return { versions: read, written: { value, contentType }, rules: merge, changes };
 }
 
 /** The held state, and then as many earlier ones as one write may spend time on. */

@@ -22,12 +22,14 @@ import {
 import type { Origin, Sibling } from "../../versions/sibling.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
+import { compute, isOffloaded } from "../../base/computation.js";
+import { RECORD_CHANGES } from "../../merging/patching.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
-import { extensionOf, hasExtension } from "./extensions.js";
+import { comparisonOf, extensionOf, hasExtension } from "./extensions.js";
 import { recallFromOwners } from "./first-attempt.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import { PutDriver, type PutOrder } from "./put-driver.js";
@@ -156,11 +158,43 @@ export class Writes {
       const goOn = (found: readonly PastOperation[]): void => this.#write({ ...order, found }, undefined, reply);
       return findUnheld(this.node, order.request, order.context.vector, goOn);
     }
-    const driver = new PutDriver<Written>(this.node.putting, this.#putOrder(order), (outcome) => {
-      reply(outcome.ok ? ok(doneOf(outcome.value.value, outcome.value)) : outcome);
+    const driver = (): PutDriver<Written> =>
+      new PutDriver<Written>(this.node.putting, this.#putOrder(order), (outcome) => {
+        reply(outcome.ok ? ok(doneOf(outcome.value.value, outcome.value)) : outcome);
+      });
+    if (fast === undefined)
+      this.#recordAhead(order, (recorded) => driver().start((held) => this.#decide(recorded, earlier, held)));
+    else driver().startWith(fast.write, { context: fast.write.context, siblings: fast.isLive ? 1 : 0 });
+  }
+
+  /**
+   * The record of a write that replaces siblings needs their merge, which may take long. It depends only on the
+   * context, so the key need not be held. After half of its time, the write goes on without a record.
+   */
+  #recordAhead(order: WriteOrder, then: (order: WriteOrder) => void): void {
+    const { clock, replica, states } = this.node;
+    const { primitives } = states;
+    const { request, plan } = order;
+    if (primitives.offload === undefined || plan.changes !== "compare") return then(order);
+    let isOver = false;
+    let giveUp: (() => void) | undefined;
+    const goOn = (changes: WritePlan["changes"]): void => {
+      if (isOver) return;
+      isOver = true;
+      deadline.cancel();
+      giveUp?.();
+      then({ ...order, plan: { ...plan, changes } });
+    };
+    const deadline = this.node.putting.deadlines.at((clock.monotonicMs() + request.deadlineAtMs) / 2, () =>
+      goOn(undefined),
+    );
+    replica.read(request.key, (held) => {
+      const record = isOver ? undefined : recordOf(held);
+      const input = record && comparisonOf(this.node, order, states.decode(record.body));
+      if (input === undefined || input.versions.length < 2 || !isOffloaded(primitives, RECORD_CHANGES.weightOf(input)))
+        return goOn("compare");
+      giveUp = compute(primitives, RECORD_CHANGES, input, (made) => goOn(made.ok ? made.value : undefined));
     });
-    if (fast === undefined) driver.start((held) => this.#decide(order, earlier, held));
-    else driver.startWith(fast.write, { context: fast.write.context, siblings: fast.isLive ? 1 : 0 });
   }
 
   /** A fallback does not ask: it coordinates because the owners are silent. Last-write-wins has no use for the answer. */
