@@ -1,6 +1,7 @@
 // tier: more
 /** `npm run bundle` makes one file that runs wherever Node.js does: a cluster, the commands and the console, without an installation. */
-import { execFile, spawn } from "node:child_process";
+import { execFile, fork, spawn } from "node:child_process";
+import { once } from "node:events";
 import { copyFile, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,5 +32,9 @@ it("runs a cluster from one file in an empty folder", async () => {
   await run(process.execPath, [file, "put", "carts", "alice", "{}", "--url", url(0)]);
   const { stdout } = await run(process.execPath, [file, "get", "carts", "alice", "--url", url(1)]);
   expect(stdout).toBe("{}");
+  const asWorker = fork(file, ["--kvorum-worker"], { execArgv: [] });
+  expect((await once(asWorker, "message"))[0]).toHaveProperty("version");
+  asWorker.disconnect();
+  await once(asWorker, "exit");
   expect(await (await fetch(url(0))).text()).toContain("<script");
 });

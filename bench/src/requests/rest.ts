@@ -162,8 +162,8 @@ export const restCases: readonly RequestCase[] = [
     return () => bucket.patch("k", { z: 1 }, { timeout: 60_000 }).then(() => ({ status: 200, bytes }));
   }),
   ...conflicts("wide", [2, wide], { view: 200, merge: 300, resolve: 200, patch: 409 }),
-  ...conflicts("deep", [2, deep], { view: 200, resolve: 200 }),
-  ...conflicts("lists with ids", [2, keyed], { view: 200 }),
+  ...conflicts("deep", [2, deep], { view: 200 }),
+  ...conflicts("lists with ids", [2, keyed], { merge: 200 }),
   ...conflicts("sets", [2, set], { merge: 200 }),
   ...conflicts("long numbers", [2, longNumbers], { view: 200 }),
   ...conflicts("texts", [3, text], { view: 200 }),

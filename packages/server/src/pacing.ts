@@ -21,6 +21,11 @@ function runWaiting(): void {
 }
 
 function nextTurn(): void {
+  // After a long step, sockets are read once more before the next one.
+  if ((spentMs ?? 0) > 4 * SLICE_MS) {
+    spentMs = SLICE_MS;
+    return void setImmediate(nextTurn);
+  }
   spentMs = undefined;
   runWaiting();
 }

@@ -124,6 +124,7 @@ export function printJsonWithin(charsMax: number, value: Json, like = ""): strin
     const inner = margin + indent;
     const next = `,${inner}`;
     if (isJsonList(part)) {
+      if (indent === "" && part.every((element) => typeof element === "number")) return add(JSON.stringify(part));
       const fits = part.every((element, at) => add(at === 0 ? `[${inner}` : next) && print(element, inner));
       return fits && add(part.length === 0 ? "[]" : `${margin}]`);
     }

@@ -75,6 +75,21 @@ const remove = (client: number): Attempt => write(client);
 const retry = (attempt: Attempt, ageMs = 100): Attempt => ({ ...attempt, isRetry: true, beganAtMs: -ageMs });
 
 describe("a round", () => {
+  it("I511: refuses only the operations whose function throws", () => {
+    const running = (client: number, apply: () => unknown): Attempt => {
+      const attempt = put(client);
+      return { ...attempt, operation: { ...attempt.operation, function: { ...WRITE, apply } as typeof WRITE } };
+    };
+    const [tooLong, mistaken] = [running(2, () => "x".repeat(2 ** 40)), running(3, () => JSON.parse(""))];
+    expect(new Key().round(put(1), tooLong, mistaken, read, put(4))).toEqual([
+      "version 1",
+      "too-large",
+      "unpatchable",
+      "has version 1",
+      "version 5",
+    ]);
+  });
+
   it("I351: applies its operations in order, each with a version of its own", () => {
     const key = new Key();
     expect(

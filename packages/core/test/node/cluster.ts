@@ -157,8 +157,8 @@ export class TestCluster {
     };
     const rng = this.#rng.fork(`${member.name}/${member.address}/${timeline.nowMs}`);
     const starter: Starter = new Starter({
-      ...this.more,
       primitives: testPrimitives,
+      ...this.more,
       clock,
       rng,
       entropy: (count) => Uint8Array.from({ length: count }, () => rng.below(256)),

@@ -24,7 +24,7 @@ interface Conflict extends Versions {
 const weightOf = ({ versions }: Versions): number => weightOfVersions(versions);
 
 /** A view names each part by its whole path, so it can be far larger than the versions. */
-export const weightOfView = (conflict: Versions): number => 8 * weightOf(conflict);
+export const weightOfView = (conflict: Versions): number => 3 * weightOf(conflict);
 
 /** A `MergeView` as JSON; undefined if there is none, or if it is too large. */
 export const VIEW: Computation<Conflict, Uint8Array | undefined> = {

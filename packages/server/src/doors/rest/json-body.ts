@@ -1,7 +1,10 @@
 /** A JSON document that a client sends: read as UTF-8 and checked by its schema. */
 import type { z } from "zod";
-import { abridged, guardedJson, limits, withoutPause, type Extent, type Steps } from "@kvorum/core";
+import { abridged, guardedJson, JSON_PIECE_BYTES, limits, withoutPause, type Extent, type Steps } from "@kvorum/core";
 import { closest } from "@kvorum/core/checks";
+import { readBody } from "../../http/body.js";
+import { withPauses } from "../../pacing.js";
+import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -26,6 +29,21 @@ export function readDocument<S extends z.ZodType>(
   most = USUAL_EXTENT,
 ): z.infer<S> {
   return checkDocument(schema, withoutPause(parsing(body, most, example)));
+}
+
+/** As `readBody`, but `done` gets what `read` makes of the body. That pauses if the body is large. */
+export function readInSteps<T>(
+  exchange: Exchange,
+  bytesMax: number,
+  read: (body: Uint8Array) => Steps<T>,
+  done: (value: T) => void,
+): void {
+  readBody(exchange, bytesMax, (body) => {
+    if (body.length <= JSON_PIECE_BYTES) return done(withoutPause(read(body)));
+    withPauses(read(body))
+      .then(done)
+      .catch((error: unknown) => exchange.caught(error));
+  });
 }
 
 export function checkDocument<S extends z.ZodType>(schema: S, document: unknown): z.infer<S> {

@@ -1,9 +1,9 @@
 /** `POST /v1/batch`: many reads and writes in one request. Each is carried out and answered as if it had come alone. */
 import { ok } from "@kvorum/core";
-import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
 import { paced } from "../../../pacing.js";
 import type { Exchange } from "../exchange.js";
+import { readInSteps } from "../json-body.js";
 import { operationsIn, refuseHeadersOfOneKey } from "../keys/operation-body.js";
 import { writeHeadersOf } from "../keys/write-headers.js";
 import { quorumsOf } from "../parameters.js";
@@ -24,8 +24,7 @@ function batch(exchange: Exchange, target: Target): void {
   const quorum = quorumsOf(exchange, query, "");
   refuseHeadersOfOneKey(request.headers);
   const headers = writeHeadersOf(request.headers, door.limits);
-  readBody(exchange, batchBytesMax, (body) => {
-    const operations = operationsIn(body);
+  readInSteps(exchange, batchBytesMax, operationsIn, (operations) => {
     if (operations.length > batchOperationsMax) {
       const detail = `a batch has at most ${batchOperationsMax} operations, not ${operations.length}`;
       throw new ProblemError("bad-parameter", detail);

@@ -6,9 +6,8 @@ import { NodeFailure } from "../../../node-failure.js";
 import { UnknownVersion } from "../../../inbox/overwritten.js";
 import { Unmerged } from "../../../inbox/resolve.js";
 import { ChangedSince, UnknownResolution } from "../../../inbox/undo.js";
-import { readBody } from "../../../http/body.js";
 import type { Exchange } from "../exchange.js";
-import { readDocument } from "../json-body.js";
+import { checkDocument, parsing, readInSteps, USUAL_EXTENT } from "../json-body.js";
 import { onlyTimeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Target } from "../target.js";
@@ -27,10 +26,15 @@ export function order<S extends z.ZodType>(
 ): void {
   const timeoutMs = onlyTimeoutOf(exchange, target);
   const by = writerOf(exchange.request.headers["kvorum-writer"]);
-  readBody(exchange, bytesMax, (body) => {
-    const asked = readDocument(schema, body);
-    work(exchange, run(keysOf(exchange, timeoutMs), asked, by), (result) => result);
-  });
+  readInSteps(
+    exchange,
+    bytesMax,
+    (body) => parsing(body, USUAL_EXTENT),
+    (document) => {
+      const asked = checkDocument(schema, document);
+      work(exchange, run(keysOf(exchange, timeoutMs), asked, by), (result) => result);
+    },
+  );
 }
 
 export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {

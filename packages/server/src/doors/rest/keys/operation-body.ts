@@ -1,8 +1,9 @@
 /** What the operations of a transaction and of a batch have in common: values as JSON, and conditions of their own. */
 import type { IncomingHttpHeaders } from "node:http";
+import type { Steps } from "@kvorum/core";
 import { z } from "zod";
 import { guessedType } from "../../../content-type.js";
-import { readDocument } from "../json-body.js";
+import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
 import { ProblemError } from "../problem.js";
 import { isContentType } from "./write-headers.js";
 
@@ -17,8 +18,8 @@ const HEADERS_OF_ONE_KEY = [
 ] as const;
 
 /** The operations are not checked here, so that an error can name the one that is wrong. */
-export function operationsIn(body: Uint8Array): readonly unknown[] {
-  return readDocument(operationsBody, body, EXAMPLE).operations;
+export function* operationsIn(body: Uint8Array): Steps<readonly unknown[]> {
+  return checkDocument(operationsBody, yield* parsing(body, USUAL_EXTENT, EXAMPLE)).operations;
 }
 
 /** A condition or an expiry in a header would be ignored. @throws ProblemError */

@@ -1,13 +1,12 @@
 /** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
 import { callersTransaction, entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
-import type { Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
+import type { Steps, Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
-import { readBody } from "../../../http/body.js";
 import { NO_ROOM_TO_READ, type Turn } from "../../../http/reading.js";
 import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
-import { checkDocument } from "../json-body.js";
+import { checkDocument, readInSteps } from "../json-body.js";
 import { operationsIn, refuseHeadersOfOneKey, valueIn } from "../keys/operation-body.js";
 import { timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
@@ -30,9 +29,9 @@ function transact(exchange: Exchange, target: Target): void {
   const maybeRetry = attemptOf(request.headers["kvorum-attempt"]) !== 1;
   const writer = writerOf(request.headers["kvorum-writer"]);
   refuseHeadersOfOneKey(request.headers);
+  const read = (body: Uint8Array): Steps<SentOperation[]> => transactionIn(body, door.limits.transactionKeysMax);
   // Base64 and JSON's escapes make values longer.
-  readBody(exchange, 2 * door.limits.clientFrameBytesMax, (body) => {
-    const operations = transactionIn(body, door.limits.transactionKeysMax);
+  readInSteps(exchange, 2 * door.limits.clientFrameBytesMax, read, (operations) => {
     authorize(exchange, operations);
     const command = callersTransaction(caller.name, { kind: "transact", operations, idempotencyKey, writer } as const);
     const run = (leftMs: number, reply: Reply<Transacted>): void =>
@@ -81,18 +80,21 @@ function inTurn(
     .catch((error: unknown) => exchange.caught(error));
 }
 
-function transactionIn(body: Uint8Array, most: number): SentOperation[] {
-  const operations = operationsIn(body);
+function* transactionIn(body: Uint8Array, most: number): Steps<SentOperation[]> {
+  const operations = yield* operationsIn(body);
   if (operations.length > most)
     throw new ProblemError("bad-parameter", `a transaction has 1-${most} operations, not ${operations.length}`);
-  return operations.map((document, index) => {
+  const checked: SentOperation[] = [];
+  for (const [index, document] of operations.entries()) {
+    yield;
     try {
-      return operationOf(checkDocument(transactionOperation, document));
+      checked.push(operationOf(checkDocument(transactionOperation, document)));
     } catch (error) {
       if (!(error instanceof ProblemError)) throw error;
       throw new ProblemError(error.problem.code, `operation ${index}: ${error.message}`);
     }
-  });
+  }
+  return checked;
 }
 
 /** `ifMatch` is the condition as it was sent, for the text of a refusal. */
