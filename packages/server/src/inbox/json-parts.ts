@@ -5,6 +5,7 @@ import {
   inSameOrder,
   isJsonList,
   isJsonObject,
+  limits,
   partsOf,
   pointerOf,
   printJson,
@@ -34,6 +35,7 @@ export class JsonParts {
   readonly #ancestors = new Map<string, Held>();
   readonly #unequal = new Map<Json, Json>();
   readonly #isNew: boolean;
+  #pathCharsLeft = 4 * limits.mergeViewBytesMax;
 
   constructor(
     readonly merge: Merge,
@@ -42,12 +44,14 @@ export class JsonParts {
   ) {
     this.#isNew = ancestor !== undefined && ancestor.value === undefined;
     for (const open of merge.open) {
+      this.#spend(open.path);
       (open.order === undefined ? this.#open : this.#openOrders).set(open.path, open);
       addWithParents(this.#aboveOpen, open.order === undefined ? parentOf(open.path) : open.path);
     }
     for (const [version, changes] of merge.changed().entries()) {
       const paths = new Set<string>();
       for (const { path, order, ancestor } of changes) {
+        this.#spend(path);
         addWithParents(paths, path);
         if (order === undefined && ancestor !== undefined) this.#ancestors.set(path, ancestor);
       }
@@ -60,8 +64,18 @@ export class JsonParts {
     return this.#node({ id: "", steps: [], rules: RulesAt.root(rules), values, result: merge.draft, ancestor });
   }
 
+  /**
+   * Each field below a long name repeats it in its path. Long paths count more, because V8 hashes them by length alone.
+   * @throws RangeError
+   */
+  #spend({ length }: string): void {
+    if ((this.#pathCharsLeft -= length * (1 + length / 4096)) < 0)
+      throw new RangeError("the paths of this value are too long for a view");
+  }
+
   #node(place: Place): Part | Group {
     const { id, values, result } = place;
+    this.#spend(id);
     const placed = placedOf(place);
     const open = this.#open.get(id);
     const ancestor = open?.ancestor ?? place.ancestor ?? this.#ancestors.get(id);
