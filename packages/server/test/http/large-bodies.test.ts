@@ -5,6 +5,7 @@ import { limits } from "@kvorum/core";
 import { systemClock } from "../../../client/src/system-clock.js";
 import { Connection } from "../../src/http/connections.js";
 import { Reservation } from "../../src/http/room.js";
+import { paced } from "../../src/pacing.js";
 import { openDoor, type Harness } from "./harness.js";
 
 const MIB = 1024 * 1024;
@@ -46,11 +47,13 @@ function ringAll(ms: number): void {
   for (const [ring, length] of new Map(timers)) if (length === ms && timers.delete(ring)) ring();
 }
 
-/** Resolves when the door has the whole body. */
+/** Resolves when the door has the whole body, and has begun with it if that is its turn. */
 async function sent(bytes: number) {
   const before = applied.mock.calls.length;
   const answer = door.ask("POST", "/v1/batch", { body: bodyOf(bytes), headers });
   await vi.waitFor(() => expect(applied.mock.calls).toHaveLength(before + 1), PATIENCE);
+  // Paced steps run in order, and such a body takes fewer than these.
+  for (let step = 0; step < 50; step++) await paced(() => {});
   return { answer };
 }
 
