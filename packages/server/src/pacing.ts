@@ -30,6 +30,8 @@ function nextTurn(): void {
   runWaiting();
 }
 
+export const hasPacedWork = (): boolean => waiting.length > 0;
+
 /** Runs `step` at once if this turn has time left, and else in a later one. Steps run in the order of the calls. */
 export function paced<T>(step: () => T | Promise<T>): Promise<T> {
   return new Promise((resolve) => {

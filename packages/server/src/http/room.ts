@@ -17,6 +17,8 @@ export class Room {
   constructor(
     readonly bytesMax: number,
     readonly clock: Clock,
+    /** Whether requests wait for this node's processor. Letting more in would then only fill the heap. */
+    readonly isWorking = (): boolean => false,
   ) {}
 
   /** In a later turn: reads of the node's own disk may end at once, and no answer would leave until all were collected. */
@@ -108,9 +110,13 @@ export class Reservation {
     this.#bytes = bytes;
     if (bytes <= SMALL_BYTES) return void room.large.delete(this);
     room.large.add(this);
-    this.#cancel ??= room.clock.after(RESERVED_MS, () => {
-      this.#hasLapsed = true;
-      this.keep(this.#keptBytes);
-    });
+    this.#cancel ??= room.clock.after(RESERVED_MS, () => this.#lapse());
+  }
+
+  #lapse(): void {
+    const { room } = this;
+    if (room.isWorking()) return void (this.#cancel = room.clock.after(RESERVED_MS, () => this.#lapse()));
+    this.#hasLapsed = true;
+    this.keep(this.#keptBytes);
   }
 }

@@ -24,6 +24,8 @@ export interface HttpServerOptions {
   readonly faults?: Faults;
   /** Writes a line to the log for each request. */
   readonly logsRequests?: boolean;
+  /** While this says so, large bodies keep their turns. */
+  readonly isWorking?: () => boolean;
   /** Puts TLS before a listener; undefined for HTTP without it. */
   readonly secure?: ((server: Server) => void) | undefined;
   /**
@@ -56,7 +58,7 @@ export class HttpServer {
     const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
     const groups = new RequestGroups();
     const reads = new ReadRoom(limits.httpReadsBytesMax, clock);
-    const bodies = new Room(limits.httpBodiesBytesMax, clock);
+    const bodies = new Room(limits.httpBodiesBytesMax, clock, options.isWorking);
     this.context = { clock, metrics, limits, connections, reads, bodies, groups, origins, log, faults, logsRequests };
     this.#secure = options.secure;
   }

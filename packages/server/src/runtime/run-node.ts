@@ -54,6 +54,7 @@ import { Obstacles } from "../transport/obstacles.js";
 import { secureServer } from "../tls/secure-server.js";
 import { TcpNetwork } from "../transport/tcp-network.js";
 import { version } from "../version.js";
+import { hasPacedWork } from "../pacing.js";
 import { workerProgram } from "../workers/program.js";
 import { createWorkers } from "../workers/worker.js";
 import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
@@ -204,6 +205,7 @@ async function startOn(
   });
   const server = new HttpServer({
     ...{ clock: systemClock, metrics, log, faults, logsRequests: config.logLevel === "debug" },
+    isWorking: hasPacedWork,
     secure: certificates && ((listener) => secureServer(listener, certificates, new Obstacles(log, systemClock))),
     origins: {
       hosts: hostsOf(config),

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { limits } from "@kvorum/core";
 import { systemClock } from "../../../client/src/system-clock.js";
 import { Connection } from "../../src/http/connections.js";
-import { Reservation } from "../../src/http/room.js";
+import { Reservation, Room } from "../../src/http/room.js";
 import { paced } from "../../src/pacing.js";
 import { openDoor, type Harness } from "./harness.js";
 
@@ -100,4 +100,16 @@ test("a batch whose client has left while it waited is not carried out", async (
   answerAll();
   await Promise.all([first.answer, last.answer]);
   expect(door.node.puts).toHaveLength(2);
+});
+
+test("a body keeps its turn while the node is still working", () => {
+  let isWorking = true;
+  const after = (ms: number, ring: () => void) => (timers.set(ring, ms), () => {});
+  const room = new Room(MIB, { ...systemClock, after }, () => isWorking);
+  new Reservation(room, { wantedBytes: () => MIB, decided: () => {} }).apply(0);
+  ringAll(2_000);
+  expect(room.bytes).toBe(MIB);
+  isWorking = false;
+  ringAll(2_000);
+  expect(room.bytes).toBe(0);
 });
