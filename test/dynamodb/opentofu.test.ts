@@ -1,9 +1,10 @@
 // tier: more
 /** OpenTofu, with Amazon's unchanged provider, manages a table on a cluster that checks signatures. */
-import { execFile } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { execFile, spawn } from "node:child_process";
+import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
@@ -90,6 +91,18 @@ resource "aws_dynamodb_table" "orders" {
 }
 `;
 
+/** Returns the value of TF_REATTACH_PROVIDERS. OpenTofu would otherwise hash the provider for each command, and start it several times. */
+async function startProvider(plugins: string, env: NodeJS.ProcessEnv): Promise<string> {
+  const file = (await readdir(plugins, { recursive: true })).find((path) => /terraform-provider-aws[^/]*$/.test(path));
+  const provider = spawn(join(plugins, String(file)), ["-debug"], { env, stdio: ["ignore", "pipe", "ignore"] });
+  onTestFinished(() => void provider.kill("SIGKILL"));
+  for await (const line of createInterface(provider.stdout)) {
+    const [, value] = /TF_REATTACH_PROVIDERS='(.*)'/.exec(line) ?? [];
+    if (value !== undefined) return value;
+  }
+  throw new Error("the provider has ended without telling its address");
+}
+
 test("I541: applies a table with recovery and encryption twice, and the second plan is empty", async (context) => {
   const [program, provider] = [installed("tofu", context), installed("terraform-provider-aws", context)];
   const { dynamodb: endpoint, http } = cluster().node(0);
@@ -103,10 +116,12 @@ test("I541: applies a table with recovery and encryption twice, and the second p
   const folder = await mkdtemp(join(tmpdir(), "kvorum-tofu-"));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   onTestFinished(() => client.destroy());
-  const env = {
+  const common = {
+    ...{ TMPDIR: folder, GOGC: "400", TF_LOG_SDK: "off" },
     ...{ HOME: folder, AWS_EC2_METADATA_DISABLED: "true", AWS_ENDPOINT_URL: endpoint, CHECKPOINT_DISABLE: "1" },
     ...{ AWS_ACCESS_KEY_ID: credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey },
   };
+  const env = { ...common, TF_REATTACH_PROVIDERS: await startProvider(provider, common) };
   const tofu = (...args: string[]) => promisify(execFile)(program, [...args, "-no-color"], { cwd: folder, env });
   const configure = (settings: string, ...indexed: string[]) =>
     writeFile(join(folder, "main.tf"), configuration(endpoint, settings, indexed));
@@ -120,7 +135,7 @@ test("I541: applies a table with recovery and encryption twice, and the second p
   const { TimeToLiveDescription } = await client.describeTimeToLive({ TableName: "orders" });
   expect(TimeToLiveDescription).toEqual({ TimeToLiveStatus: "ENABLED", AttributeName: "expires" });
 
-  // Each run of the provider takes seconds of processor time, so only the long run goes on.
+  // Each command takes seconds of processor time, so only the long run goes on.
   if (count(0, 1) === 0) return;
   for (const settings of [CHANGED, SWITCHED_OFF]) {
     await configure(settings, "customer", "city");
