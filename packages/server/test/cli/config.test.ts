@@ -108,6 +108,8 @@ describe("the configuration of a node", () => {
       "log-format": "json",
       "log-level": "warn",
       "change-zone": true,
+      "dynamodb-provided": "encryption,recovery",
+      "dynamodb-account": "012345678901",
     };
     expect(Object.keys(values).toSorted()).toEqual([...settingNames].toSorted());
     const byFlags = resolve(values).config;
