@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
@@ -31,7 +31,7 @@ export async function carryNeeded(workspace, modules) {
 /** Copies a built package, with `changes` to its manifest. */
 export async function copyPackage(workspace, to, changes = {}) {
   const { folder, manifest } = workspace;
-  const filter = (path) => basename(path) !== ".tsbuildinfo";
+  const filter = (path) => basename(path) !== ".tsbuildinfo" && !manifest.files.includes(`!${relative(folder, path)}`);
   for (const part of manifest.files.filter((name) => !name.startsWith("!"))) {
     cpSync(join(folder, part), join(to, part), { recursive: true, filter });
   }

@@ -15,7 +15,7 @@ export const published = workspaces.filter(({ manifest }) => manifest.private !=
 export const tarballOf = ({ name, version }) => `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
 
 /** Writes a package into the folder `to` as users get it: it carries our other packages, and depends on what these need. */
-async function assemble(workspace, to) {
+export async function assemble(workspace, to) {
   const { folder, manifest } = workspace;
   const carried = neededBy(workspace).map((each) => each.manifest);
   const dependencies = Object.assign({}, ...[...carried, manifest].map((each) => each.dependencies));

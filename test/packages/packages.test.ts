@@ -135,10 +135,27 @@ describe.runIf(isLong)("from a git URL", { timeout }, () => {
   });
 });
 
+/** What `npm run pack` packs, without sources and their maps. npm's time grows with the number of files, and it is much slower than tar. */
+async function packQuickly(): Promise<void> {
+  const program = `import { assemble, published } from "./release/pack.mjs";
+    for (const each of published) await assemble(each, [process.argv[1], each.manifest.name, "package"].join("/"));`;
+  await run(root, process.execPath, "--input-type=module", "--eval", program, work);
+  for (const [name, file] of Object.entries({ kvorum: "kvorum", "@kvorum/client": "kvorum-client" }))
+    await run(
+      join(work, name),
+      "tar",
+      "--exclude=src",
+      "--exclude=*.map",
+      "-czf",
+      join(work, `${file}-${version}.tgz`),
+      "package",
+    );
+}
+
 describe("from a tarball", { timeout }, () => {
   const kvorum = join(work, `kvorum-${version}.tgz`);
   const client = join(work, `kvorum-client-${version}.tgz`);
-  beforeAll(() => run(root, "npm", "run", "pack", "--", work));
+  beforeAll(() => (isLong ? run(root, "npm", "run", "pack", "--", work) : packQuickly()), timeout);
 
   it("kvorum works alone, and shares its classes and types with a client beside it", async () => {
     const project = await projectWith(kvorum, ...LIBRARIES);
