@@ -2,7 +2,7 @@
  * Exports for the other packages of Kvorum: the peer protocol on Node.js, and the client that works with bytes. Not for users: it may
  * change in any release.
  */
-export { PlainStore, type Access } from "./adapters/plain-store.js";
+export { PlainStore } from "./adapters/plain-store.js";
 export { warnOfUnknown } from "./buckets/known-options.js";
 export { checkOptions } from "./buckets/option-check.js";
 export type { ClientOptions } from "./client-session.js";

@@ -1,7 +1,7 @@
 /** `@kvorum/client/keyv`: a store for Keyv 5 and 6 (docs/guide/adapters.md). */
 import { createHash } from "node:crypto";
 import { EventEmitter } from "node:events";
-import { PlainStore, type Access } from "@kvorum/client/internal";
+import { PlainStore } from "@kvorum/client/internal";
 import type { Stored } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
 import { draftOf, valueIn } from "./adapters/keyv-values.js";
@@ -50,6 +50,8 @@ export class KeyvKvorum extends EventEmitter {
 
   get opts(): Record<string, unknown> {
     this.#version ??= 5;
+    // Keyv 5 skips its hooks for a store with this method, and up to 5.5.0 also the namespace. Its single calls are paced just the same.
+    if (this.#version === 5) Object.assign(this, { setMany: undefined });
     return this.#opts;
   }
 
@@ -77,7 +79,7 @@ export class KeyvKvorum extends EventEmitter {
   }
 
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
-    return this.#store.each(keys, async (key, access) => (await this.#get(key, access)) !== undefined);
+    return this.#store.each(keys, async (key) => (await this.#get(key)) !== undefined);
   }
 
   /** `time`: the `ttl` of Keyv 5, or the `expires` of Keyv 6. */
@@ -121,19 +123,18 @@ export class KeyvKvorum extends EventEmitter {
     await this.#store.finish();
   }
 
-  readonly #get = async (key: string, access: Access = this.#store): Promise<unknown> =>
-    valueIn(await access.get(this.#keyOf(key)));
+  readonly #get = async (key: string): Promise<unknown> => valueIn(await this.#store.get(this.#keyOf(key)));
 
-  readonly #set = async ({ key, value, ttl, expires }: Entry, access: Access = this.#store): Promise<true> => {
+  readonly #set = async ({ key, value, ttl, expires }: Entry): Promise<true> => {
     const ttlMs = typeof expires === "number" ? expires - Date.now() : Number(ttl) || undefined;
     const name = this.#keyOf(key);
-    await access.write(name, draftOf(value, ttlMs, this.#isBare(name) ? markOf(this.namespace) : ""));
+    await this.#store.write(name, draftOf(value, ttlMs, this.#isBare(name) ? markOf(this.namespace) : ""));
     return true;
   };
 
-  readonly #delete = async (key: string, access: Access = this.#store): Promise<boolean> => {
+  readonly #delete = async (key: string): Promise<boolean> => {
     let last: Stored | undefined;
-    await access.write(this.#keyOf(key), (old) => void (last = old));
+    await this.#store.write(this.#keyOf(key), (old) => void (last = old));
     return valueIn(last) !== undefined;
   };
 

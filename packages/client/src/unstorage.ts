@@ -1,5 +1,5 @@
 /** `@kvorum/client/unstorage`: a driver for unstorage (docs/guide/adapters.md). */
-import { PlainStore, type Access } from "@kvorum/client/internal";
+import { PlainStore } from "@kvorum/client/internal";
 import type { Driver } from "unstorage";
 import { lasting } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
@@ -26,22 +26,21 @@ export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverO
   const prefix = options.base ? `${options.base.replace(/:$/, "")}:` : "";
   // Against its types, unstorage passes no base for a whole mount.
   const under = (base: string | undefined): string => prefix + (base ?? "");
-  const get = async (key: string, access: Access = store): Promise<Buffer | null> => {
-    const found = await access.get(prefix + key);
+  const get = async (key: string): Promise<Buffer | null> => {
+    const found = await store.get(prefix + key);
     return found === undefined ? null : Buffer.from(found.value);
   };
-  const getText = async (key: string, access?: Access): Promise<string | null> =>
-    (await get(key, access))?.toString() ?? null;
-  const set = async ({ key, value, options: own }: Item, access: Access = store): Promise<void> =>
-    access.write(prefix + key, { value: bytesOf(value), contentType, ...lasting(own?.ttl ?? options.ttl) });
+  const getText = async (key: string): Promise<string | null> => (await get(key))?.toString() ?? null;
+  const set = async ({ key, value, options: own }: Item): Promise<void> =>
+    store.write(prefix + key, { value: bytesOf(value), contentType, ...lasting(own?.ttl ?? options.ttl) });
   return {
     name: "kvorum",
     flags: { ttl: true },
     options,
     hasItem: async (key) => (await store.get(prefix + key)) !== undefined,
-    getItem: (key) => getText(key),
-    getItems: (items) => store.each(items, async ({ key }, access) => ({ key, value: await getText(key, access) })),
-    getItemRaw: (key) => get(key),
+    getItem: getText,
+    getItems: (items) => store.each(items, async ({ key }) => ({ key, value: await getText(key) })),
+    getItemRaw: get,
     setItem: (key, value, own) => set({ key, value, options: own }),
     setItems: async (items) => void (await store.each(items, set)),
     setItemRaw: (key, value: unknown, own) => set({ key, value, options: own }),

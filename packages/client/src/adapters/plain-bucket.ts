@@ -63,7 +63,7 @@ export class PlainBucket {
       : new Bucket(name, transport, options, advice);
   }
 
-  /** The same bucket for one call with many keys, which limits the bytes in flight. */
+  /** The same bucket for many calls at once, which limits the bytes in flight. */
   paced(): PlainBucket {
     const { name, transport, options, kinds } = this.#registers;
     return new PlainBucket(new Registers(name, new PacedTransport(transport), options, kinds), this.isConsistent);

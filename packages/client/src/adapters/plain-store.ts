@@ -2,20 +2,15 @@
  * A bucket of either kind as other libraries expect a store: a key has one value, and its calls take effect in their order.
  * The adapters import it by the package's name. A project may hold two copies of the client, and only so do they get the one whose errors they meet.
  */
-import { sharedLimits } from "@kvorum/core/client";
 import { at, errorAt } from "../buckets/error-at.js";
-import { inLanes } from "../buckets/lanes.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { shownKey } from "../key.js";
 import { untilAnswered } from "../passing.js";
 import { warn } from "../warnings.js";
+import { Burst, type Pace } from "./burst.js";
 import type { Change, Stored } from "./changes.js";
 import { clientFrom, type AdapterOptions } from "./client-source.js";
 import { PlainBucket, storedOf } from "./plain-bucket.js";
-
-/** The calls for one key. */
-export type Access = Pick<PlainStore, "get" | "write">;
-type Via = (opened: PlainBucket) => PlainBucket;
 
 /** The writes of a key that share their requests. One round runs, and at most one waits for it. */
 interface Round {
@@ -32,6 +27,7 @@ const PAGE_KEYS = 1_000;
 export class PlainStore {
   readonly #name: string;
   #opening: Promise<PlainBucket> | undefined;
+  #burst: Burst | undefined;
   /** The last round of each key that is being written. */
   readonly #rounds = new Map<string, Round>();
   readonly #watches = new Set<AbortController>();
@@ -47,40 +43,24 @@ export class PlainStore {
     Promise.resolve(options.client).catch(() => {});
   }
 
-  async get(key: string, via?: Via): Promise<Stored | undefined> {
+  async get(key: string): Promise<Stored | undefined> {
     await this.#rounds.get(key)?.ended;
-    return this.#use((opened) => opened.get(key), via);
+    return this.#inBurst((opened) => opened.get(key));
   }
 
-  async write(key: string, change: Change, via?: Via): Promise<void> {
+  async write(key: string, change: Change): Promise<void> {
     const last = this.#rounds.get(key);
-    const round = last?.hasBegun === false ? last : this.#roundAfter(last, key, via);
+    const round = last?.hasBegun === false ? last : this.#roundAfter(last, key);
     const place = round.changes.push(change) - 1;
     const { errors } = await at(shownKey(this.#name, key), round.written);
     if (errors.has(place)) throw errorAt(shownKey(this.#name, key), errors.get(place));
   }
 
-  /**
-   * Runs `work` for each item, so many at a time that none times out while it waits. Rejects with the first error, when no request runs any more.
-   * An invalid item stops no other. A failure of the cluster does, or each few hundred items would use up a timeout.
-   */
-  async each<T, R>(items: readonly T[], work: (item: T, access: Access) => Promise<R>): Promise<R[]> {
-    const paced = new Map<PlainBucket, PlainBucket>();
-    const via: Via = (opened) => paced.get(opened) ?? (paced.set(opened, opened.paced()).get(opened) as PlainBucket);
-    const access: Access = { get: (key) => this.get(key, via), write: (key, change) => this.write(key, change, via) };
-    const errors: unknown[] = [];
-    let hasStopped = false;
-    const results = await inLanes([...items], sharedLimits.clientBatchInFlightMax, async (item) => {
-      try {
-        if (!hasStopped) return await work(item, access);
-      } catch (error) {
-        errors.push(error);
-        hasStopped ||= error instanceof KvorumError && !(error instanceof ValidationError);
-      }
-      return undefined;
-    });
-    if (errors.length > 0) throw errors[0];
-    return results as R[];
+  /** Runs `work` for all items. Rejects with the first error, but only when no request runs any more. */
+  async each<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
+    const results = items.map((item) => work(item));
+    await Promise.allSettled(results);
+    return Promise.all(results);
   }
 
   async *keys(prefix: string): AsyncGenerator<string> {
@@ -151,10 +131,10 @@ export class PlainStore {
     return Promise.all([...this.#rounds.values()].map(({ ended }) => ended));
   }
 
-  #roundAfter(last: Round | undefined, key: string, via: Via | undefined): Round {
+  #roundAfter(last: Round | undefined, key: string): Round {
     const written = Promise.resolve(last?.ended).then(() => {
       round.hasBegun = true;
-      return this.#use((opened) => opened.write(key, round.changes), via);
+      return this.#inBurst((opened) => opened.write(key, round.changes));
     });
     const forget = (): unknown => this.#rounds.get(key) === round && this.#rounds.delete(key);
     const round: Round = { changes: [], hasBegun: false, written, ended: written.then(forget, forget) };
@@ -162,18 +142,23 @@ export class PlainStore {
     return round;
   }
 
+  #inBurst<T>(work: (opened: PlainBucket) => Promise<T>): Promise<T> {
+    if (this.#burst === undefined) process.nextTick(() => (this.#burst = undefined));
+    return (this.#burst ??= new Burst()).run((pace) => this.#use(work, pace));
+  }
+
   /** A bucket that is empty, or was deleted, can change its kind. It then refuses `work`, which is repeated for the new kind. */
-  async #use<T>(work: (opened: PlainBucket) => Promise<T>, via?: Via): Promise<T> {
+  async #use<T>(work: (opened: PlainBucket) => Promise<T>, pace?: Pace): Promise<T> {
     const opening = this.#open();
     const opened = await opening;
     try {
-      return await work(via?.(opened) ?? opened);
+      return await work(pace?.(opened) ?? opened);
     } catch (error) {
       const isRefused = error instanceof KvorumError && error.effect === "none";
       if (!isRefused || (error.code !== "kind-fixed" && !(error instanceof ValidationError))) throw error;
       if (this.#opening === opening) this.#opening = undefined;
       if ((await this.#open()).isConsistent === opened.isConsistent) throw error;
-      return this.#use(work, via);
+      return this.#use(work, pace);
     }
   }
 

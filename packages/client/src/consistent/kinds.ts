@@ -52,6 +52,7 @@ export class ConsistentKinds {
     const options = {
       r: "quorum",
       sloppy: false,
+      isNextStep: true,
       timeoutMs: deadline.left("read"),
       signal: deadline.ends.signal,
     } as const;

@@ -55,6 +55,7 @@ const keyv =
     // Without serialization, Keyv 5 keeps an expiry of NaN, on which its own `get` and `has` disagree.
     const time = version === 5 && "serialize" in form ? () => pick(...TIMES, 0) : ttl;
     return {
+      hook: async () => version === 5 && cache.hooks.addHandler("preSet", (data) => (data.ttl = 1_750)),
       restart: async () => void (cache = open()),
       set: () => cache.set(key(), value(), time()),
       setMany: () => cache.setMany(some(pick, () => ({ key: key(), value: value(), ttl: time() }))),
