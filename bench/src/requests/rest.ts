@@ -30,7 +30,9 @@ class Bucket {
   /** `path` has `@` for the bucket's name. */
   step(method: string, path: string, sent?: string | object, headers: Record<string, string> = {}): Step {
     const body = sent === undefined ? null : Buffer.from(typeof sent === "string" ? sent : JSON.stringify(sent));
-    return () => send(this.#url(path), { method, body, headers });
+    // What curl sends by default. The node then looks whether a value is JSON.
+    const type = "application/x-www-form-urlencoded";
+    return () => send(this.#url(path), { method, body, headers: { "Content-Type": type, ...headers } });
   }
 
   async must(...request: Parameters<Bucket["step"]>): Promise<void> {
@@ -170,7 +172,7 @@ export const restCases: readonly RequestCase[] = [
   ...conflicts("long lists", [9, numbers], { view: 200 }),
   ...conflicts("control characters", [9, controls], { read: 300, list: 200 }),
   ...conflicts("wide", [256, wide, 1 / 32], { view: 200 }),
-  ...conflicts("1 kB of other fields each", [256, disjoint, 1 / 1000], { put: 204, merge: 200 }),
+  ...conflicts("1 kB of other fields each", [256, disjoint, 1 / 1000], { put: 204 }),
   request("previews: 100 values", 200, async (b, bytes) => {
     await b.siblings(1, wide, bytes);
     return b.step("POST", "buckets/@/previews", { keys: Array.from({ length: 100 }, () => "k") });

@@ -27,7 +27,8 @@ export function compute<Input, Result>(
   done: (outcome: Outcome<Result>) => void,
 ): (() => void) | undefined {
   if (isOffloaded(primitives, computation.weightOf(input))) return primitives.offload?.(computation, input, done);
-  return void done(computedHere(primitives, computation, input));
+  done(computedHere(primitives, computation, input));
+  return undefined;
 }
 
 export function computedHere<Input, Result>(

@@ -162,7 +162,10 @@ test("an update that decides one conflict of an item leaves the other in the inb
   expect((await tables.call("GetItem", at("carts", "a")))["Item"]).toEqual({ pk: S("a"), a: N(3), b: N(2) });
   const { story, merge } = await tables.wait(showConflict(keys, name));
   const items = story.versions.map(({ value }) => JSON.parse(Buffer.from(value).toString()) as object);
-  expect([items, JSON.parse(String(merge)).questions]).toEqual([[1, 2].map((b) => ({ pk: S("a"), a: N(3), b: N(b) })), 1]);
+  expect([items, JSON.parse(String(merge)).questions]).toEqual([
+    [1, 2].map((b) => ({ pk: S("a"), a: N(3), b: N(b) })),
+    1,
+  ]);
   await update("SET b = :v", 4, "n2");
   cluster.timeline.run(1_000);
   expect(await tables.wait(countOpen(keys))).toBe(0);

@@ -23,7 +23,10 @@ export function checkPatch(
   reply: Reply<undefined>,
 ): (() => void) | undefined {
   const problem = patch.type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined;
-  if (problem !== undefined) return void reply(fail("bad-parameter", problem));
+  if (problem !== undefined) {
+    reply(fail("bad-parameter", problem));
+    return undefined;
+  }
   return compute(primitives, CHECK_PATCH, { patch, bucket: { name, rules: bucket.merge ?? {} } }, reply);
 }
 

@@ -4,7 +4,8 @@ import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
 import type { DoorContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
-import { pageJson } from "./page-json.js";
+import { NodeFailure } from "../../../node-failure.js";
+import { mergedFields, pageJson } from "./page-json.js";
 import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { previewsOf } from "./previews.js";
 import { ProblemError, Denial } from "../problem.js";
@@ -48,7 +49,7 @@ function entries(exchange: Exchange, bucket: string, query: Query): void {
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => exchange.sendPieces(200, pageJson(door.primitives, "entries", listed, isMerged(door, bucket))),
+    (listed) => answerPage(exchange, bucket, "entries", listed),
   );
 }
 
@@ -66,12 +67,17 @@ function range(exchange: Exchange, target: Target): void {
   const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => exchange.sendPieces(200, pageJson(door.primitives, "items", listed, isMerged(door, bucket))),
+    (listed) => answerPage(exchange, bucket, "items", listed),
   );
 }
 
-function isMerged({ tables }: DoorContext, bucket: string): boolean {
-  return tables?.catalogue.ofBucket(bucket)?.isAvailable === true;
+function answerPage(exchange: Exchange, bucket: string, name: "items" | "entries", page: ItemPage): void {
+  const { primitives, tables } = exchange.door;
+  const send = (merged?: readonly string[]): void => exchange.sendPieces(200, pageJson(primitives, name, page, merged));
+  if (tables?.catalogue.ofBucket(bucket)?.isAvailable !== true) return send();
+  mergedFields(primitives, page)
+    .then(send)
+    .catch((error: unknown) => (error instanceof NodeFailure ? exchange.fail(error.problem) : exchange.caught(error)));
 }
 
 function optionsOf({ id, caller, connection }: Exchange, timeoutMs: number): RequestOptions {

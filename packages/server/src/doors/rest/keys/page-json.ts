@@ -8,26 +8,27 @@ import {
   formatDot,
   stampMs,
   versionsOf,
-  type Got,
   type ItemPage,
   type Primitives,
   type Sibling,
 } from "@kvorum/core";
 import { contextText, siblingsOf } from "./envelope.js";
-import { merged, stateIn } from "../../../dynamodb/items/merging.js";
+import { MERGE_ITEM } from "../../../dynamodb/items/computations.js";
+import { computed } from "../../../pacing.js";
+import { stateIn } from "../../../dynamodb/items/merging.js";
 import type { Pieces } from "../../../json-pieces.js";
 import { valueDocument } from "../../../value-document.js";
 
-/** Only `entries` name their keys. `isMerged`: they are the items of an available table. */
+/** Only `entries` name their keys. `merged`: for an available table, its {@link mergedFields}. */
 export function* pageJson(
   primitives: Primitives,
   name: "items" | "entries",
   { items, cursor }: ItemPage,
-  isMerged = false,
+  merged: readonly string[] = [],
 ): Pieces {
   yield `{"${name}":[`;
   for (const [at, { key, sort, got }] of items.entries()) {
-    const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}${isMerged ? mergedField(primitives, got) : ""}`;
+    const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}${merged[at] ?? ""}`;
     const version = field("context", contextText(got.context)) + field("etag", got.version && entityTag(got.version));
     yield `${start}${field("sort", sort)}${version}"siblings":[`;
     for (const [place, sibling] of siblingsOf(primitives, got).entries())
@@ -38,11 +39,15 @@ export function* pageJson(
 }
 
 /** What SDKs see of several versions. The siblings do not tell: they lack deletes and change records. */
-function mergedField(primitives: Primitives, got: Got): string {
-  const versions = versionsOf(stateIn(primitives, got));
-  if (versions.length < 2) return "";
-  const { bytes } = merged(primitives, versions);
-  return `"merged":${bytes === undefined ? "null" : valueDocument(bytes).value},`;
+export async function mergedFields(primitives: Primitives, { items }: ItemPage): Promise<string[]> {
+  const fields: string[] = [];
+  for (const [at, { got }] of items.entries()) {
+    const versions = versionsOf(stateIn(primitives, got));
+    if (versions.length < 2) continue;
+    const { bytes } = await computed(primitives, MERGE_ITEM, { versions });
+    fields[at] = `"merged":${bytes === undefined ? "null" : valueDocument(bytes).value},`;
+  }
+  return fields;
 }
 
 function siblingJson({ value, contentType, dot, stamp, expiresAtMs, clock, origin }: Sibling): string {
