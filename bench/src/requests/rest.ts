@@ -32,7 +32,8 @@ class Bucket {
     const body = sent === undefined ? null : Buffer.from(typeof sent === "string" ? sent : JSON.stringify(sent));
     // What curl sends by default. The node then looks whether a value is JSON.
     const type = "application/x-www-form-urlencoded";
-    return () => send(this.#url(path), { method, body, headers: { "Content-Type": type, ...headers } });
+    return () =>
+      send(this.#url(path), { method, body, headers: { "Content-Type": type, "User-Agent": "curl/8", ...headers } });
   }
 
   async must(...request: Parameters<Bucket["step"]>): Promise<void> {
