@@ -37,7 +37,12 @@ export async function copyPackage(workspace, to, changes = {}) {
   }
   // No other package carries `kvorum`.
   const exports = manifest.name === "kvorum" ? manifest.exports : await writeSharedEntries(workspace, to);
-  writeFileSync(join(to, "package.json"), `${JSON.stringify({ ...manifest, exports, ...changes }, null, 2)}\n`);
+  // TypeScript takes two copies for different packages if only one has its peers beside it. `peerDependenciesMeta` still names them, as optional.
+  const peerDependencies = manifest.name === "kvorum" ? manifest.peerDependencies : undefined;
+  writeFileSync(
+    join(to, "package.json"),
+    `${JSON.stringify({ ...manifest, exports, peerDependencies, ...changes }, null, 2)}\n`,
+  );
 }
 
 /**
