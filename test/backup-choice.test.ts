@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { chmod, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { isLong } from "../packages/core/test/counts.js";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
@@ -91,7 +92,7 @@ it("a partial backup exits with 6, and its rehearsal counts every key", async ()
   expect(await readdir(path("tmp"))).toEqual([]);
 });
 
-it("a rehearsal leaves nothing after Ctrl-C, and removes what a killed one left", async () => {
+it.runIf(isLong)("a rehearsal leaves nothing after Ctrl-C, and removes what a killed one left", async () => {
   for (const signal of ["SIGKILL", "SIGINT"] as const) {
     const child = spawnKvorum(["restore", "--from", path("place"), "--rehearse"], { env: { TMPDIR: path("tmp") } });
     child.stderr.on("data", (said: Buffer) => said.includes("checking n1") && child.kill(signal));

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutObjectLockConfigurationCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeEach, expect, it } from "vitest";
-import { count } from "../packages/core/test/counts.js";
+import { count, isLong } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
@@ -159,6 +159,7 @@ it("brings back every acknowledged write of the moment, and nothing deleted", as
   });
   await expectValues("traffic", { ...all(second.kept, (key) => key), ...all(second.deleted, () => undefined) });
 
+  if (!isLong) return;
   await loseAndRestore("earlier", "one by one", "--at", new Date(second.report.at - 1).toISOString());
   await expectValues(
     "b",

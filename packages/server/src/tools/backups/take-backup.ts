@@ -1,5 +1,5 @@
 /**
- * One backup of a running cluster. All members take their snapshots at the same time, and send only files that the place
+ * One backup of a running cluster. All members take their snapshots at one moment, and send only files that the place
  * does not hold. The catalogue is written last, so an interrupted backup does not count as a backup.
  */
 import { randomInt } from "node:crypto";
