@@ -43,9 +43,17 @@ function list(exchange: Exchange, { query }: Target): void {
         .filter(({ name }) => exchange.caller.may("list", name))
         // A table that was just deleted may still be counted.
         .filter(({ name }) => !isTableBucket(name) || door.tables?.catalogue.ofBucket(name) !== undefined)
-        .map(({ partial: _, ...bucket }) => {
-          const { consistency, ordered } = door.node.bucketConfig(bucket.name);
-          return { ...bucket, consistency, ordered, table: door.tables?.catalogue.ofBucket(bucket.name)?.name };
+        .map(({ name, keys, total, estimated }) => {
+          const { consistency, ordered } = door.node.bucketConfig(name);
+          return {
+            name,
+            keys,
+            total,
+            estimated,
+            consistency,
+            ordered,
+            table: door.tables?.catalogue.ofBucket(name)?.name,
+          };
         });
       const partial = all[0]?.partial;
       if (partial && buckets.length === 0) exchange.fail(unknownList("buckets").failure);
