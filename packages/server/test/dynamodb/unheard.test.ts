@@ -103,6 +103,7 @@ describe("a member that was down during changes, and starts alone", () => {
     missed = (await made.json()) as typeof missed;
     await Promise.all([doors.stop(0), doors.stop(1)]);
     await doors.start(2);
+    await eventually(async () => expect((await doors.rest("GET", "/health/ready", undefined, 2)).status).toBe(200));
     await eventually(async () =>
       expect(await (await doors.rest("GET", "/v1/cluster", undefined, 2)).text()).toMatch(/"down".*"down"/),
     );
@@ -138,7 +139,9 @@ describe("a member that was down during changes, and starts alone", () => {
     for (const command of ["buckets", "token list"])
       expect(await kvorum(command)).toMatchObject({ exit: 0, err: expect.stringContaining("may lack entries") });
     for (const command of ["conflicts", "bucket seats"]) expect(await kvorum(command)).toMatchObject({ exit: 1 });
-    for (const command of ["bucket carts", "get carts ada --r 1", "explain carts ada"])
-      expect(await kvorum(command)).toMatchObject({ exit: 0 });
+    for (const command of ["bucket carts", "get carts ada --r 1", "explain carts ada"]) {
+      const { exit, err } = await kvorum(command);
+      expect(exit, `${command}: ${err}`).toBe(0);
+    }
   });
 });
