@@ -7,7 +7,7 @@ export function mayMissWrites(owners: readonly string[], hasAnswered: (owner: st
 }
 
 export function unknownList(what: string): ReturnType<typeof fail> {
-  const detail = `too few members have answered to tell whether there are ${what}; start those that are down, or ask another`;
+  const detail = `too few members have answered to tell whether there are ${what}; start those that are down, and let them count their keys, or ask another`;
   return fail("quorum-not-met", detail);
 }
 

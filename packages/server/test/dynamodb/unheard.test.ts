@@ -124,6 +124,15 @@ describe("a member that was down during changes, and starts alone", () => {
     });
   });
 
+  test("I520: cannot tell at an item of a batch, and serves its other operations", async () => {
+    const operations = [
+      { op: "get", bucket: "seats", key: "row", sort: "a" },
+      { op: "get", bucket: "carts", key: "ada" },
+    ];
+    const answer = await doors.rest("POST", "/v1/batch?r=1", { operations }, 2);
+    expect(await answer.json()).toMatchObject({ results: [{ status: 503 }, { status: 200 }] });
+  });
+
   test("I520: calls no new token invalid", async () => {
     const statusWith = async (token: string): Promise<number> =>
       (await fetch(`${url()}/v1/kv/carts/ada`, { headers: { authorization: `Bearer ${token}` } })).status;

@@ -21,6 +21,10 @@ export interface OverviewOptions {
   readonly configured: () => readonly string[];
 }
 
+/** How often a list looks whether this node has counted its keys, and for how long at most. */
+const COUNT_POLL_MS = 20;
+const COUNT_WAIT_MS = 1_000;
+
 export class Overview {
   readonly #options: OverviewOptions;
 
@@ -34,7 +38,7 @@ export class Overview {
    */
   listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void {
     const { configured, membership, placements } = this.#options;
-    this.#askAll({ kind: "inventory" }, timeoutMs, (replies) => {
+    this.#askInventories(timeoutMs, (replies) => {
       const counts = new Map<string, number[]>(configured().map((name) => [name, []]));
       const answered = new Set<string>();
       const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
@@ -79,16 +83,34 @@ export class Overview {
       const detail = "the cursor is not one that a list of conflicts gave; start again without it";
       return reply(fail("bad-parameter", detail));
     }
-    this.#askAll(request, timeoutMs, (replies) => {
-      const pages = [...replies.values()].filter((listed) => listed.kind === "conflicts-listed");
-      const partial = this.#isPartial(replies, "conflicts-listed");
-      reply(ok({ ...mergeConflicts(primitives, request, pages), ...(partial && { partial }) }));
-    });
+    const list = (withinMs: number, areCounting: boolean): void =>
+      this.#askAll(request, withinMs, (replies) => {
+        const pages = [...replies.values()].filter((listed) => listed.kind === "conflicts-listed");
+        const partial = areCounting || this.#isPartial(replies, "conflicts-listed");
+        reply(ok({ ...mergeConflicts(primitives, request, pages), ...(partial && { partial }) }));
+      });
+    if (!this.#options.replicaService.isCounting()) return list(timeoutMs, false);
+    // The others may have started with this node, and only their inventories tell that they are still counting.
+    this.#askInventories(timeoutMs / 2, (replies) => list(timeoutMs / 2, this.#isPartial(replies, "inventoried")));
+  }
+
+  /** A small store is counted within moments of the start, so this waits a little for that. */
+  #askInventories(timeoutMs: number, done: (replies: Gathered) => void): void {
+    const { environment, replicaService } = this.#options;
+    const ask = (waitedMs: number): void => {
+      if (waitedMs < Math.min(COUNT_WAIT_MS, timeoutMs / 2) && replicaService.isCounting())
+        environment.clock.after(COUNT_POLL_MS, () => ask(waitedMs + COUNT_POLL_MS));
+      else this.#askAll({ kind: "inventory" }, timeoutMs - waitedMs, done);
+    };
+    ask(0);
   }
 
   #isPartial(replies: Gathered, kind: Message["kind"]): boolean {
     const { placements } = this.#options;
-    const hasAnswered = (owner: string): boolean => replies.get(owner)?.kind === kind;
+    const hasAnswered = (owner: string): boolean => {
+      const said = replies.get(owner);
+      return said?.kind === kind && !(said.kind === "inventoried" && said.isPartial);
+    };
     for (let partition = 0; partition < placements.ring.partitions; partition++)
       if (mayMissWrites(placements.of(partition).reads, hasAnswered)) return true;
     return false;

@@ -142,12 +142,18 @@ export class ReplicaService {
     const totals = stats.liveByBucket((partition) => placements.isOwner(partition), clock.wallMs());
     for (const [bucket, kind] of buckets.kinds) totals.set(bucket, totals.get(countedAs(bucket, kind)) ?? 0);
     const named = [...totals].filter(([name, keys]) => keys > 0 && bucketProblem(name) === undefined);
-    const partitions = Array.from({ length: placements.ring.partitions }, (_, partition) => partition);
     return {
       kind: "inventoried",
       buckets: named.slice(0, limits.inventoryMax).map(([name, keys]) => ({ name, keys })),
-      isPartial: partitions.some((partition) => placements.isOwner(partition) && !stats.isCounted(partition)),
+      isPartial: this.isCounting(),
     };
+  }
+
+  /** After its start, this node knows the buckets and conflicts of a partition only when it has counted its keys. */
+  isCounting(): boolean {
+    const { stats, placements } = this.node;
+    const partitions = Array.from({ length: placements.ring.partitions }, (_, partition) => partition);
+    return partitions.some((partition) => placements.isOwner(partition) && !stats.isCounted(partition));
   }
 
   /** `bodyOf`: which of the states to add to the answer. That is only possible on this node. */

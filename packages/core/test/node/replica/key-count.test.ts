@@ -80,6 +80,26 @@ describe("the keys of a bucket in the whole cluster", () => {
     cluster.timeline.run(60_000);
     expect(counts()).toMatchObject({ value: [{ total: 200, estimated: false }] });
   });
+
+  it("I522: are not taken for none by a member that has not counted yet", () => {
+    const cluster = TestCluster.of(1);
+    for (const value of ["a", "b"]) cluster.put("n1", "k", value);
+    cluster.kill("n1");
+    const { storage } = cluster.member("n1");
+    const scanIndex = storage.scanIndex.bind(storage);
+    storage.scanIndex = (...given) => void cluster.timeline.after(10_000, () => scanIndex(...given));
+    cluster.restart("n1");
+    const lists = () => [
+      cluster.wait((done) => cluster.node("n1").listBuckets(1_000, done)),
+      cluster.wait((done) => cluster.node("n1").listConflicts({ limit: 10 }, 1_000, done)),
+    ];
+    cluster.timeline.run(2_000);
+    expect(lists()).toMatchObject([{ failure: { code: "quorum-not-met" } }, { value: { partial: true } }]);
+    storage.scanIndex = scanIndex;
+    cluster.timeline.run(20_000);
+    expect(lists()).toMatchObject([{ value: [{ total: 1 }] }, { value: { total: 1 } }]);
+    expect(JSON.stringify(lists())).not.toContain("partial");
+  });
 });
 
 describe("the number of a bucket in the index", () => {

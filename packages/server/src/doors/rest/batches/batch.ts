@@ -3,6 +3,7 @@ import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/cor
 import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
 import { NO_ROOM_TO_READ, type Reading } from "../../../http/reading.js";
+import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
 import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
@@ -11,7 +12,7 @@ import { reading, writing, type Question, type Write, type Written } from "../ke
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
 import { checkedNames, checkSloppy, type QuorumParameters } from "../parameters.js";
-import { problemDocument, ProblemError } from "../problem.js";
+import { Denial, problemDocument, ProblemError } from "../problem.js";
 import type { Query } from "../target.js";
 import { batchOperation } from "./schemas.js";
 
@@ -34,6 +35,9 @@ export class Batch {
   readonly #reads: Reading;
   #readBytes = 0;
   #wasRefused = false;
+  /** Why this member cannot tell that a bucket is not ordered. */
+  #unheard: Failure | undefined;
+  readonly #mayLackKinds: boolean;
 
   constructor(
     readonly exchange: Exchange,
@@ -47,12 +51,27 @@ export class Batch {
     const gets = (operations as readonly (Partial<Fields> | null)[]).filter((each) => each?.op === "get");
     // The operations are not checked yet, so a bucket's name may be anything.
     const buckets = new Set(gets.map((each) => (typeof each?.bucket === "string" ? each.bucket : "")));
+    this.#mayLackKinds = (operations as readonly (Partial<Fields> | null)[]).some(
+      (each) =>
+        each?.sort !== undefined &&
+        typeof each.bucket === "string" &&
+        exchange.door.node.bucketConfig(each.bucket).ordered !== true,
+    );
     this.#reads = exchange.reading({
       source: [...buckets].join().slice(0, SOURCE_LENGTH_MAX),
       count: gets.length,
       eachBytesMax: valueBytesMax,
       answerBytesMax: batchBytesMax,
       deadlineAtMs: this.#deadlineAtMs,
+    });
+  }
+
+  /** Hears a majority first if an operation has a sort key for a bucket that this member does not know as ordered (I520). */
+  whenKindsAreKnown(begin: () => void): void {
+    if (!this.#mayLackKinds) return begin();
+    whenHeard(this.exchange, (heard) => {
+      if (!heard.ok) this.#unheard = heard.failure;
+      begin();
     });
   }
 
@@ -71,6 +90,7 @@ export class Batch {
       this.#last.set(name, result);
       return await result;
     } catch (error) {
+      if (error instanceof Denial && this.#unheard !== undefined) return problemDocument(this.#unheard, "POST");
       if (error instanceof ProblemError) return problemDocument(error.problem, "POST");
       throw error;
     }

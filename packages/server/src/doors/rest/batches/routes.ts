@@ -30,20 +30,22 @@ function batch(exchange: Exchange, target: Target): void {
       throw new ProblemError("bad-parameter", detail);
     }
     const running = new Batch(exchange, query, quorum, headers, operations);
-    exchange.ask<object[]>(
-      (reply) =>
-        void eachOf(
-          [...operations.entries()],
-          ([at, each]) => paced(() => running.run(each, at)),
-          batchOperationsAtOnce,
-        ).then(
-          (results) => reply(ok(results)),
-          (error: unknown) =>
-            exchange.run(() => {
-              throw error;
-            }),
-        ),
-      (results) => exchange.json(200, { results }),
+    running.whenKindsAreKnown(() =>
+      exchange.ask<object[]>(
+        (reply) =>
+          void eachOf(
+            [...operations.entries()],
+            ([at, each]) => paced(() => running.run(each, at)),
+            batchOperationsAtOnce,
+          ).then(
+            (results) => reply(ok(results)),
+            (error: unknown) =>
+              exchange.run(() => {
+                throw error;
+              }),
+          ),
+        (results) => exchange.json(200, { results }),
+      ),
     );
   });
 }
