@@ -15,7 +15,7 @@ function testFiles(root) {
   const folders = ["test", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/test`)];
   return folders
     .filter((folder) => existsSync(join(root, folder)))
-    .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((file) => `${folder}/${file}`))
+    .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((file) => join(folder, file)))
     .filter((file) => file.endsWith(".test.ts"));
 }
 
