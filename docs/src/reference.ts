@@ -297,7 +297,8 @@ const exits: Readonly<Record<keyof typeof exitCodes, string>> = {
   notFound: "Not found",
   siblings: "The key has siblings",
   storage: "The [data folder](../guide/members.md#exit-code-5-the-data-folder-is-refused) is refused or fails",
-  partial: "A [backup](../guide/backups.md#whole-partial-torn-fragment) lacks members or is torn, or `repair --wait` did not reach all members",
+  partial:
+    "A [backup](../guide/backups.md#whole-partial-torn-fragment) lacks members or is torn, or `repair --wait` did not reach all members",
 };
 
 function errors(): string[] {
