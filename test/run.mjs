@@ -10,14 +10,15 @@ import { delimiter, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 
 const root = join(import.meta.dirname, "..");
+const scratch = mkdtempSync(join(tmpdir(), "kvorum-tests-"));
+process.on("exit", () => rmSync(scratch, { recursive: true }));
 const times = [];
 const running = new Set();
 const secondsSince = (startMs) => Math.round((performance.now() - startMs) / 1_000);
 
 /** A folder with Node.js, npm and the shell that npm needs. With no more on the path, a test that needs another program fails on every machine. */
 function nodeAlone() {
-  const folder = mkdtempSync(join(tmpdir(), "kvorum-path-"));
-  process.on("exit", () => rmSync(folder, { recursive: true }));
+  const folder = mkdtempSync(join(scratch, "path-"));
   const programs = { node: process.execPath, npm: process.env.npm_execpath, sh: "/bin/sh" };
   for (const [name, path] of Object.entries(programs)) symlinkSync(path, join(folder, name));
   return folder;
@@ -124,7 +125,8 @@ const env = {
   KVORUM_TEST_BUILT: "1",
   KVORUM_TEST_LONG: mode === "long" ? "1" : undefined,
   KVORUM_TEST_TIER: mode === "long" ? undefined : mode,
-  // Otherwise each call of npm writes into the home folder.
+  // Otherwise npm writes its logs into the home folder, and `kvorum` the members that it has met.
+  XDG_STATE_HOME: join(scratch, "state"),
   npm_config_logs_max: "0",
   npm_config_update_notifier: "false",
 };
