@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Damages files of every kind, at rest and while the store runs: flipped bits, truncated files, zeroed ranges. The store must never return wrong
  * bytes, an older value, or "absent" for a damaged record, and it must find all damage to live records (known disaster 28).

@@ -1,3 +1,4 @@
+// tier: more
 /** In every order of events that a small model allows, the rules of registers give answers that lie on one chain (I396). */
 import { describe, expect, it } from "vitest";
 import { count } from "../counts.js";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A model of one partition that changes owners. Members learn its assignments at different times, and the outsider, for
  * which no step waits, perhaps never. Any member may

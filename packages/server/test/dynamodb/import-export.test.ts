@@ -1,3 +1,4 @@
+// tier: more
 /** `kvorum import` and `kvorum export` with tables, on a real node. */
 import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

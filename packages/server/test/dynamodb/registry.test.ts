@@ -1,3 +1,4 @@
+// tier: more
 /** Changes of tables in virtual time: with members that die or hang, and very many of them. */
 import { randomUUID } from "node:crypto";
 import { HASH_MAX, limits, ok, SYSTEM_BUCKET } from "@kvorum/core";

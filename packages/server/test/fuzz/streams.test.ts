@@ -1,3 +1,4 @@
+// tier: more
 /** Invalid backups and imports: each is refused with the right error, and leaves nothing on disk. */
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

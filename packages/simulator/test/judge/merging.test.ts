@@ -1,3 +1,4 @@
+// tier: more
 /** Random histories of one document on three replicas, with splits and old contexts, judged by the oracle (I272). */
 import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** An assertion that fails inside a simulated node is a violation of the run. */
 import { broken, Starter } from "@kvorum/core";
 import { afterEach, expect, it, vi } from "vitest";

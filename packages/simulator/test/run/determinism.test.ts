@@ -1,3 +1,4 @@
+// tier: more
 /** The same script always gives the same run. Replaying, shrinking and every statement about a seed depend on this. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { count } from "../../../core/test/counts.js";

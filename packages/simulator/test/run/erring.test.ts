@@ -1,3 +1,4 @@
+// tier: more
 /** A member that sends invalid messages harms only the partitions that it owns (I165). Long runs are made with `npm run sim -- --erring`. */
 import { describe, expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";

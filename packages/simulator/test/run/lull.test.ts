@@ -1,3 +1,4 @@
+// tier: more
 /** Runs with a lull reach what they are for. */
 import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";

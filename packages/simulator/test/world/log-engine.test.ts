@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Whole clusters on the real log engine over simulated files, so that torn sectors, lost names and failed flushes are tested against every invariant.
  */

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Ends the store's process, or cuts its power, at random steps. Everything acknowledged must still be there, nothing else may appear, and a second
  * recovery must find the same. Each seed is three runs of the store on one disk.

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Plays fixed histories and ends the process at every one of their steps in turn: each append, flush, rotation, merge, index file and rename.
  * Everything acknowledged must still be there, nothing else may appear, and a second recovery must find the same, even if the first one was itself

@@ -1,3 +1,4 @@
+// tier: more
 /** Reaping waits for absent members only if they may hold a copy (I50, I320 to I322). */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** A tombstone is removed only when no older version can return (I50 to I53). */
 import { describe, expect, it } from "vitest";
 import { ok } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** I462: the door answers random requests as dynalite does, an emulator whose own tests also run against Amazon. */
 import { once } from "node:events";
 import type { Server } from "node:http";

@@ -1,3 +1,4 @@
+// tier: more
 /** Random histories of a place (model.ts). `KVORUM_BACKUP_SEED=N` runs that one alone. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { drawKeys, parseIdentities } from "../../../src/tools/backups/age/age-keys.js";
