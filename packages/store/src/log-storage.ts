@@ -157,7 +157,7 @@ export class LogStorage implements Storage {
     };
     const readPage = (): void => {
       const isLong = wordsSeen > READS_AT_ONCE * ENTRY_WORDS;
-      const purpose = !isLong ? "key" : only === undefined ? "background" : "list";
+      const purpose = isLong ? "scan" : "key";
       const from = at;
       at = endOfPage(entries, from);
       this.#readPage(partition, entries, from, at, hashes, purpose, (page) => {
@@ -263,14 +263,13 @@ export class LogStorage implements Storage {
   }
 
   /** Accepts the entries that the filter may want, and the damaged ones: those count in every scan. */
-  #isWantedBy({ tag, prefix }: ScanFilter): IsWanted {
-    const mayBegin = this.#parts.reader.prefixes.mayBeginWith(prefix);
+  #isWantedBy({ tag }: ScanFilter): IsWanted {
     let lastTag = -1;
     let isOfTag = false;
     return (entries, at) => {
       const tagHere = (entries[at + word.marks] as number) & TAG_MAX;
       if (tagHere !== lastTag) [lastTag, isOfTag] = [tagHere, tag(tagHere)];
-      return (isOfTag && mayBegin(entries, at)) || isDamaged(entries, at);
+      return isOfTag || isDamaged(entries, at);
     };
   }
 

@@ -40,8 +40,6 @@ export interface CachedRecord {
 export class RecordCache {
   /** How many bytes can be added before older ones may be forgotten. */
   readonly generationBytes: number;
-  /** How often {@link clear} was called. */
-  clearings = 0;
   #young: Generation;
   #old: Generation;
 
@@ -79,26 +77,6 @@ export class RecordCache {
     this.#young.doubt(high, low);
   }
 
-  has(id: RecordId): boolean {
-    return this.#young.find(id) >= 0 || this.#old.find(id) >= 0;
-  }
-
-  /** Whether the cached record's key begins with these bytes; undefined if the record is not cached. This does not count as a use of the record. */
-  beginsWith(id: RecordId, prefix: Uint8Array): boolean | undefined {
-    return this.#young.beginsWith(id, prefix) ?? this.#old.beginsWith(id, prefix);
-  }
-
-  /** Calls `visit` with the position of each cached record whose key does not begin with these bytes. */
-  visitOthers(prefix: Uint8Array, visit: (segment: number, offset: number) => void): void {
-    this.#young.visitOthers(prefix, visit);
-    this.#old.visitOthers(prefix, visit);
-  }
-
-  /** Whether so many bytes of records can be added without forgetting others. */
-  hasRoomFor(bytes: number): boolean {
-    return this.#young.fits(bytes) || this.#old.used === 0;
-  }
-
   add(id: RecordId, key: Uint8Array, value: Uint8Array): void {
     // A record that fills more than an eighth of a generation would evict too many others.
     if (HEAD_BYTES + key.length + value.length > this.generationBytes >>> 3) return;
@@ -115,7 +93,6 @@ export class RecordCache {
 
   /** Needed when positions in the log may be written again with other records. */
   clear(): void {
-    this.clearings++;
     this.#young.clear();
     this.#old.clear();
   }
@@ -198,18 +175,6 @@ class Generation {
   value(at: number, key: Uint8Array): Uint8Array | undefined {
     if (at < 0 || this.#keyLength(at) !== key.length || !this.#keyBeginsWith(at, key)) return undefined;
     return this.#bytes(at + HEAD_BYTES + key.length, this.#view.getUint32(at + head.valueLength));
-  }
-
-  beginsWith(id: RecordId, prefix: Uint8Array): boolean | undefined {
-    const at = this.find(id);
-    return at < 0 ? undefined : this.#keyBeginsWith(at, prefix);
-  }
-
-  visitOthers(prefix: Uint8Array, visit: (segment: number, offset: number) => void): void {
-    const view = this.#view;
-    for (let at = 0; at < this.used; at += HEAD_BYTES + this.#room(at)) {
-      if (!this.#keyBeginsWith(at, prefix)) visit(view.getUint32(at + head.segment), view.getUint32(at + head.offset));
-    }
   }
 
   /** Returns false if there is no room. */

@@ -3,12 +3,10 @@
  * damaged.
  */
 import { compareBytes, CopyPool, type ReadOutcome, type RecordKey } from "@kvorum/core";
-import { BlockReader } from "./block-reader.js";
 import { high32, low32, type Hash64 } from "./format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, kinds, recordBytes, UNIT_BYTES, valueOf } from "./format/record.js";
 import type { KeyIndex } from "./index/key-index.js";
 import { isDamaged, SIZE_MAX, word } from "./index/entry-table.js";
-import { PrefixFilter } from "./prefix-filter.js";
 import { idAt, type RecordCache, type RecordId } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
 
@@ -21,11 +19,8 @@ export interface ReadRecord {
   readonly value: Uint8Array;
 }
 
-/**
- * Why a record is read. `list`: a client will need its neighbours in the log, too. `background`: so will the scrub, but
- * that alone is no reason to fill the memory of an idle node.
- */
-export type ReadFor = "key" | "list" | "background";
+/** A long scan reads each record once. In the cache, those would displace the records that clients use. */
+export type ReadFor = "key" | "scan";
 
 export interface ReaderOptions {
   readonly hash64: Hash64;
@@ -39,16 +34,12 @@ export interface ReaderOptions {
 export class RecordReader {
   readonly #options: ReaderOptions;
   readonly #copies = new CopyPool();
-  readonly #blocks: BlockReader;
-  readonly prefixes: PrefixFilter;
   /** How many reads needed a file. */
   fileReads = 0;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
     options.index.onChange = (high, low) => options.cache.doubt(high, low);
-    this.prefixes = new PrefixFilter(options.cache, options.segments);
-    this.#blocks = new BlockReader(options.hash64, options.index, options.cache);
   }
 
   /**
@@ -95,22 +86,11 @@ export class RecordReader {
       units >= SIZE_MAX ? undefined : this.#options.unflushed(segment, offset * UNIT_BYTES, units * UNIT_BYTES);
     // Copy it: the buffer is reused by the next group.
     if (unflushed !== undefined) return done(parse(this.#copies.copy(unflushed)));
-    const { cache } = this.#options;
-    const isWanted = purpose === "list" || (purpose === "background" && this.#blocks.fitsWhole);
-    const readOne = (): void =>
-      this.#readFile(segment, offset, units, (bytes) => {
-        const record = parse(bytes);
-        const isKept = purpose === "key" || (isWanted && cache.hasRoomFor(units * UNIT_BYTES));
-        if (record !== undefined && isKept) cache.add(id, record.key, record.value);
-        done(record);
-      });
-    if (!isWanted || !this.#blocks.isWorthwhile(segment)) return readOne();
-    const isRead = this.#blocks.load(segment, offset * UNIT_BYTES, () => {
-      const found = this.cachedCopy(entry, at);
-      if (found === undefined) readOne();
-      else done(found);
+    this.#readFile(segment, offset, units, (bytes) => {
+      const record = parse(bytes);
+      if (record !== undefined && purpose === "key") this.#options.cache.add(id, record.key, record.value);
+      done(record);
     });
-    if (isRead) this.fileReads++;
   }
 
   /** Returns undefined if the record at this position is damaged, or has another hash than its entry in the index. */

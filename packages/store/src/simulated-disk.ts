@@ -105,6 +105,7 @@ export class SimulatedDisk implements Disk {
   failNextFlush = false;
   /** How many steps have changed something. */
   steps = 0;
+  bytesRead = 0;
 
   constructor(
     readonly options: SimulatedDiskOptions,
@@ -277,6 +278,7 @@ class SimulatedFile implements DiskFile {
   read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void): void {
     const { inode } = this;
     const bytes = inode.bytes.slice(at, Math.min(at + length, inode.length));
+    this.disk.bytesRead += bytes.length;
     this.disk.options.answer(() => done(bytes));
   }
 

@@ -85,8 +85,6 @@ export const NO_LOSSES: Losses = { records: false, facts: false };
 /** Which records a scan is for. It need not visit others, so an engine with an index does not read them. */
 export interface ScanFilter {
   readonly tag: (tag: number) => boolean;
-  /** The key begins with these bytes. */
-  readonly prefix: Uint8Array;
 }
 
 /** What a scan could not read. */

@@ -112,17 +112,6 @@ export class EntryTable {
     return this.find(hashHigh, hashLow) / ENTRY_WORDS - this.#home(hashHigh, hashLow);
   }
 
-  /** Whether an entry with this hash has its record at this position. */
-  pointsTo(hashHigh: number, hashLow: number, slot: number, offset: number): boolean {
-    const words = this.#words;
-    for (let at = this.#home(hashHigh, hashLow) * ENTRY_WORDS; at < words.length; at += ENTRY_WORDS) {
-      const slotHere = (words[at + word.slotAndSize] as number) >>> 16;
-      if (slotHere === 0 || (words[at] as number) > hashHigh) break;
-      if (slotHere === slot && words[at + word.offset] === offset) return true;
-    }
-    return false;
-  }
-
   /** Adds an entry, with its words at `from`. The key must not be in the table. */
   insert(entry: Uint32Array, from: number, isLoading = false): void {
     const isFull = this.#count + 1 > this.#slots * LOAD_MAX;

@@ -2,7 +2,7 @@
  * Short numbers for the buckets that this node has keys of. The store's index has them beside each key, so that keys
  * are counted by bucket without being read. Each kind of key has a number of its own (`countedAs`).
  */
-import { BucketNames, keyStartOf, SLASH } from "../../base/key-id.js";
+import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
 import { TAG_MAX, type MetaWrite, type ScanFilter, type Storage } from "../../ports/storage.js";
@@ -13,7 +13,6 @@ const PREFIX = "bucket-tag/";
  * read to be counted.
  */
 export const NO_TAG = 0;
-const ANY_KEY = new Uint8Array();
 
 export class BucketTags {
   readonly #tags = new Map<string, number>();
@@ -86,7 +85,7 @@ export class BucketTags {
 
   /** Which records a scan of these buckets needs. The caller must check their names, as with {@link filterFor}. */
   filterOf(buckets: ReadonlySet<string>): ScanFilter {
-    return { tag: (tag) => !this.#names.has(tag) || buckets.has(this.#names.get(tag) as string), prefix: ANY_KEY };
+    return { tag: (tag) => !this.#names.has(tag) || buckets.has(this.#names.get(tag) as string) };
   }
 
   /**
@@ -95,10 +94,9 @@ export class BucketTags {
    */
   filterFor(prefix: Uint8Array): ScanFilter {
     const slash = prefix.indexOf(SLASH);
-    if (slash < 0) return { tag: () => true, prefix };
+    if (slash < 0) return { tag: () => true };
     const own = this.#tags.get(this.#buckets.countedAs(prefix));
-    const isWholeBucket = keyStartOf(prefix, slash) === prefix.length;
-    return { tag: (tag) => tag === own || !this.#names.has(tag), prefix: isWholeBucket ? ANY_KEY : prefix };
+    return { tag: (tag) => tag === own || !this.#names.has(tag) };
   }
 
   /** What must be written in one batch with a record that carries the number; undefined where that is on disk. */

@@ -150,8 +150,8 @@ class Listing {
     /** Only in a list that names each key of an ordered bucket once. */
     readonly named: NamedKeys | undefined,
   ) {
-    this.#dueAtMs = lister.node.clock.monotonicMs() + (query.withinMs ?? Infinity);
     const nowMs = lister.node.clock.monotonicMs();
+    this.#dueAtMs = nowMs + Math.min(query.withinMs ?? Infinity, (deadlineAtMs - nowMs) / 2);
     this.#passingEndsAtMs = nowMs + Math.min(PASSING_MS, (deadlineAtMs - nowMs) / 2);
     this.#prefix = idPrefixOf(lister.node.primitives, query.bucket, query.prefix, query.keyKind ?? "plain");
   }
