@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { count } from "./packages/core/test/counts.js";
 import { LongestFirst } from "./test/longest-first.js";
-import { filesOutside } from "./test/tiers.mjs";
+import { filesInFakeTime, filesOutside } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -69,6 +69,8 @@ const builtForSources = {
 const code = process.env["KVORUM_TEST_BUILT"] === undefined ? sources : builtForSources;
 
 const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, source("."));
+/** Each gets a process of its own. In a shared one, what earlier files have left running would use its fake timers. */
+const inFakeTime = filesInFakeTime(source("."));
 
 /** Tests from outside always run on what `npm run build` made. */
 export default defineConfig({
@@ -80,9 +82,13 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          exclude: otherTier,
+          exclude: [...otherTier, ...inFakeTime],
           ...computing,
         },
+      },
+      {
+        ...code,
+        test: { name: "unit-isolated", include: inFakeTime, exclude: otherTier, ...computing, isolate: true },
       },
       {
         ...code,

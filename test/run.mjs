@@ -58,7 +58,7 @@ function begin(name, command, { isIdle = false } = {}) {
 
 const step = (name, command) => begin(name, command)();
 const sim = (flags) => `npm run --silent sim -- ${flags}`;
-const tests = (project) => step(project, `vitest run --project ${project}`);
+const tests = (project) => step(project, `vitest run --project '${project}*'`);
 const build = () => step("build", "npm run --silent build");
 const secure = () =>
   step("secure", "env KVORUM_TEST_TIER= KVORUM_TEST_SECURE=1 vitest run --project outside test/contract-");

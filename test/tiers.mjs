@@ -26,6 +26,13 @@ function tierOf(root, file) {
   return tier;
 }
 
+/** The files of packages that replace the global timers. */
+export function filesInFakeTime(root) {
+  return testFiles(root).filter(
+    (file) => file.startsWith("packages/") && readFileSync(join(root, file), "utf8").includes("useFakeTimers"),
+  );
+}
+
 /** The files that a run of this tier leaves out. Without a tier, all files run. */
 export function filesOutside(tier, root) {
   return tier === undefined ? [] : testFiles(root).filter((file) => tierOf(root, file) !== tier);
