@@ -12,6 +12,7 @@ const nodeOrder = [
   "membership/",
   "access/",
   "replica/",
+  "order/",
   "consensus/",
   "backups/",
   "streams/",

@@ -6,6 +6,7 @@ export * from "./base/assert.js";
 export * from "./base/computation.js";
 export * from "./base/json-guard.js";
 export * from "./base/memory-budget.js";
+export { noText } from "./base/no-text.js";
 export * from "./consensus/ballot.js";
 export { UNMARK, WRITE_MARKED } from "./consensus/marks.js";
 export type {
@@ -47,6 +48,8 @@ export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";
 export { Starter } from "./node/start/starter.js";
 export { partOfHash } from "./ordering/item-positions.js";
+export { SortedSet } from "./ordering/sorted-set.js";
+export { contains, cutBehind, restOf, type Span } from "./ordering/span.js";
 export * from "./ports/faults.js";
 export * from "./ports/held-frames.js";
 export * from "./ports/image.js";

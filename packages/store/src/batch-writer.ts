@@ -2,7 +2,8 @@
  * Encodes batches as records into a group and adds them to the index at once, so that they can be read before they are on disk. LogWriter decides
  * when a group is flushed.
  */
-import { assert, type Batch, type MetaWrite, type RecordWrite } from "@kvorum/core";
+import { assert, type Batch, type EntryChanges, type MetaWrite, type RecordWrite } from "@kvorum/core";
+import { encodeEntryChanges } from "./format/entry-changes.js";
 import { high32, low32, type Hash64 } from "./format/hash.js";
 import { encodePredecessor, type Predecessor } from "./format/predecessor.js";
 import {
@@ -19,6 +20,7 @@ import {
 import type { Group } from "./group.js";
 import type { KeyIndex, Name } from "./index/key-index.js";
 import { listRecord, type RecordFields } from "./list-record.js";
+import type { Order } from "./order/order.js";
 import type { RecordCache } from "./record-cache.js";
 
 export interface BatchWriterOptions {
@@ -28,6 +30,7 @@ export interface BatchWriterOptions {
   readonly encodeName: (name: string) => Uint8Array;
   readonly index: KeyIndex;
   readonly cache: RecordCache;
+  readonly order: Pick<Order, "apply">;
 }
 
 /** How many batches and facts were written to the store so far. */
@@ -64,11 +67,13 @@ export class BatchWriter {
   }
 
   write(group: Group, batch: Batch): void {
-    const { drops = [], records = [], meta = [] } = batch;
-    let left = drops.length + records.length + meta.length + (batch.heard === true ? 1 : 0);
+    const { drops = [], records = [], meta = [], entries } = batch;
+    let left =
+      drops.length + records.length + meta.length + (entries === undefined ? 0 : 1) + (batch.heard === true ? 1 : 0);
     if (left > 0) this.#sequence++;
     for (const partition of drops) this.#drop(group, partition, --left === 0);
     for (const record of records) this.#record(group, record, --left === 0);
+    if (entries !== undefined) this.#entries(group, entries, --left === 0);
     for (const fact of meta) this.#fact(group, fact, --left === 0);
     if (batch.heard === true) this.#heard(group, --left === 0);
     assert(left === 0, "the last record of a batch is marked as its end");
@@ -143,6 +148,12 @@ export class BatchWriter {
     group.undo.setFact(index, name, fact);
   }
 
+  #entries(group: Group, changes: EntryChanges, isLast: boolean): void {
+    this.#append(group, withoutValue(kinds.entries), NOTHING, encodeEntryChanges(changes), isLast);
+    if (changes.isBulk === true) group.hasValues = true;
+    group.undo.changedEntries(this.#options.order.apply(changes));
+  }
+
   #heard(group: Group, isLast: boolean): void {
     this.#append(group, withoutValue(kinds.heard), NOTHING, NOTHING, isLast);
   }
@@ -172,7 +183,7 @@ export class BatchWriter {
     if (kind === kinds.put && !isCold)
       this.#options.cache.add({ high, low, segment: segment.id, offset: offset / UNIT_BYTES }, key, value);
     else if (isPinned(kind)) segment.pin(length / UNIT_BYTES);
-    return isFact(kind) ? -1 : listRecord(segment, fields, fingerprint, offset, length);
+    return isFact(kind) || kind === kinds.entries ? -1 : listRecord(segment, fields, fingerprint, offset, length);
   }
 
   /** Reuses one object: a new one for each record would be garbage on the write path. */

@@ -13,6 +13,8 @@ import {
   segmentFile,
 } from "./format/segment-header.js";
 import { ENTRY_WORDS, FLAG_DAMAGED, word } from "./index/entry-table.js";
+import { Cursor, WHOLE_ORDER } from "./order/cursor.js";
+import { RunFiles } from "./order/run-files.js";
 import { RecordCache } from "./record-cache.js";
 import { RecordReader, type ReadRecord } from "./record-reader.js";
 import { readWhole, recover, type Recovered } from "./recovery/recover.js";
@@ -56,6 +58,8 @@ export function* checkStore(disk: Disk, primitives: Primitives): Task<CheckRepor
     deadDamage += found.damaged;
   }
   problems.push(...(yield* checkNames(disk, primitives, state)));
+  if (!(yield* isOrderIntact(disk, hash64)))
+    problems.push("the order is damaged: no data is lost, and the node builds it again when it meets the damage");
   const { segments, index, report } = state;
   for (const segment of segments.all) yield* wait<void>((done) => segment.release(done));
   return {
@@ -136,6 +140,19 @@ function* checkSegment(
   // Without an index file, the end may be torn rather than damaged. Recovery has already told the two apart.
   const damaged = listed === undefined ? 0 : gaps.length;
   return { problems, damaged: damaged + records.filter(({ value }) => value === undefined).length };
+}
+
+/** A store without an order is intact, as after a restore. */
+function* isOrderIntact(disk: Disk, hash64: Hash64): Task<boolean> {
+  const files = new RunFiles(disk, hash64);
+  const found = yield* files.load();
+  const cursor = new Cursor(
+    files.runs.map((run) => run.streamedSource()),
+    WHOLE_ORDER,
+  );
+  for (yield* cursor.seek(); cursor.current !== undefined;) if (!cursor.step()) yield* cursor.load();
+  yield* files.close();
+  return found !== "damaged" && !cursor.isDamaged;
 }
 
 function* checkNames(disk: Disk, primitives: Primitives, { segments }: Recovered): Task<readonly string[]> {

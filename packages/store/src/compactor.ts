@@ -18,6 +18,7 @@ import {
   type SegmentStats,
   type SpaceBounds,
 } from "./merge-plan.js";
+import type { Order } from "./order/order.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
 import { run, wait, type Task } from "./task.js";
@@ -30,6 +31,7 @@ export interface CompactorOptions {
   readonly segments: SegmentSet;
   readonly cache: RecordCache;
   readonly files: SegmentFiles;
+  readonly order: Pick<Order, "pass">;
   readonly segmentBytes: number;
   readonly segmentBytesMin: number;
   readonly spaceTarget: number;
@@ -86,7 +88,8 @@ export class Compactor {
     this.#options = options;
     this.#mergeOptions = {
       ...options,
-      barrier: (done) => this.#barrier(done),
+      barrier: (done) => this.barrier(done),
+      discard: (segments) => this.#discard(segments),
       counts: () => this.#counts(),
       urgency: () => this.#urgency,
       onStep: (bytes) => this.#stepped(bytes),
@@ -262,7 +265,6 @@ export class Compactor {
   }
 
   *#merge(): Task<DiskError | undefined> {
-    const { files } = this.#options;
     if (this.#unfinished !== undefined) {
       const unfinished = yield* this.#unfinished.finish();
       if (unfinished !== undefined) return unfinished;
@@ -272,8 +274,8 @@ export class Compactor {
     const empty = this.#closed().filter(isEmpty);
     if (empty.length > 0) {
       // A segment may be empty only because of a batch that is not on disk yet. Wait for that batch: if it fails, the old records are live again.
-      if (!(yield* wait<boolean>((done) => this.#barrier(done)))) return "failed";
-      return yield* files.alone(() => files.discard(empty.filter(isEmpty)));
+      if (!(yield* wait<boolean>((done) => this.barrier(done)))) return "failed";
+      return yield* this.#discard(empty.filter(isEmpty));
     }
     const plan = this.#plan();
     const inputs = this.#closed().filter(({ id }) => plan.includes(id));
@@ -287,6 +289,11 @@ export class Compactor {
     this.merges++;
     this.damagedRecords += merge.damagedRecords;
     return error;
+  }
+
+  *#discard(segments: readonly Segment[]): Task<DiskError | undefined> {
+    const { order, files } = this.#options;
+    return (yield* order.pass(segments)) ?? (yield* files.alone(() => files.discard(segments)));
   }
 
   #stepped(copiedBytes: number): void {
@@ -311,12 +318,13 @@ export class Compactor {
     }
     this.#spare = next;
     this.#mustRotate = true;
-    while (this.#mustRotate) if (!(yield* wait<boolean>((done) => this.#barrier(done)))) return "failed";
+    while (this.#mustRotate) if (!(yield* wait<boolean>((done) => this.barrier(done)))) return "failed";
     assert(output.id < (this.#writer as LogWriter).active.id, "copies lie before the writes made during a merge");
     return output;
   }
 
-  #barrier(done: (isWhole: boolean) => void): void {
+  /** Calls `done` when all batches applied so far have settled; with false if some were undone. */
+  barrier(done: (isWhole: boolean) => void): void {
     this.#barriers++;
     // Let a throttled group go first: the barrier waits for it.
     this.#throttle.release();

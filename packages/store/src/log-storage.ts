@@ -13,6 +13,7 @@ import {
   type RecordKey,
   type ScanFilter,
   type Scanned,
+  type Span,
   type Storage,
   type StoredRecord,
 } from "@kvorum/core";
@@ -24,11 +25,13 @@ import type { Compactor } from "./compactor.js";
 import { nameAt, type KeyIndex, type Name } from "./index/key-index.js";
 import { ENTRY_WORDS, isDamaged, word, type IsWanted } from "./index/entry-table.js";
 import type { LogWriter } from "./log-writer.js";
+import type { StoreMistake } from "./mistakes.js";
+import type { Order, OrderStats } from "./order/order.js";
 import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordReader } from "./record-reader.js";
 import { placeIn, type RecordPlace } from "./record-place.js";
 import type { RecoveryReport } from "./recovery/recover.js";
 import type { SegmentFiles } from "./segment-files.js";
-import { run } from "./task.js";
+import { run, wait, type Task } from "./task.js";
 
 /** Numbers for the metrics. */
 export interface LogStats {
@@ -42,6 +45,7 @@ export interface LogStats {
   readonly mergedBytes: number;
   readonly damagedRecords: number;
   readonly fileReads: number;
+  readonly order: OrderStats;
 }
 
 /** The files of a log as a power cut at one moment could have left them. */
@@ -58,11 +62,13 @@ export interface LogParts {
   readonly writer: LogWriter;
   readonly reader: RecordReader;
   readonly compactor: Compactor;
+  readonly order: Order;
   readonly files: SegmentFiles;
   readonly fingerprint: (key: Uint8Array) => number;
   readonly losses: Losses;
   readonly report: RecoveryReport;
   readonly unlock: Unlock;
+  readonly mistake: StoreMistake | undefined;
 }
 
 /** How many records a scan reads at once: enough to keep the disk busy, few enough to hold in memory. */
@@ -136,7 +142,12 @@ export class LogStorage implements Storage {
   ): void {
     const parts = this.#parts.index.range(partition, fromHash, toHash, only && (() => this.#isWantedBy(only)));
     const hashes = this.#doubtfulHashes(partition, fromHash, toHash);
-    const end = (): void => done(scanned(hashes));
+    const tagOf = (hash: bigint): number => {
+      const table = this.#parts.index.tableOf(partition, high32(hash));
+      const found = table?.find(high32(hash), low32(hash)) ?? -1;
+      return table === undefined || found < 0 ? 0 : entryAt(table.words, found).tag;
+    };
+    const end = (): void => done({ ...scanned(hashes), ...(hashes.length > 0 && { tags: hashes.map(tagOf) }) });
     let entries: Uint32Array = NO_ENTRIES;
     let at = 0;
     let wordsSeen = 0;
@@ -187,6 +198,15 @@ export class LogStorage implements Storage {
     done(scanned(hashes));
   }
 
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    if (this.#isClosed || this.#parts.writer.hasFailed) done(undefined);
+    else this.#parts.order.range(span, limit, done);
+  }
+
+  get orderLosses(): number {
+    return this.#parts.order.losses;
+  }
+
   apply(batch: Batch, done: Settle): void {
     if (this.#isClosed) return done("failed");
     const { writer } = this.#parts;
@@ -222,20 +242,22 @@ export class LogStorage implements Storage {
   close(done: () => void): void {
     assert(!this.#isClosed, "a storage is closed once");
     this.#isClosed = true;
-    const { compactor, writer, files, index, unlock } = this.#parts;
-    compactor.close(() =>
-      writer.whenIdle(() => {
-        const { active } = writer;
-        const end = (): void => this.#release(() => unlock(done));
-        // An index file saves the next start from reading the segment. Not after a failed flush: then only recovery can tell what is on disk.
-        const isEmpty = active.end <= SEGMENT_HEADER_BYTES;
-        if (writer.hasFailed || active.isClosed || isEmpty) return end();
-        run(
-          files.alone(() => files.close(active, writer.counts, index)),
-          end,
-        );
-      }),
-    );
+    run(this.#close(), done);
+  }
+
+  *#close(): Task<void> {
+    const { compactor, order, writer, files, index, unlock } = this.#parts;
+    yield* wait<void>((done) => compactor.close(done));
+    yield* order.close();
+    yield* wait<void>((done) => writer.whenIdle(done));
+    // The last group may have begun a segment, so that the one before is being closed.
+    yield* wait<void>((done) => compactor.close(done));
+    const { active } = writer;
+    // An index file saves the next start from reading the segment. Not after a failed flush: then only recovery can tell what is on disk.
+    if (!writer.hasFailed && !active.isClosed && active.end > SEGMENT_HEADER_BYTES)
+      yield* files.alone(() => files.close(active, writer.counts, index));
+    for (const segment of index.segments.all) yield* wait<void>((done) => segment.release(done));
+    yield* wait<void>(unlock);
   }
 
   /** Exactly the batches that are durable now (I502). Files are only appended to, so this needs no I/O. */
@@ -259,6 +281,7 @@ export class LogStorage implements Storage {
       ...{ diskBytes: segments.totalBytes, liveBytes: segments.liveBytes, segments: segments.all.length },
       ...{ keys: index.keys, indexBytes: index.bytes, flushes: writer.flushes, fileReads: reader.fileReads },
       ...{ merges: compactor.merges, mergedBytes: compactor.mergedBytes, damagedRecords: this.#damagedRecords },
+      order: this.#parts.order.stats(),
     };
   }
 
@@ -271,16 +294,6 @@ export class LogStorage implements Storage {
       if (tagHere !== lastTag) [lastTag, isOfTag] = [tagHere, tag(tagHere)];
       return isOfTag || isDamaged(entries, at);
     };
-  }
-
-  #release(done: () => void): void {
-    const segments = [...this.#parts.index.segments.all];
-    const next = (): void => {
-      const segment = segments.pop();
-      if (segment === undefined) done();
-      else segment.release(next);
-    };
-    next();
   }
 
   #nameOf({ hash, key }: RecordKey): Name {
@@ -319,8 +332,7 @@ export class LogStorage implements Storage {
     purpose: ReadFor,
     done: (page: readonly StoredRecord[]) => void,
   ): void {
-    const { index } = this.#parts;
-
+    const { index, mistake } = this.#parts;
     const page: StoredRecord[] = [];
     let waiting = 1;
     const one = (): void => {
@@ -333,6 +345,7 @@ export class LogStorage implements Storage {
       // Since the scan began, the record may have been moved, replaced or removed.
       const entry = index.find(partition, name);
       if (entry === undefined || this.#isInDoubt(partition, name)) continue;
+      if (mistake === "scan-misses-moved-records" && !index.isAs(partition, entries, at)) continue;
       const hash = joined(name.high, name.low);
       waiting++;
       const take = (record: ReadRecord | undefined): void => {

@@ -189,5 +189,6 @@ export function headFromWords(words: Uint32Array, at: number, kind: number, part
   head.hashHigh = words[at + word.hashHigh] as number;
   head.hashLow = words[at + word.hashLow] as number;
   head.digestLow = words[at + word.fingerprint] as number;
+  head.tag = (words[at + word.marks] as number) & 0xffff;
   return head;
 }

@@ -32,6 +32,7 @@ export interface MergeOptions extends OutputOptions {
   readonly cache: RecordCache;
   /** Calls `done` when all batches applied so far have settled; with false if the store has failed. */
   readonly barrier: (done: (isWhole: boolean) => void) => void;
+  readonly discard: (segments: readonly Segment[]) => Task<DiskError | undefined>;
 }
 
 /** An entry whose copy is in the output but not flushed yet. */
@@ -74,7 +75,7 @@ export class Merge {
 
   /** Returns undefined on success. After an error, {@link finish} must run before any other merge: the index already uses some of the copies. */
   *run(): Task<DiskError | undefined> {
-    const { files, segments } = this.#options;
+    const { discard, segments } = this.#options;
     const hasOlder = (id: number): boolean =>
       segments.all.some((other) => other.id < id && !this.#inputs.includes(other));
     const pinned = new PinnedCopier({ ...this.#options, hasOlder }, this.#output);
@@ -90,7 +91,7 @@ export class Merge {
     error ??= yield* this.#output.seal();
     if (error !== undefined) return error;
     // Keep the output even if all its records are dead by now: the batch that replaced them may not be on disk yet.
-    return yield* files.alone(() => files.discard(this.#inputs));
+    return yield* discard(this.#inputs);
   }
 
   /**

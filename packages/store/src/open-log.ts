@@ -1,6 +1,7 @@
 /** Opens a store: locks the folder, recovers the index, completes what the last process left unfinished, and starts a new segment. */
-import type { Batch, Primitives, Storage } from "@kvorum/core";
+import type { Batch, EntryChanges, Primitives, Storage } from "@kvorum/core";
 import type { Disk, DiskError, Unlock } from "./disk.js";
+import { decodeEntryChanges } from "./format/entry-changes.js";
 import { fingerprintOf } from "./format/fingerprint.js";
 import { joined, seededHash } from "./format/hash.js";
 import { decodeHead, keyOf, kinds, valueOf, type Head } from "./format/record.js";
@@ -10,6 +11,8 @@ import { KeyIndex } from "./index/key-index.js";
 import { LogStorage } from "./log-storage.js";
 import { LogWriter } from "./log-writer.js";
 import type { Pace } from "./merge-output.js";
+import type { StoreMistake } from "./mistakes.js";
+import { Order } from "./order/order.js";
 import { RecordCache } from "./record-cache.js";
 import { RecordReader } from "./record-reader.js";
 import { recover, type ReadSegment, type Recovered, type RecoveryReport } from "./recovery/recover.js";
@@ -32,9 +35,12 @@ export interface LogOptions {
   /** The size of segments while the store is small. By default all have `segmentBytes`. */
   readonly segmentBytesMin?: number;
   readonly cacheBytes: number;
+  /** The memory of the order. By default half of `segmentBytes`. */
+  readonly orderBytes?: number;
   /** A merge starts when all bytes exceed the live bytes by this factor. */
   readonly spaceTarget: number;
   readonly reserveBytes: number;
+  readonly mistake?: StoreMistake | undefined;
 }
 
 /** `locked`: another process uses the folder. */
@@ -72,7 +78,9 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
   if (typeof active === "string") return active;
   yield* files.clean();
   const log = compose(options, state, files, active, unlock);
-  const error = yield* mend(options, state, files, log.writer);
+  const error =
+    (yield* mend(options, state, files, log.writer)) ??
+    (yield* log.order.open(state.segments.all, state.losses.records));
   if (error !== undefined) return error;
   log.compactor.start(log.writer);
   return log.storage;
@@ -90,10 +98,11 @@ interface Log {
   readonly storage: Storage & LogStorage;
   readonly writer: LogWriter;
   readonly compactor: Compactor;
+  readonly order: Order;
 }
 
 function compose(options: LogOptions, state: Recovered, files: SegmentFiles, active: Segment, unlock: Unlock): Log {
-  const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer, onBatch } = options;
+  const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer, onBatch, mistake } = options;
   const { index, segments, salt } = state;
   const hash64 = seededHash(primitives, salt);
   const fingerprint = fingerprintOf(primitives, salt);
@@ -102,15 +111,25 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
     const room = new Uint8Array(name.length * 3);
     return room.subarray(0, primitives.text.encodeInto(name, room, 0));
   };
+  const order: Order = new Order({
+    ...{ disk, hash64, mistake, pause: files.pause, reserveBytes: reserveBytes / 2 },
+    memoryBytes: options.orderBytes ?? segmentBytes / 2,
+    logEnd: () => ({ segment: writer.active.id, offset: writer.active.end, sequence: writer.counts.sequence }),
+    barrier: (done) => compactor.barrier(done),
+  });
   const compactor = new Compactor({
+    order,
     ...{ disk, hash64, encodeName, index, cache, segments, files, segmentBytes, spaceTarget, reserveBytes, pace },
     segmentBytesMin: options.segmentBytesMin ?? segmentBytes,
   });
   const writer: LogWriter = new LogWriter(
     {
-      ...{ hash64, fingerprint, encodeName, index, cache, defer, onBatch },
-      hasRoom: (bytes, hasValues, done) => compactor.hasRoom(bytes, hasValues, done),
-      onSettled: () => compactor.look(),
+      ...{ hash64, fingerprint, encodeName, index, cache, order, defer, onBatch },
+      hasRoom: (bytes, hasValues, done) => order.whenRoom(() => compactor.hasRoom(bytes, hasValues, done)),
+      onSettled: () => {
+        compactor.look();
+        order.look();
+      },
       nextSegment: (current) => compactor.nextSegment(current),
       onSegmentFinished: (segment, counts) => compactor.segmentFinished(segment, counts),
     },
@@ -121,8 +140,20 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
   const unflushed = writer.unflushed.bind(writer);
   const reader = new RecordReader({ hash64, index, segments, cache, unflushed });
   const { losses, report } = state;
-  const storage = new LogStorage({ index, writer, reader, compactor, files, fingerprint, losses, report, unlock });
-  return { storage, writer, compactor };
+  const storage = new LogStorage({
+    index,
+    writer,
+    reader,
+    compactor,
+    order,
+    files,
+    fingerprint,
+    losses,
+    report,
+    unlock,
+    mistake,
+  });
+  return { storage, writer, compactor, order };
 }
 
 /** The last segment that was written but not closed. Its end is known now and is recorded in the new segment. */
@@ -204,7 +235,10 @@ function* unprovenBatches(
   return batches;
 }
 
-type BatchParts = { [Part in "drops" | "records" | "meta"]: NonNullable<Batch[Part]>[number][] } & { heard?: true };
+type BatchParts = { [Part in "drops" | "records" | "meta"]: NonNullable<Batch[Part]>[number][] } & {
+  heard?: true;
+  entries?: EntryChanges;
+};
 
 function newParts(): BatchParts {
   return { drops: [], records: [], meta: [] };
@@ -229,6 +263,9 @@ function addTo(parts: BatchParts, primitives: Primitives, head: Head, key: Uint8
       break;
     case kinds.removeFact:
       parts.meta.push({ name: name(), value: undefined });
+      break;
+    case kinds.entries:
+      parts.entries = decodeEntryChanges(value);
       break;
     case kinds.heard:
       parts.heard = true;

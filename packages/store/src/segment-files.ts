@@ -11,7 +11,7 @@ import {
   type IndexFile,
   type Interruptible,
 } from "./format/index-file.js";
-import { encodeManifest, MANIFEST, MANIFEST_TEMPORARY } from "./format/manifest.js";
+import { encodeManifest, MANIFEST } from "./format/manifest.js";
 import { kinds } from "./format/record.js";
 import {
   encodeSegmentHeader,
@@ -75,7 +75,7 @@ export class SegmentFiles {
 
   /** From now on, the store consists of the current segments. */
   *writeManifest(): Task<DiskError | undefined> {
-    return yield* this.replace(MANIFEST_TEMPORARY, MANIFEST, this.manifest());
+    return yield* replaceFile(this.disk, MANIFEST, this.manifest());
   }
 
   manifest(): Uint8Array {
@@ -102,7 +102,7 @@ export class SegmentFiles {
   *writeIndex(file: IndexFile): Task<DiskError | undefined> {
     const name = indexFile(file.segment);
     const bytes = yield* this.#withPauses(encodeIndexFile(this.primitives, this.salt, file));
-    const error = yield* this.replace(`${name}.tmp`, name, bytes);
+    const error = yield* replaceFile(this.disk, name, bytes);
     const segment = this.segments.all.find(({ id }) => id === file.segment);
     if (error === undefined && segment !== undefined) segment.indexBytes = file.entries.bytes;
     return error;
@@ -119,18 +119,6 @@ export class SegmentFiles {
   *readIndex(segment: Segment): Task<IndexFile | undefined> {
     const bytes = yield* readWhole(this.disk, indexFile(segment.id));
     return bytes === undefined ? undefined : decodeIndexFile(this.primitives, this.salt, segment.id, bytes);
-  }
-
-  /** Replaces a file atomically: by a flushed temporary file and a rename. */
-  *replace(temporary: string, name: string, bytes: Uint8Array): Task<DiskError | undefined> {
-    const file = yield* wait<DiskFile | DiskError>((done) => this.disk.create(temporary, done));
-    if (typeof file === "string") return file;
-    let error = yield* wait<DiskError | undefined>((done) => file.append(bytes, done));
-    error ??= yield* wait<DiskError | undefined>((done) => file.flush(done));
-    yield* wait<void>((done) => file.close(done));
-    error ??= yield* wait<DiskError | undefined>((done) => this.disk.rename(temporary, name, done));
-    error ??= yield* wait<DiskError | undefined>((done) => this.disk.flushFolder(done));
-    return error;
   }
 
   /**
@@ -171,6 +159,19 @@ export class SegmentFiles {
       if (isLeft) yield* wait((done) => this.disk.remove(name, done));
     }
   }
+}
+
+/** Replaces a file atomically: by a flushed temporary file and a rename. */
+export function* replaceFile(disk: Disk, name: string, bytes: Uint8Array): Task<DiskError | undefined> {
+  const temporary = `${name}.tmp`;
+  const file = yield* wait<DiskFile | DiskError>((done) => disk.create(temporary, done));
+  if (typeof file === "string") return file;
+  let error = yield* wait<DiskError | undefined>((done) => file.append(bytes, done));
+  error ??= yield* wait<DiskError | undefined>((done) => file.flush(done));
+  yield* wait<void>((done) => file.close(done));
+  error ??= yield* wait<DiskError | undefined>((done) => disk.rename(temporary, name, done));
+  error ??= yield* wait<DiskError | undefined>((done) => disk.flushFolder(done));
+  return error;
 }
 
 /** Leaves out records that a later one of the same segment replaced: both became durable together. */

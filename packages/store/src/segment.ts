@@ -3,8 +3,9 @@ import { assert } from "@kvorum/core";
 import type { DiskFile } from "./disk.js";
 import { EntryList, LISTED_BYTES } from "./format/entry-list.js";
 import { UNIT_BYTES } from "./format/record.js";
+import { SharedFile } from "./shared-file.js";
 
-export class Segment {
+export class Segment extends SharedFile {
   /** The length including groups that are not flushed yet. The next group begins here. */
   end: number;
   /** Records that the index refers to, including facts, and their size in units of 16 bytes. */
@@ -21,10 +22,6 @@ export class Segment {
   indexBytes = 0;
   /** The list for its index file; dropped once that is written. */
   entries: EntryList | undefined;
-  /** Undefined when the file is missing. Then its records read as damaged. */
-  readonly file: DiskFile | undefined;
-  #readers = 0;
-  #onIdle: (() => void) | undefined;
 
   constructor(
     readonly id: number,
@@ -32,7 +29,7 @@ export class Segment {
     file: DiskFile | undefined,
     end: number,
   ) {
-    this.file = file;
+    super(file);
     this.end = end;
   }
 
@@ -64,36 +61,6 @@ export class Segment {
   pin(units: number): void {
     this.pinnedRecords++;
     this.pinnedUnits += units;
-  }
-
-  read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void {
-    if (this.file === undefined) return done(undefined);
-    this.#readers++;
-    const take = (bytes: Uint8Array | undefined): void => {
-      this.#readers--;
-      done(bytes);
-      if (this.#readers === 0) this.#onIdle?.();
-    };
-    this.file.read(at, length, take, room);
-  }
-
-  /** Keeps its files from being deleted, as a read does, until the result is called. */
-  hold(): () => void {
-    this.#readers++;
-    return () => {
-      if (--this.#readers === 0) this.#onIdle?.();
-    };
-  }
-
-  /** Closes the file when the last read has ended. */
-  release(done: () => void): void {
-    const close = (): void => {
-      this.#onIdle = undefined;
-      if (this.file === undefined) done();
-      else this.file.close(done);
-    };
-    if (this.#readers > 0) this.#onIdle = close;
-    else close();
   }
 }
 

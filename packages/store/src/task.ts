@@ -34,6 +34,16 @@ export function run<T>(task: Task<T>, done: (result: T) => void): void {
   advance(undefined);
 }
 
+/** Runs tasks side by side, until all have ended. */
+export function all(tasks: readonly Task<void>[]): Task<void> {
+  return wait((done) => {
+    let open = tasks.length + 1;
+    const one = (): void => void (--open === 0 && done());
+    for (const task of tasks) run(task, one);
+    one();
+  });
+}
+
 /** Runs tasks one after the other. */
 export class TaskQueue {
   readonly #waiting: (() => void)[] = [];

@@ -15,9 +15,10 @@ const KEPT_STEPS_MAX = 16_384;
 
 const codes = { wasAbsent: 0, wasThere: 1, other: 2 } as const;
 
-/** Changes other than to single keys. They are rare, so objects are cheap enough. */
+/** Changes other than to single keys. */
 type Other =
   | { readonly kind: "table"; readonly partition: number; readonly before: PartitionIndex }
+  | { readonly kind: "entries"; readonly undo: () => void }
   | { readonly kind: "fact"; readonly name: string; readonly before: Fact | undefined };
 
 export class UndoLog {
@@ -53,6 +54,11 @@ export class UndoLog {
 
   setFact(index: KeyIndex, name: string, fact: Fact | undefined): void {
     this.#addOther({ kind: "fact", name, before: index.setFact(name, fact) });
+  }
+
+  /** `undo`: what `Order.apply` has returned. */
+  changedEntries(undo: () => void): void {
+    this.#addOther({ kind: "entries", undo });
   }
 
   /** Undoes all changes, the last one first. */
@@ -108,6 +114,7 @@ export class UndoLog {
 
   #revertOther(index: KeyIndex, other: Other): void {
     if (other.kind === "fact") index.setFact(other.name, other.before);
+    else if (other.kind === "entries") other.undo();
     else index.undrop(other.partition, other.before);
   }
 

@@ -36,7 +36,7 @@ export class Window {
 
   /** Reads a piece that begins with these bytes. It is empty if the read fails. */
   *moveTo(at: number, length: number): Task<void> {
-    const size = Math.min(Math.max(length, WINDOW_BYTES), this.end - at);
+    const size = Math.min(Math.max(length, this.room?.length ?? WINDOW_BYTES), this.end - at);
     const bytes = yield* wait<Uint8Array | undefined>((done) => this.file.read(at, size, done, this.room));
     this.bytes = bytes ?? new Uint8Array(0);
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);

@@ -60,25 +60,3 @@ it("is not filled by the scrub of a store that is larger than it", async () => {
   expect(records.filter((key) => storage.peek(key) !== undefined)).toEqual([]);
   await new Promise<void>((done) => storage.close(done));
 });
-
-it("lets a search for a rare prefix skip all other keys and none of its own, while keys come and change their size", async () => {
-  const disk = new SimulatedDisk({ rng: new Rng(1), answer: (answer) => void setImmediate(answer) });
-  const storage = await opened(disk, { segmentBytes: 1024 * 1024, cacheBytes: 32 * 1024 * 1024 });
-  const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-  for (const [round, prefix] of ["k60", "k60", "k7"].entries()) {
-    const names = Array.from({ length: 6_000 + 50 * round }, (_, i) => `k${i}`);
-    const sizeOf = (i: number): number => (i === round ? 100_000 : (i * (round + 1)) % 200);
-    const records = names.map((name, i) => ({ ...keyOf(i), key: bytesOf(name), value: new Uint8Array(sizeOf(i)) }));
-    await new Promise((done) => storage.apply({ records }, done));
-    // The second search knows that the prefix is rare.
-    for (let search = 0; search < 2; search++) {
-      const found: string[] = [];
-      const visit = ({ key }: RecordKey): boolean => found.push(new TextDecoder().decode(key)) > 0;
-      await new Promise((done) =>
-        storage.scan(0, 0n, HASH_MAX, visit, done, { tag: () => true, prefix: bytesOf(prefix) }),
-      );
-      expect(found).toEqual(names.filter((name) => name.startsWith(prefix)));
-    }
-  }
-  await new Promise<void>((done) => storage.close(done));
-});

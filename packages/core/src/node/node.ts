@@ -121,6 +121,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.catchUp.begin();
     membership.start(addresses);
     settleOwnZone(this.#parts);
+    this.#parts.order.start();
     keyCount.start(identity.partitions);
     overwritten.start();
     this.#parts.buckets.start();

@@ -18,12 +18,12 @@ export class SortedSet {
   size = 0;
   memoryBytes = 0;
 
-  /** The set keeps a copy. */
-  add(entry: Uint8Array): void {
+  /** The set keeps a copy. Returns whether the entry is new. */
+  add(entry: Uint8Array): boolean {
     const at = this.#leafOf(entry);
     const leaf = this.#leaves[at];
     const index = leaf?.search(entry) ?? 0;
-    if (leaf !== undefined && index < leaf.count && leaf.compare(index, entry) === 0) return;
+    if (leaf !== undefined && index < leaf.count && leaf.compare(index, entry) === 0) return false;
     if (leaf?.insert(index, entry) !== true) {
       const larger = leaf?.copy(0, leaf.count, entry);
       if (larger?.insert(index, entry) === true) this.#replace(at, 1, larger);
@@ -31,17 +31,27 @@ export class SortedSet {
       else this.#replace(at + index, 0, Leaf.of(entry));
     }
     this.size++;
+    return true;
   }
 
-  delete(entry: Uint8Array): void {
+  /** Returns whether the entry was there. */
+  delete(entry: Uint8Array): boolean {
     const at = this.#leafOf(entry);
     const leaf = this.#leaves[at];
     const index = leaf?.search(entry) ?? 0;
-    if (leaf === undefined || index === leaf.count || leaf.compare(index, entry) !== 0) return;
+    if (leaf === undefined || index === leaf.count || leaf.compare(index, entry) !== 0) return false;
     leaf.remove(index);
     this.size--;
     if (leaf.count === 0) this.#replace(at, 1);
     else if (leaf.isSparse) this.#replace(at, 1, leaf.copy(0, leaf.count));
+    return true;
+  }
+
+  clone(): SortedSet {
+    const copy = new SortedSet();
+    for (const leaf of this.#leaves) copy.#replace(copy.#leaves.length, 0, leaf.copy(0, leaf.count));
+    copy.size = this.size;
+    return copy;
   }
 
   /** Copies of the span's first entries, in its direction. */
@@ -73,10 +83,10 @@ export class SortedSet {
     return low;
   }
 
-  #split(at: number, leaf: Leaf, entry: Uint8Array): void {
+  #split(at: number, leaf: Leaf, entry: Uint8Array): boolean {
     const half = leaf.count >>> 1;
     this.#replace(at, 1, leaf.copy(0, half), leaf.copy(half, leaf.count));
-    this.add(entry);
+    return this.add(entry);
   }
 
   #replace(at: number, count: number, ...leaves: Leaf[]): void {

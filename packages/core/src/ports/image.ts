@@ -1,8 +1,9 @@
 /**
- * The content of a store in memory: records ordered by (partition, hash, key), and named metadata. Values are never
+ * The content of a store in memory: records ordered by (partition, hash, key), the order, and named metadata. Values are never
  * modified in place.
  */
 import { compareBytes } from "../base/bytes.js";
+import { SortedSet } from "../ordering/sorted-set.js";
 import {
   marksOf,
   type Batch,
@@ -18,17 +19,21 @@ export class Image {
   /** The records of each partition, ordered by (hash, key). */
   readonly partitions = new Map<number, ImageRecord[]>();
   readonly meta = new Map<string, Uint8Array>();
+  order = new SortedSet();
 
   clone(): Image {
     const copy = new Image();
     for (const [partition, records] of this.partitions) copy.partitions.set(partition, [...records]);
     for (const [name, value] of this.meta) copy.meta.set(name, value);
+    copy.order = this.order.clone();
     return copy;
   }
 
   apply(batch: Batch): void {
     for (const partition of batch.drops ?? []) this.partitions.delete(partition);
     for (const write of batch.records ?? []) this.#write(write);
+    for (const entry of batch.entries?.removed ?? []) this.order.delete(entry);
+    for (const entry of batch.entries?.added ?? []) this.order.add(entry);
     for (const { name, value } of batch.meta ?? []) {
       if (value === undefined) this.meta.delete(name);
       else this.meta.set(name, value);
@@ -82,6 +87,7 @@ export function ownedBatch(batch: Batch): Batch {
   return {
     drops: batch.drops ?? [],
     records,
+    entries: batch.entries,
     meta: (batch.meta ?? []).map(({ name, value }) => ({ name, value: value?.slice() })),
   };
 }

@@ -3,6 +3,7 @@
  * when `defer` runs their callbacks.
  */
 import { assert } from "../base/assert.js";
+import type { Span } from "../ordering/span.js";
 import { Image, ownedBatch } from "./image.js";
 import {
   NO_LOSSES,
@@ -29,6 +30,7 @@ type Durable = (error: StorageError | undefined) => void;
 const ABSENT: ReadOutcome = { kind: "absent" };
 
 export class MemoryStorage implements Storage {
+  readonly orderLosses = 0;
   readonly #defer: Defer;
   readonly #image: Image;
   /** Callbacks of the batches that are not durable yet, oldest first. The first belongs to batch number `#completed`. */
@@ -72,6 +74,10 @@ export class MemoryStorage implements Storage {
   ): void {
     for (const record of this.#image.range(partition, fromHash, toHash)) if (!visit(record)) break;
     done({ damaged: 0 });
+  }
+
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    done(this.#image.order.take(span, limit));
   }
 
   apply(batch: Batch, done: Durable): void {

@@ -1,4 +1,5 @@
-/** The storage port: bytes by (partition, hash, key), atomic batches, and a callback when a batch is durable. */
+/** The storage port: bytes by (partition, hash, key), a sorted set beside them, atomic batches, and a callback when a batch is durable. */
+import type { Span } from "../ordering/span.js";
 
 /** Identifies a record. `key` is `bucket/key` in UTF-8; records of a partition are ordered by hash. */
 export interface RecordKey {
@@ -47,10 +48,23 @@ export interface MetaWrite {
   readonly value: Uint8Array | undefined;
 }
 
+/**
+ * Changes of the *order*: a sorted set of byte strings, the *entries*, which the node derives from its records. An entry
+ * is not empty, and its first byte is below 255. The caller must not change the bytes afterwards.
+ */
+export interface EntryChanges {
+  /** These go first. They need not be there, and added ones may be. */
+  readonly removed: readonly Uint8Array[];
+  readonly added: readonly Uint8Array[];
+  /** They are part of a build, which must not use the space that an engine keeps free on a full disk. */
+  readonly isBulk?: boolean;
+}
+
 export interface Batch {
   /** Partitions whose records are all deleted before the rest of the batch is written. */
   readonly drops?: readonly number[];
   readonly records?: readonly RecordWrite[];
+  readonly entries?: EntryChanges | undefined;
   /**
    * The caller has handled the result of {@link Storage.losses}. Once this batch is durable, these losses are not
    * reported again.
@@ -60,7 +74,10 @@ export interface Batch {
 }
 
 /**
- * `full`: the disk is full. Nothing of the batch was written, and reads still work. `failed`: a flush failed. The batch
+ * `full`: the disk is full. Nothing of the batch was written, and reads still work. All batches that were applied while it
+ * was visible fail with it, because they may have been computed from it.
+ *
+ * `failed`: a flush failed. The batch
  * may or may not be on disk, the store accepts no more writes, and only a restart can tell what is durable.
  */
 export type StorageError = "full" | "failed";
@@ -96,6 +113,8 @@ export interface Scanned {
    * partition may be among the others.
    */
   readonly hashes?: readonly bigint[];
+  /** The tag for each of those hashes, if the engine knows them. */
+  readonly tags?: readonly number[];
 }
 
 /**
@@ -131,6 +150,16 @@ export interface Storage {
     visit: (entry: IndexEntry) => boolean,
     done: (result: Scanned) => void,
   ): void;
+  /**
+   * The first entries of a span, in its direction: `limit` of them, which is at least 1, unless the span has fewer. Changes
+   * during the read may or may not show. The caller must not change the bytes. Undefined means "don't know".
+   */
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void;
+  /**
+   * Rises when the engine finds its order damaged, and empties it. An order is lost whole or not at all, also between two
+   * starts. So an entry can vouch for those that were added before it (I557).
+   */
+  readonly orderLosses: number;
   /** The storage copies the bytes that it needs before this returns, so that the caller may reuse them. */
   apply(batch: Batch, done: (error: StorageError | undefined) => void): void;
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void;

@@ -1,4 +1,6 @@
 /** A memory store for tests, whose reads can be slow and whose disk can be full, fail, lose power or damage records. */
+import { SortedSet } from "../../src/ordering/sorted-set.js";
+import { cutBehind, spanUnder, type Span } from "../../src/ordering/span.js";
 import { Image, ownedBatch } from "../../src/ports/image.js";
 import { MemoryStorage } from "../../src/ports/memory-storage.js";
 import { NO_LOSSES, type Losses } from "../../src/ports/storage.js";
@@ -27,6 +29,7 @@ export class TestStorage implements Storage {
   flushMs = 2;
   /** Records that scans have visited. */
   visited = 0;
+  orderLosses = 0;
   readonly #inner: MemoryStorage;
   /** The batches of the current flush, and those that wait for the next one. */
   #flushing: Pending[] = [];
@@ -83,6 +86,16 @@ export class TestStorage implements Storage {
     done: (result: Scanned) => void,
   ): void {
     this.#inner.scanIndex(partition, fromHash, toHash, visit, (result) => this.#later(() => done(result)));
+  }
+
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    this.#inner.range(span, limit, (entries) => this.#later(() => done(entries)));
+  }
+
+  /** As the log does when it finds a damaged run. */
+  loseOrder(): void {
+    this.disk.order = new SortedSet();
+    this.orderLosses++;
   }
 
   scanMeta(prefix: string, visit: (name: string, value: Uint8Array) => void, done: () => void): void {
@@ -149,19 +162,14 @@ export class TestStorage implements Storage {
 
   #endFlush(): void {
     const group = this.#flushing;
-    if (this.full) this.#undo(group);
+    if (this.full) {
+      group.push(...this.#pending.splice(0));
+      this.#revert(group);
+    }
     if (this.failing) this.#failed = true;
     const error = this.failing ? "failed" : this.full ? "full" : undefined;
     for (const { done } of group) done(error);
     this.#startFlush();
-  }
-
-  /** Undoes the batches of a failed flush, and keeps those that were applied after them. */
-  #undo(group: readonly Pending[]): void {
-    const since = this.#pending.splice(0);
-    this.#revert(since);
-    this.#revert(group);
-    for (const { batch, done } of since) this.#pending.push(this.#show(batch, done));
   }
 
   #revert(group: readonly Pending[]): void {
@@ -179,7 +187,10 @@ export class TestStorage implements Storage {
     for (const { name } of batch.meta ?? []) {
       this.#inner.getMeta(name, (outcome) => meta.push({ name, value: valueOf(outcome) }));
     }
-    return { records, meta };
+    const removed = [...(batch.entries?.removed ?? []), ...(batch.entries?.added ?? [])];
+    const isThere = (from: Uint8Array) =>
+      this.disk.order.take({ from, to: cutBehind(spanUnder(from), from), reverse: false }, 1).length > 0;
+    return { records, meta, entries: { removed, added: removed.filter(isThere) } };
   }
 }
 

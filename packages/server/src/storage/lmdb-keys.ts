@@ -5,9 +5,10 @@
 import { createHash } from "node:crypto";
 import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite, type StoredRecord } from "@kvorum/core";
 
-/** The first byte of a key says whether it belongs to a record or to a fact. */
+/** The first byte of a key says whether it belongs to a record, a fact or the order. */
 export const RECORD_SPACE = 1;
 export const META_SPACE = 2;
+export const ORDER_SPACE = 3;
 
 /** The longest key that LMDB accepts with pages of 4,096 bytes. */
 const KEY_BYTES_MAX = 1978;

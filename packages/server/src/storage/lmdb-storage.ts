@@ -14,11 +14,12 @@ import {
   type ReadOutcome,
   type RecordKey,
   type Scanned,
+  type Span,
   type Storage,
   type StorageError,
   type StoredRecord,
 } from "@kvorum/core";
-import type { RootDatabase } from "lmdb";
+import type { RangeOptions, RootDatabase } from "lmdb";
 import { Group, type KeyedWrite, PAGE_BYTES, writesBetween } from "./group.js";
 import { hasMoved, pin, type Pinned } from "../data-folder/pinned.js";
 import { PRIVATE_FOLDER } from "../data-folder/private.js";
@@ -28,6 +29,7 @@ import {
   after,
   hashIn,
   metaKey,
+  ORDER_SPACE,
   parseEntry,
   parseMetaKey,
   parseRecord,
@@ -35,6 +37,7 @@ import {
   recordKey,
   recordValue,
 } from "./lmdb-keys.js";
+import { entryKey, entryValue, firstEntries, keysOf } from "./lmdb-order.js";
 
 export interface LmdbOptions {
   /** The folder for LMDB's two files. It is created if it does not exist. */
@@ -92,6 +95,7 @@ class LmdbStorage implements Storage {
    */
   #doubtful: readonly Group[] | undefined;
   #closing: (() => void) | undefined;
+  orderLosses = 0;
 
   constructor(db: RootDatabase<Uint8Array, Buffer>, path: string) {
     this.#db = db;
@@ -138,6 +142,18 @@ class LmdbStorage implements Storage {
     });
   }
 
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    if (this.#doubtful !== undefined || this.#closing !== undefined) return done(undefined);
+    const uncommitted = writesBetween([this.#flushing, this.#pending], ...keysOf(span));
+    const entries = firstEntries(span, limit, (range) => this.#stored(range), uncommitted);
+    if (entries === undefined) {
+      this.orderLosses++;
+      this.#drop(Buffer.of(ORDER_SPACE), Buffer.of(ORDER_SPACE + 1));
+      this.apply({}, () => {});
+    }
+    done(entries);
+  }
+
   scanMeta(prefix: string, visit: (name: string, value: Uint8Array) => void, done: () => void): void {
     const from = metaKey(prefix);
     this.#walk(from, after(from), (key, value) => {
@@ -149,8 +165,11 @@ class LmdbStorage implements Storage {
 
   apply(batch: Batch, done: Settle): void {
     if (this.#doubtful !== undefined || this.#closing !== undefined) return done("failed");
-    for (const partition of batch.drops ?? []) this.#drop(partition);
+    for (const partition of batch.drops ?? [])
+      this.#drop(recordBound(partition, 0n), after(recordBound(partition, HASH_MAX)));
     for (const record of batch.records ?? []) this.#pending.put(recordKey(record), recordValue(record));
+    for (const entry of batch.entries?.removed ?? []) this.#pending.put(entryKey(entry), undefined);
+    for (const entry of batch.entries?.added ?? []) this.#pending.put(entryKey(entry), entryValue(entry));
     for (const fact of batch.meta ?? []) this.#pending.put(metaKey(fact.name), fact.value);
     this.#pending.onSettled(done);
     if (this.#flushing !== undefined || this.#scheduled) return;
@@ -189,10 +208,10 @@ class LmdbStorage implements Storage {
     done({ damaged: unreadable + hashes.length, hashes });
   }
 
-  /** Removes all keys of the partition one by one, because LMDB has no faster way to delete a range. */
-  #drop(partition: number): void {
+  /** Removes the keys one by one, because LMDB has no faster way to delete a range. */
+  #drop(from: Buffer, end: Buffer): void {
     const keys: Buffer[] = [];
-    this.#walk(recordBound(partition, 0n), after(recordBound(partition, HASH_MAX)), (key) => keys.push(key) > 0);
+    this.#walk(from, end, (key) => keys.push(key) > 0);
     for (const key of keys) this.#pending.put(key, undefined);
   }
 
@@ -221,7 +240,7 @@ class LmdbStorage implements Storage {
       damaged++;
       return true;
     };
-    for (const stored of this.#stored(from, end)) {
+    for (const stored of this.#stored({ start: from, end })) {
       if (stored === "unreadable") {
         damaged++;
         break;
@@ -241,9 +260,9 @@ class LmdbStorage implements Storage {
    * The keys and values that LMDB has in a range. If a page cannot be read, the last item is "unreadable". Errors of
    * the consumer are not caught.
    */
-  *#stored(from: Buffer, end: Buffer): Generator<{ key: Buffer; value: Uint8Array } | "unreadable"> {
+  *#stored(range: RangeOptions): Generator<{ key: Buffer; value: Uint8Array } | "unreadable"> {
     try {
-      yield* this.#db.getRange({ start: from, end });
+      yield* this.#db.getRange(range);
     } catch {
       yield "unreadable";
     }

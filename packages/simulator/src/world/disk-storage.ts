@@ -1,7 +1,7 @@
 /** The storage port of one process on a simulated disk: collects batches, flushes them together, and calls back in their order. */
 import { decodeRecord, NO_LOSSES, ownedBatch } from "@kvorum/core";
 import type { Batch, IndexEntry, Losses, Primitives, ReadOutcome, RecordKey, Rng, Scanned } from "@kvorum/core";
-import type { Storage, StorageError, StoredRecord } from "@kvorum/core";
+import type { Span, Storage, StorageError, StoredRecord } from "@kvorum/core";
 import type { Disk } from "./disk.js";
 import type { Process } from "./process.js";
 
@@ -30,6 +30,7 @@ const GATHER_MS = 0.05;
 const ABSENT: ReadOutcome = { kind: "absent" };
 
 export class DiskStorage implements Storage {
+  readonly orderLosses = 0;
   readonly #waiting: Settle[] = [];
   #flushing = false;
   #failed = false;
@@ -82,6 +83,10 @@ export class DiskStorage implements Storage {
   ): void {
     for (const record of this.disk.visible.range(partition, fromHash, toHash)) if (!visit(record)) break;
     done({ damaged: 0 });
+  }
+
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    this.#read(this.disk.visible.order.take(span, limit), done);
   }
 
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void {

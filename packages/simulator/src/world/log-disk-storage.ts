@@ -1,7 +1,7 @@
 /** The storage port of one process on the real log engine, over simulated files. Every answer takes virtual time. */
 import { ownedBatch } from "@kvorum/core";
 import type { Batch, IndexEntry, Losses, ReadOutcome, RecordKey, Scanned } from "@kvorum/core";
-import type { ScanFilter, Storage, StorageError, StoredRecord } from "@kvorum/core";
+import type { ScanFilter, Span, Storage, StorageError, StoredRecord } from "@kvorum/core";
 import { openLog, run, type LogStorage } from "@kvorum/store";
 import type { DiskTimes, FlushWatch } from "./disk-storage.js";
 import type { LogDisk } from "./log-disk.js";
@@ -71,6 +71,14 @@ export class LogDiskStorage implements Storage {
     done: (result: Scanned) => void,
   ): void {
     this.#when((log) => log.scanIndex(partition, fromHash, toHash, visit, done));
+  }
+
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    this.#when((log) => log.range(span, limit, done));
+  }
+
+  get orderLosses(): number {
+    return this.#log?.orderLosses ?? 0;
   }
 
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void {

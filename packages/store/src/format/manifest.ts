@@ -2,10 +2,9 @@
  * The manifest lists the segments of the store, oldest first. It is written to a temporary file, flushed and renamed, so that a start finds either
  * the old or the new one.
  */
-import { compareBytes, type Primitives } from "@kvorum/core";
+import type { Primitives } from "@kvorum/core";
 
 export const MANIFEST = "MANIFEST";
-export const MANIFEST_TEMPORARY = "MANIFEST.tmp";
 const MAGIC = 0x4b56_4d46;
 const VERSION = 1;
 const FIXED_BYTES = 24;
@@ -46,8 +45,4 @@ export function decodeManifest(primitives: Primitives, bytes: Uint8Array): Manif
   if (FIXED_BYTES + count * 4 !== end) return undefined;
   const segments = Array.from({ length: count }, (_, index) => view.getUint32(FIXED_BYTES + index * 4));
   return { salt: view.getBigUint64(8), nextSegment: view.getUint32(16), segments };
-}
-
-export function isSameManifest(primitives: Primitives, a: Manifest, b: Manifest): boolean {
-  return compareBytes(encodeManifest(primitives, a), encodeManifest(primitives, b)) === 0;
 }

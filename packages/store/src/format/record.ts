@@ -25,9 +25,11 @@ export const kinds = {
   sealed: 9,
   /** As `damaged`, for a fact. */
   damagedFact: 10,
+  /** What a batch changes in the order. No index file lists it and no merge copies it: runs take its content. */
+  entries: 11,
 } as const;
 
-const KIND_MAX = 10;
+const KIND_MAX = 11;
 
 /** Records that carry no live data but must be kept as long as an older segment may hold what they remove. */
 export function isPinned(kind: number): boolean {

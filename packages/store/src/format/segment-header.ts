@@ -3,7 +3,8 @@ import type { Primitives } from "@kvorum/core";
 
 export const SEGMENT_HEADER_BYTES = 32;
 const MAGIC = 0x4b56_4c47;
-const VERSION = 1;
+/** Version 1 differs only in that it has no records of the kind `entries`. */
+const VERSION = 2;
 
 /** magic u32 "KVLG", version u16, zero u16, segment u32, zero u32, salt u64, check u64. */
 export function encodeSegmentHeader(primitives: Primitives, segment: number, salt: bigint): Uint8Array {
@@ -24,7 +25,7 @@ export function decodeSegmentHeader(
 ): { readonly segment: number; readonly salt: bigint } | undefined {
   if (bytes.length < SEGMENT_HEADER_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (view.getUint32(0) !== MAGIC || view.getUint16(4) !== VERSION) return undefined;
+  if (view.getUint32(0) !== MAGIC || view.getUint16(4) > VERSION) return undefined;
   if (view.getBigUint64(24) !== primitives.hash64(bytes.subarray(0, 24))) return undefined;
   return { segment: view.getUint32(8), salt: view.getBigUint64(16) };
 }

@@ -14,7 +14,7 @@ export function listScan(
   const entries = new EntryList();
   for (const record of records) {
     if (isFact(record.head.kind)) entries.facts.push(factOf(record, nameOf));
-    else addEntry(entries, segment, record, fingerprint);
+    else if (record.head.kind !== kinds.entries) addEntry(entries, segment, record, fingerprint);
   }
   return entries;
 }

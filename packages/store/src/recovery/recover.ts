@@ -200,7 +200,7 @@ function* openSegment(
   if (hasIndex && index === undefined) report.damagedIndexes++;
   const there = file === "absent" ? undefined : file;
   const isScanned = index === undefined && there !== undefined;
-  const keepsValue = ({ kind }: Head): boolean => kind !== kinds.put;
+  const keepsValue = ({ kind }: Head): boolean => kind !== kinds.put && kind !== kinds.entries;
   const scan = isScanned ? yield* scanSegment(there, id, size, seededHash(primitives, salt), keepsValue) : undefined;
   return { id, file: there, size, index, scan };
 }
@@ -266,7 +266,7 @@ function judge(
   report.scanned++;
   report.tornBytes += verdict.tornBytes;
   report.gaps += verdict.gaps;
-  report.damagedRecords += verdict.records.filter(({ value }) => value === undefined).length;
+  report.damagedRecords += verdict.records.filter(({ head, value }) => !value && head.kind !== kinds.entries).length;
   segment.end = verdict.end;
   segment.isDamaged ||= verdict.gaps > 0 || verdict.records.some(({ value }) => value === undefined);
   const name = (bytes: Uint8Array): string => primitives.text.decode(bytes, 0, bytes.length);

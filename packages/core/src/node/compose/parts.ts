@@ -37,6 +37,10 @@ import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { StateFormat } from "../membership/state-format.js";
 import { refusals } from "../membership/refusals.js";
+import type { FoundMarks } from "../order/build-marks.js";
+import { Builds } from "../order/builds.js";
+import { EntryWriter } from "../order/entry-writer.js";
+import { OwnOrder } from "../order/own-order.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
 import { Departure, type DismissClients } from "../rebalancing/departure.js";
 import { Rebalancing } from "../rebalancing/rebalancing.js";
@@ -82,6 +86,7 @@ export interface NodeOptions {
   readonly checkpoints: Checkpoints;
   readonly synced: SyncedPartitions;
   readonly tags: BucketTags;
+  readonly marks: FoundMarks;
   readonly promises: Promises;
   /** The hints that are on disk. */
   readonly hints: readonly QueuedHint[];
@@ -126,6 +131,7 @@ export class NodeParts {
   readonly trees: TreeKeeper;
   readonly overwritten: OverwrittenValues;
   readonly replica: Replica;
+  readonly order: OwnOrder;
   readonly changes: OwnChanges;
   readonly keyCount: KeyCount;
   readonly boot: Boot;
@@ -227,6 +233,8 @@ export class NodeParts {
     const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);
     this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
+    const builds = new Builds({ environment, storage, buckets, indexesOf: options.indexesOf, found: options.marks });
+    const entries = new EntryWriter(states, builds, injectedBugs);
     this.replica = new Replica({
       hasFastPath: hasFastPath(environment),
       primitives,
@@ -235,6 +243,7 @@ export class NodeParts {
       actors,
       stats,
       tags,
+      entries,
       trees,
       overwritten: this.overwritten,
       deleted,
@@ -250,6 +259,7 @@ export class NodeParts {
       onFull: (partition) => this.keyCount.recount(partition),
     });
     const { replica } = this;
+    this.order = new OwnOrder({ environment, deadlines, storage, replica, stats, tags, builds, entries });
     this.changes = composeOwnChanges(this, boot);
     const onUnreadable = (partition: number): void => this.#foundUnreadable(partition);
     this.keyCount = new KeyCount({ clock, storage, replica, states, stats, tags, onUnreadable });
@@ -411,6 +421,7 @@ export class NodeParts {
     this.membership.stop();
     this.rebalancing.stop();
     this.departure.stop();
+    this.order.stop();
     this.keyCount.stop();
     this.overwritten.stop();
     this.scrub.stop();

@@ -23,7 +23,7 @@ import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.
 import type { PageRead, Source } from "../ranges/page-read.js";
 import { isUnder } from "../ranges/slow-scan.js";
 import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
-import { indexedValues } from "./indexed-values.js";
+import { indexedValues } from "../order/indexed-values.js";
 
 export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
   readonly indexesOf: IndexesOf | undefined;

@@ -16,14 +16,14 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
 import { scanSlowly } from "../ranges/slow-scan.js";
-import { Waiters } from "../ranges/waiters.js";
+import { Waiters } from "../order/waiters.js";
 import { recordOf } from "../replica/held.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Follower } from "../replica/record-writer.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import { indexedValues } from "./indexed-values.js";
+import { indexedValues } from "../order/indexed-values.js";
 
 export interface OwnIndexesOptions {
   readonly environment: Environment;

@@ -12,7 +12,7 @@ import type { Follower } from "../replica/record-writer.js";
 import type { Replica } from "../replica/replica.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import { scanSlowly } from "./slow-scan.js";
-import { Waiters } from "./waiters.js";
+import { Waiters } from "../order/waiters.js";
 
 export interface OrderCacheOptions {
   readonly environment: Environment;

@@ -40,7 +40,7 @@ export function scanSlowly(
       for (const hash of named) damaged.add(hash);
       unnamed = Math.max(unnamed, count - named.length);
       if (next !== undefined) clock.after(0, () => step(next as bigint));
-      else if (isWanted()) done({ damaged: damaged.size + unnamed, hashes: [...damaged] });
+      else if (isWanted()) done({ damaged: damaged.size + unnamed, hashes: [...damaged], tags: [] });
     };
     replica.scan(partition, from, hashes.to, take, end, prefix);
   };

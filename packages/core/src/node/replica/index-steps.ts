@@ -19,7 +19,7 @@ export function scanIndexInSteps(
   { partition, from, to, visit, pause }: SteppedScan,
   done: (result: Required<Scanned>) => void,
 ): void {
-  const all = { damaged: 0, hashes: [] as bigint[] };
+  const all = { damaged: 0, hashes: [] as bigint[], tags: [] };
   const step = (first: bigint): void => {
     let seen = 0;
     let last: bigint | undefined;

@@ -6,7 +6,7 @@ import { idOf, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
 import { isRegisterBody } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
-import type { MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
+import type { EntryChanges, MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
 import {
   bodyIn,
   digestIn,
@@ -24,7 +24,8 @@ import type { PartitionStats } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Held, type Removal } from "./held.js";
 import type { RecentStates } from "./recent-states.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
-import type { States } from "./states.js";
+import type { EntriesToKeep } from "./entries-to-keep.js";
+import { ONE_VALUE, type States } from "./states.js";
 import type { TreesToKeep } from "./trees-to-keep.js";
 import { treeDigest, markOf } from "./index-entry.js";
 
@@ -35,6 +36,7 @@ export interface RecordWriterOptions {
   readonly actors: Actors;
   readonly stats: PartitionStats;
   readonly tags: BucketTags;
+  readonly entries: EntriesToKeep;
   readonly trees: TreesToKeep;
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
   readonly injectedBugs: ReadonlySet<InjectedBug>;
@@ -102,10 +104,12 @@ export class RecordWriter {
     const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
     this.#tellFollowers(key, bodyBefore, body);
+    const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
+    const entries = this.#options.entries.changes(key, bodyBefore && { body: bodyBefore }, { body }, isAlike);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
-    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), kept, meta, stored);
+    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), entries, kept, meta, stored);
     if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
   }
 
@@ -121,12 +125,16 @@ export class RecordWriter {
     const summary = states.summary(key.id, body);
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     this.#tellFollowers(key, bodyBefore, body);
-    stats.changed(key, bodyBefore && states.outline(bodyBefore), summary);
+    const summaryBefore = bodyBefore && states.outline(bodyBefore);
+    const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
+    const entries = this.#options.entries.changes(key, bodyBefore && { body: bodyBefore }, { body }, isAlike);
+    stats.changed(key, summaryBefore, summary);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     this.#apply(
       key,
       { body, digest, incomplete: false, lifetime: undefined, voted: true },
       markOf(summary),
+      entries,
       NO_RECORDS,
       NO_META,
       this.#options.onChange(key, bodyBefore, body, digest, done),
@@ -158,8 +166,9 @@ export class RecordWriter {
     if (isReplaced) this.#recent.replaced(key.hash, before.body, body);
     const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
     if (!sameBody) this.#tellFollowers(key, before?.body, body);
+    const entries = this.#options.entries.changes(key, before, record);
     const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
-    this.#apply(key, record, markOf(summary), kept, meta, stored);
+    this.#apply(key, record, markOf(summary), entries, kept, meta, stored);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
   }
 
@@ -170,7 +179,8 @@ export class RecordWriter {
     this.#tellTree(key, held, NO_DIGEST);
     this.#tellFollowers(key, before?.body, undefined);
     const { partition, hash, id } = key;
-    storage.apply({ records: [{ partition, hash, key: id, value: undefined }], meta }, (error) => {
+    const entries = this.#options.entries.changes(key, before, undefined);
+    storage.apply({ records: [{ partition, hash, key: id, value: undefined }], entries, meta }, (error) => {
       this.#applied(key, error);
       done(error ?? "durable");
     });
@@ -181,6 +191,7 @@ export class RecordWriter {
     key: KeyId,
     record: LocalRecord,
     mark: number,
+    entries: EntryChanges | undefined,
     kept: readonly RecordWrite[],
     meta: readonly MetaWrite[],
     done: (status: StoredStatus) => void,
@@ -196,7 +207,7 @@ export class RecordWriter {
     const reserve = mark === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
     const write: RecordWrite = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag, reserve };
     const records = kept.length === 0 ? [write] : [write, ...kept];
-    storage.apply({ records, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
+    storage.apply({ records, entries, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
       if (error === undefined && fact !== undefined) tags.proven(tag);
       this.#applied(key, error);
       if (!isEarly) done(error ?? "durable");

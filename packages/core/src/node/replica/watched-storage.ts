@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.js";
 import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import type { Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
 import type {
@@ -120,6 +121,14 @@ export class WatchedStorage implements Storage {
     done: (result: Scanned) => void,
   ): void {
     this.#inner.scanIndex(partition, fromHash, toHash, visit, done);
+  }
+
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    this.#inner.range(span, limit, done);
+  }
+
+  get orderLosses(): number {
+    return this.#inner.orderLosses;
   }
 
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void {

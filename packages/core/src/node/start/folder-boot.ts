@@ -21,6 +21,7 @@ import {
   nextBoot,
   type BootRecord,
 } from "../replica/actors.js";
+import { loadMarks } from "../order/build-marks.js";
 import { BucketTags } from "../replica/bucket-tags.js";
 import { loadNotes } from "../tombstones/note-blocks.js";
 import { reportUnusable } from "./fact-report.js";
@@ -42,7 +43,7 @@ export interface FolderBootOptions extends Pick<
 }
 
 type OfOwners = Pick<NodeOptions, "assignments" | "checkpoints" | "promises">;
-type OfData = Pick<NodeOptions, "synced" | "tags" | "hints">;
+type OfData = Pick<NodeOptions, "synced" | "tags" | "hints" | "marks">;
 
 /** Everything that was read from the data folder. */
 export type Known = Pick<NodeOptions, "boot" | "start" | "facts" | "notes"> & OfData & OfOwners;
@@ -125,7 +126,7 @@ export class FolderBoot {
       BucketTags.load(primitives, storage, (tags) => {
         loadHints({ primitives, storage }, (hints, damaged) => {
           if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
-          done({ synced, tags, hints });
+          loadMarks(primitives.text, storage, (marks) => done({ synced, tags, hints, marks }));
         });
       });
     });

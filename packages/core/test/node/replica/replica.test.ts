@@ -43,6 +43,7 @@ function replicaOn(readDelayMs: number) {
     hasFastPath: true,
     ...{ primitives: testPrimitives, storage, states, actors, stats: new PartitionStats(testPrimitives) },
     tags: new BucketTags(testPrimitives),
+    entries: { changes: () => undefined },
     trees: { changed: () => {}, doubt: () => {} },
     overwritten: { keep: () => [], keepMissing: () => [] },
     deleted: new DeletedBuckets(states, { deletedAt: () => NO_STAMP, floorOf: () => NO_STAMP, isDropped: () => false }),

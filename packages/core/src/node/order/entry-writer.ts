@@ -1,0 +1,79 @@
+/** Computes what a write changes in the order. Repair, transfers and reaping write records like any request, so they know nothing of it. */
+import { equalBytes } from "../../base/bytes.js";
+import { BucketNames, type KeyId } from "../../base/key-id.js";
+import { without } from "../../ordering/spaces.js";
+import type { EntryChanges } from "../../ports/storage.js";
+import type { InjectedBug } from "../api/injected-bugs.js";
+import type { EnteredRecord, EntriesToKeep } from "../replica/entries-to-keep.js";
+import type { States } from "../replica/states.js";
+import { encodeMark } from "./build-marks.js";
+import type { BucketIndexes, Build, Builds } from "./builds.js";
+import { indexEntries, valuesToIndex } from "./index-entries.js";
+import { entriesOf } from "./record-entries.js";
+
+/** The records that the builder is reading. What it gets of a key that is written meanwhile may be out of date. */
+export interface BuildWindow {
+  readonly partition: number;
+  readonly written: Map<bigint, Uint8Array[]>;
+}
+
+export class EntryWriter implements EntriesToKeep {
+  readonly #names: BucketNames;
+  window: BuildWindow | undefined;
+
+  constructor(
+    readonly states: States,
+    readonly builds: Builds,
+    readonly injectedBugs: ReadonlySet<InjectedBug>,
+  ) {
+    this.#names = new BucketNames(states.primitives);
+  }
+
+  changes(
+    key: KeyId,
+    before: EnteredRecord | undefined,
+    after: EnteredRecord | undefined,
+    isAlike = false,
+  ): EntryChanges | undefined {
+    const { states, window } = this;
+    const indexes = this.builds.of(this.#names.of(key.id));
+    // The builder leaves such a key out, so the write adds all its entries.
+    const isWhole = window?.partition === key.partition;
+    if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
+    const isSame = isAlike && !isWhole;
+    if (isSame && indexes.builds.length === 0) return undefined;
+    const old = before === undefined || isSame ? [] : entriesOf(states, key, before);
+    const now = after === undefined || isSame ? [] : entriesOf(states, key, after);
+    if (indexes.builds.length > 0) {
+      const kept = this.#keptFor(key, indexes);
+      const [oldValues, values] = [valuesToIndex(states, kept, before?.body), valuesToIndex(states, kept, after?.body)];
+      // A register is also written to empty its outbox, and finding the keys in a large value takes long.
+      if (isWhole || !areEqual(oldValues, values)) {
+        if (!this.injectedBugs.has("candidate-not-checked")) old.push(...indexEntries(states, kept, key.id, oldValues));
+        now.push(...indexEntries(states, kept, key.id, values));
+      }
+      for (const build of indexes.builds)
+        if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
+    }
+    const [removed, added] = [without(old, now), isWhole ? now : without(now, old)];
+    return removed.length + added.length === 0 ? undefined : { removed, added };
+  }
+
+  /** The entries that the record has in these builds; by default in all. */
+  entriesIn(key: KeyId, record: EnteredRecord, only?: readonly Build[]): Uint8Array[] {
+    const { states, builds } = this;
+    const kept = this.#keptFor(key, builds.of(this.#names.of(key.id))).filter(
+      ({ build }) => only?.includes(build) ?? true,
+    );
+    const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body));
+    return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
+  }
+
+  #keptFor({ id }: KeyId, { counted, kept }: BucketIndexes): BucketIndexes["kept"] {
+    return this.#names.countedAs(id) === counted ? kept : [];
+  }
+}
+
+function areEqual(some: readonly Uint8Array[], others: readonly Uint8Array[]): boolean {
+  return some.length === others.length && some.every((value, at) => equalBytes(value, others[at] as Uint8Array));
+}

@@ -1,0 +1,45 @@
+/** The entries of a record in its bucket's indexes: the head of the index, and then the item's position in it. */
+import { SLASH } from "../../base/key-id.js";
+import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import { decodeIntent } from "../../consensus/transactions/intent.js";
+import { indexPosition } from "../../ordering/index-positions.js";
+import { concat } from "../../ordering/span.js";
+import type { IndexDefinition } from "../api/ranges.js";
+import { indexedValues } from "./indexed-values.js";
+import type { States } from "../replica/states.js";
+
+export interface KeptIndex {
+  readonly head: Uint8Array;
+  readonly definition: IndexDefinition;
+}
+
+/** A transaction is acknowledged before its intents are applied, so their values are candidates too. */
+export function valuesToIndex(
+  states: States,
+  indexes: readonly KeptIndex[],
+  body: Uint8Array | undefined,
+): Uint8Array[] {
+  const { primitives } = states;
+  if (body === undefined || indexes.length === 0) return [];
+  if (!isRegisterBody(body)) return indexedValues(primitives, states.decode(body), indexes[0]?.definition);
+  const { value, intent } = decodeRegister(primitives.text, body).content;
+  const change = intent && decodeIntent(primitives.text, intent).change;
+  return [value, change].filter((each) => typeof each === "object").map(({ bytes }) => bytes);
+}
+
+export function indexEntries(
+  { primitives }: States,
+  indexes: readonly KeptIndex[],
+  id: Uint8Array,
+  values: readonly Uint8Array[],
+): Uint8Array[] {
+  const entries: Uint8Array[] = [];
+  for (const value of values) {
+    const name = id.slice(id.indexOf(SLASH) + 1);
+    for (const { head, definition } of indexes) {
+      const indexKey = definition.keyOf(value);
+      if (indexKey !== undefined) entries.push(concat(head, indexPosition(primitives.text, indexKey, name)));
+    }
+  }
+  return entries;
+}

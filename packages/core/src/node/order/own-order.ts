@@ -1,0 +1,89 @@
+/** This node's order, for its readers. A part that is built may have entries too many, but lacks none (I555). */
+import type { KeyId } from "../../base/key-id.js";
+import { without } from "../../ordering/spaces.js";
+import type { Span } from "../../ordering/span.js";
+import { decodeRecord } from "../../replication/record.js";
+import type { Replica } from "../replica/replica.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import { Builder, type BuilderOptions } from "./builder.js";
+import type { Build } from "./builds.js";
+import { Waiters } from "./waiters.js";
+
+export interface OwnOrderOptions extends Omit<BuilderOptions, "onBuilt"> {
+  readonly deadlines: Deadlines;
+  readonly replica: BuilderOptions["replica"] & Pick<Replica, "hold">;
+}
+
+export class OwnOrder {
+  readonly #options: OwnOrderOptions;
+  readonly #builder: Builder;
+  readonly #waiters = new Waiters();
+
+  constructor(options: OwnOrderOptions) {
+    this.#options = options;
+    this.#builder = new Builder({ ...options, onBuilt: () => this.#waiters.wake() });
+  }
+
+  start(): void {
+    this.#builder.start();
+  }
+
+  stop(): void {
+    this.#builder.stop();
+  }
+
+  /** Of the spaces that all records have. After the order was lost, this is a new object. */
+  get base(): Build {
+    return this.#options.builds.base;
+  }
+
+  /** Undefined if this node does not know the index. */
+  indexOf(bucket: string, index: string): Build | undefined {
+    return this.#options.builds.of(bucket).kept.find(({ definition }) => definition.id === index)?.build;
+  }
+
+  get unfinished(): Build[] {
+    return this.#options.builds.all().filter(({ isBuilt, retired }) => !isBuilt && retired === "no");
+  }
+
+  /** Calls `run` when a build ends, or after a short time. */
+  waitBriefly(run: () => void): void {
+    this.#waiters.add(this.#options.deadlines, run);
+  }
+
+  /** Gives undefined unless the part was built from the beginning of the read to its end. Get `build` anew for each call. */
+  read(build: Build, span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    const { base } = this;
+    if (!build.isBuilt) return done(undefined);
+    this.#options.storage.range(span, limit, (entries) =>
+      done(this.base === base && build.isBuilt ? entries : undefined),
+    );
+  }
+
+  /** The hashes of damaged records that may be of this bucket (`countedAs`), and lack their entries. A reader cannot vouch for their places. */
+  doubts({ damaged }: Build, counted: string): bigint[] {
+    const { tags } = this.#options;
+    return [...damaged.values()]
+      .filter(({ tag }) => (tags.bucketOf(tag) ?? counted) === counted)
+      .map(({ hash }) => hash);
+  }
+
+  /**
+   * Gives the key's record all its entries, and removes the `suspects` that are not among them. Such entries stay behind
+   * when a damaged record is replaced.
+   */
+  mend(key: KeyId, suspects: readonly Uint8Array[], done: () => void = () => {}): void {
+    const { environment, storage, replica, entries } = this.#options;
+    replica.hold(key, (_, release) =>
+      // What `hold` shows lacks the versions of a deleted bucket, which keep their entries until they are swept.
+      storage.get({ partition: key.partition, hash: key.hash, key: key.id }, (outcome) => {
+        const record =
+          outcome.kind === "found" ? decodeRecord(environment.primitives, key.hash, outcome.value) : undefined;
+        const added = record === undefined ? [] : entries.entriesIn(key, record);
+        if (record === undefined && outcome.kind !== "absent") done();
+        else storage.apply({ entries: { removed: without(suspects, added), added } }, () => done());
+        release();
+      }),
+    );
+  }
+}

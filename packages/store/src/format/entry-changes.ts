@@ -1,0 +1,22 @@
+/** The value of a record of the kind `entries`: what one batch has removed from the order, and then what it has added. */
+import { noText, Reader, Writer, type EntryChanges } from "@kvorum/core";
+
+const writer = new Writer(noText);
+
+/** Valid until the next call. */
+export function encodeEntryChanges({ removed, added }: EntryChanges): Uint8Array {
+  writer.reset();
+  writer.uvarint(removed.length);
+  for (const entry of removed) writer.blob(entry);
+  for (const entry of added) writer.blob(entry);
+  return writer.view();
+}
+
+/** The entries are views of `bytes`, whose checksum must have been verified. */
+export function decodeEntryChanges(bytes: Uint8Array): EntryChanges {
+  const reader = new Reader(noText, bytes);
+  const removed = Array.from({ length: reader.uvarint() }, () => reader.blob());
+  const added: Uint8Array[] = [];
+  while (reader.remaining > 0) added.push(reader.blob());
+  return { removed, added };
+}

@@ -1,0 +1,115 @@
+/**
+ * A block of a run: entries in their order, each without the bytes that it shares with the one before (docs/formats/order.md).
+ * A run is a tree of such blocks. Above the leaves, an entry is the last one of a child, and is followed by that child's place.
+ */
+import { noText, Reader, u64At, Writer } from "@kvorum/core";
+import type { Hash64 } from "./hash.js";
+
+const CHECK_BYTES = 8;
+/** Long entries that differ only at their ends would else make a block huge in memory. */
+const EXPANSION_MAX = 8;
+
+export interface BlockPlace {
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** Sorted entries in memory, whole and one behind the other. */
+export interface Block {
+  readonly bytes: Uint8Array;
+  /** Where each entry begins, and at last where they end. */
+  readonly starts: Uint32Array;
+  /** 1 for each entry that is a removal: it hides the same entry in older runs. */
+  readonly removals: Uint8Array;
+  /** Empty in a leaf. */
+  readonly children: readonly BlockPlace[];
+}
+
+/** Encodes the blocks of one level, one after the other. */
+export class BlockEncoder {
+  readonly #body = new Writer(noText);
+  #last = new Uint8Array(64);
+  #lastLength = 0;
+  #wholeBytes = 0;
+  count = 0;
+
+  constructor(
+    readonly level: number,
+    readonly blockBytes: number,
+  ) {}
+
+  /** Never with one entry, however long: each level must have fewer blocks than the one below. */
+  get isFull(): boolean {
+    return this.count > 1 && Math.max(this.#body.length, this.#wholeBytes / EXPANSION_MAX) >= this.blockBytes;
+  }
+
+  /** Valid until the next entry is added. */
+  get last(): Uint8Array {
+    return this.#last.subarray(0, this.#lastLength);
+  }
+
+  add(bytes: Uint8Array, from: number, to: number, isRemoval: boolean, child?: BlockPlace): void {
+    const body = this.#body;
+    const length = to - from;
+    if (length > this.#last.length) [this.#last, this.#lastLength] = [new Uint8Array(2 * length), 0];
+    const last = this.#last;
+    const most = this.count === 0 ? 0 : Math.min(length, this.#lastLength);
+    let shared = 0;
+    while (shared < most && last[shared] === bytes[from + shared]) shared++;
+    body.uvarint(shared);
+    body.uvarint(2 * (length - shared) + (isRemoval ? 1 : 0));
+    for (let at = shared; at < length; at++) body.u8((last[at] = bytes[from + at] as number));
+    if (child !== undefined) {
+      body.uvarint(child.offset);
+      body.uvarint(child.length);
+    }
+    this.#lastLength = length;
+    this.#wholeBytes += length;
+    this.count++;
+  }
+
+  /** Appends the block to `output`. It names its run and its offset, so that a misplaced block is detected. */
+  finish(hash64: Hash64, run: number, offset: number, output: Writer): BlockPlace {
+    const from = output.length;
+    for (const number of [run, offset, this.level, this.count, this.#wholeBytes]) output.uvarint(number);
+    output.raw(this.#body.view());
+    output.u64(hash64(output.view().subarray(from)));
+    this.#body.reset();
+    this.count = this.#wholeBytes = 0;
+    return { offset, length: output.length - from };
+  }
+}
+
+/** Undefined if the block is damaged. The result does not refer to `stored`. */
+export function decodeBlock(hash64: Hash64, run: number, place: BlockPlace, stored: Uint8Array): Block | undefined {
+  const end = place.length - CHECK_BYTES;
+  if (stored.length !== place.length || u64At(stored, end) !== hash64(stored.subarray(0, end))) return undefined;
+  const reader = new Reader(noText, stored);
+  if (reader.uvarint() !== run || reader.uvarint() !== place.offset) return undefined;
+  const [level, count, wholeBytes] = [reader.uvarint(), reader.uvarint(), reader.uvarint()];
+  const block = emptyBlock(count, wholeBytes);
+  const { bytes, starts, removals, children } = block;
+  for (let index = 0, at = 0, before = 0; index < count; index++) {
+    const start = at;
+    for (let shared = reader.uvarint(); shared > 0; shared--) bytes[at++] = bytes[before++] as number;
+    const restAndFlag = reader.uvarint();
+    for (let rest = restAndFlag >>> 1; rest > 0; rest--) bytes[at++] = reader.u8();
+    if (level > 0) children.push({ offset: reader.uvarint(), length: reader.uvarint() });
+    removals[index] = restAndFlag & 1;
+    starts[index + 1] = at;
+    before = start;
+  }
+  return block;
+}
+
+/** Its arrays share one buffer, because allocating one costs as much as decoding fifty entries. */
+export function emptyBlock(count: number, wholeBytes: number): Block & { readonly children: BlockPlace[] } {
+  const startsBytes = 4 * (count + 1);
+  const buffer = new ArrayBuffer(startsBytes + count + wholeBytes);
+  return {
+    bytes: new Uint8Array(buffer, startsBytes + count),
+    starts: new Uint32Array(buffer, 0, count + 1),
+    removals: new Uint8Array(buffer, startsBytes, count),
+    children: [],
+  };
+}

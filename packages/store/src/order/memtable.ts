@@ -1,0 +1,66 @@
+/** The changes of the order that no run contains yet. */
+import { SortedSet, type EntryChanges } from "@kvorum/core";
+import { emptyBlock, type Block } from "../format/run-block.js";
+import { wait } from "../task.js";
+import type { Source } from "./cursor.js";
+
+const ENTRIES_AT_ONCE = { min: 16, max: 512 };
+
+export class Memtable {
+  /** No entry is in both. */
+  readonly #added = new SortedSet();
+  readonly #removed = new SortedSet();
+
+  get memoryBytes(): number {
+    return this.#added.memoryBytes + this.#removed.memoryBytes;
+  }
+
+  /** Returns the function that undoes the changes. Later ones must be undone first. */
+  apply({ removed, added }: EntryChanges): () => void {
+    const origins: (SortedSet | undefined)[] = [];
+    for (const entry of removed) origins.push(move(entry, this.#added, this.#removed));
+    for (const entry of added) origins.push(move(entry, this.#removed, this.#added));
+    return () => {
+      for (const entry of [...removed, ...added].reverse()) {
+        this.#added.delete(entry);
+        this.#removed.delete(entry);
+        origins.pop()?.add(entry);
+      }
+    };
+  }
+
+  /** `wanted`: about how many entries will be read. */
+  sources(wanted: number): Source[] {
+    return [this.#added, this.#removed]
+      .filter(({ size }) => size > 0)
+      .map((set): Source => {
+        let most = Math.max(ENTRIES_AT_ONCE.min, wanted);
+        return (span) => {
+          const entries = set.take(span, Math.min(most, ENTRIES_AT_ONCE.max));
+          most *= 2;
+          if (span.reverse) entries.reverse();
+          return wait((done) => done(entries.length === 0 ? "end" : blockOf(entries, set === this.#removed)));
+        };
+      });
+  }
+}
+
+/** Returns the set that had the entry before. */
+function move(entry: Uint8Array, from: SortedSet, to: SortedSet): SortedSet | undefined {
+  if (!to.add(entry)) return to;
+  return from.size > 0 && from.delete(entry) ? from : undefined;
+}
+
+function blockOf(entries: readonly Uint8Array[], areRemovals: boolean): Block {
+  const block = emptyBlock(
+    entries.length,
+    entries.reduce((sum, { length }) => sum + length, 0),
+  );
+  let at = 0;
+  entries.forEach((entry, index) => {
+    block.bytes.set(entry, at);
+    block.starts[index + 1] = at += entry.length;
+  });
+  block.removals.fill(Number(areRemovals));
+  return block;
+}

@@ -1,0 +1,274 @@
+/**
+ * The order: a set of byte strings on disk, as a log-structured merge tree (O'Neil et al., 1996). Its write-ahead log is the
+ * store's log. It is derived data, so after any damage it is emptied, and the node builds it again (decision 72).
+ */
+import type { EntryChanges, Span } from "@kvorum/core";
+import type { Disk, DiskError } from "../disk.js";
+import type { Hash64 } from "../format/hash.js";
+import type { Watermark } from "../format/order-manifest.js";
+import type { StoreMistake } from "../mistakes.js";
+import type { Segment } from "../segment.js";
+import { run, TaskQueue, wait, type Task } from "../task.js";
+import { BlockCache } from "./block-cache.js";
+import { Cursor, WHOLE_ORDER } from "./cursor.js";
+import { EmptySpans } from "./empty-spans.js";
+import { Memtable } from "./memtable.js";
+import { readRange } from "./read-range.js";
+import { replay } from "./replay.js";
+import { RunFiles } from "./run-files.js";
+import { planRunMerge, removalsShareOf } from "./run-plan.js";
+import type { Run } from "./run.js";
+
+export interface OrderOptions {
+  readonly disk: Disk;
+  readonly hash64: Hash64;
+  /** For memtables and cached blocks together. */
+  readonly memoryBytes: number;
+  /** Merges of runs leave this much of the disk free. */
+  readonly reserveBytes: number;
+  /** Calls `go` after other events of the process had their turn. */
+  readonly pause: (go: () => void) => void;
+  /** The position behind the last batch that was applied. */
+  readonly logEnd: () => Watermark;
+  /** Calls `done` when all batches applied so far have settled; with false if some were undone. */
+  readonly barrier: (done: (isWhole: boolean) => void) => void;
+  readonly mistake: StoreMistake | undefined;
+}
+
+export interface OrderStats {
+  readonly runs: number;
+  readonly diskBytes: number;
+  readonly memoryBytes: number;
+  /** How often this process has found it damaged. */
+  readonly losses: number;
+}
+
+const MEMTABLE_BYTES_MAX = 8 * 1024 * 1024;
+/** One memtable is filled while another is written, and both together take at most half of the memory. */
+const MEMTABLE_SHARE = 1 / 4;
+const BLOCK_BYTES = 4096;
+/** The tiny memtables of tests get blocks so small that their runs have several levels too. */
+const BLOCKS_IN_MEMTABLE_MIN = 16;
+/** With more runs, the next one waits for a merge, and so at last do writes. */
+const RUNS_MAX = 24;
+
+export class Order {
+  readonly #options: OrderOptions;
+  readonly #files: RunFiles;
+  readonly #memtableBytes: number;
+  readonly #blockBytes: number;
+  readonly #cache: BlockCache;
+  readonly #empties = new EmptySpans();
+  readonly #checkpoints = new TaskQueue();
+  #memtable = new Memtable();
+  /** Memtables that wait to become a run, the newest first. There are several only after a full disk. */
+  #frozen: readonly Memtable[] = [];
+  /** The segment in which the last checkpoint began. */
+  #checkpointSegment = 0;
+  #checkpointsDue = 0;
+  #isWritingMemtable = false;
+  #merges = 0;
+  #isOpen = false;
+  /** Each is called when a checkpoint or a merge ends. */
+  #waiting: (() => void)[] = [];
+  losses = 0;
+
+  constructor(options: OrderOptions) {
+    this.#options = options;
+    this.#files = new RunFiles(options.disk, options.hash64, options.mistake);
+    this.#memtableBytes = Math.min(MEMTABLE_BYTES_MAX, options.memoryBytes * MEMTABLE_SHARE);
+    this.#blockBytes = Math.min(BLOCK_BYTES, this.#memtableBytes / BLOCKS_IN_MEMTABLE_MIN);
+    this.#cache = new BlockCache(options.memoryBytes - 2 * this.#memtableBytes);
+  }
+
+  /** `hasLosses`: the log has lost records. Older ones may be current again, whose entries were removed. */
+  *open(segments: readonly Segment[], hasLosses: boolean): Task<DiskError | undefined> {
+    const { hash64, logEnd } = this.#options;
+    const found = yield* this.#files.load();
+    yield* this.#files.clean();
+    const { watermark } = this.#files;
+    const log = { hash64, segments, sequence: logEnd().sequence };
+    if (hasLosses || !watermark || !(yield* replay(log, watermark, (changes) => this.#memtable.apply(changes)))) {
+      if (found !== "absent") this.losses++;
+      this.#empty();
+      // Before the log grows: then the old manifest might seem to fit it again.
+      const error = yield* this.#files.save();
+      if (error !== undefined) return error;
+      this.#files.watermark = logEnd();
+      this.#checkpointSegment = logEnd().segment;
+      yield* this.#files.save();
+    }
+    this.#isOpen = true;
+    return undefined;
+  }
+
+  /** Returns the function that undoes the changes. */
+  apply(changes: EntryChanges): () => void {
+    const undo = this.#memtable.apply(changes);
+    this.#empties.added(changes.added);
+    return () => {
+      undo();
+      this.#empties.clear();
+    };
+  }
+
+  range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
+    const { losses } = this;
+    const { runs } = this.#files;
+    const holds = runs.map((each) => each.hold());
+    const inMemory = [this.#memtable, ...this.#frozen].flatMap((table) => table.sources(limit));
+    const cursor = new Cursor([...inMemory, ...runs.map((each) => each.cachedSource(this.#cache))], span);
+    run(readRange(cursor, limit, this.#empties, this.#options.pause), (entries) => {
+      if (cursor.isDamaged && this.#options.mistake !== "damaged-block-reads-empty") this.#lose(losses);
+      for (const end of holds) end();
+      done(this.losses === losses ? entries : undefined);
+    });
+  }
+
+  /** Call this after each group. A checkpoint in each segment bounds what a start must replay. */
+  look(): void {
+    if (!this.#isOpen || this.#checkpointsDue > 0) return;
+    if (this.#isFull || this.#options.logEnd().segment !== this.#checkpointSegment) this.#checkpoint(() => this.look());
+  }
+
+  /** Lets a group wait while both memtables are full. */
+  whenRoom(go: () => void): void {
+    if (this.#isWritingMemtable && this.#isFull) this.#waiting.push(() => this.whenRoom(go));
+    else go();
+  }
+
+  /** Must succeed before these segments are deleted: a start would else miss their changes. */
+  *pass(segments: readonly Segment[]): Task<DiskError | undefined> {
+    const files = this.#files;
+    const isPassed = (): boolean => segments.every(({ id }) => id < (files.savedWatermark?.segment ?? 0));
+    if (isPassed() || this.#options.mistake === "segment-goes-before-watermark") return undefined;
+    yield* wait<void>((done) => this.#checkpoint(done));
+    if (isPassed()) return undefined;
+    // The disk has no room for a run, and only deleting segments makes some. A crash before the next checkpoint costs a build.
+    files.watermark = undefined;
+    return yield* files.save();
+  }
+
+  /** Gives up running merges, and leaves the next start nothing to replay. */
+  *close(): Task<void> {
+    this.#isOpen = false;
+    yield* wait<void>((done) => this.#checkpoint(done));
+    while (this.#merges > 0) yield* this.#nextEnd();
+    yield* this.#files.close();
+  }
+
+  stats(): OrderStats {
+    const { runs } = this.#files;
+    const inMemory = [this.#memtable, ...this.#frozen, this.#cache, this.#empties];
+    return {
+      runs: runs.length,
+      diskBytes: bytesOf(runs),
+      memoryBytes: inMemory.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
+      losses: this.losses,
+    };
+  }
+
+  get #isFull(): boolean {
+    return this.#memtable.memoryBytes > this.#memtableBytes;
+  }
+
+  /** `losses`: as it was when the damaged run was chosen. Others may have found the damage since. */
+  #lose(losses: number): void {
+    if (losses !== this.losses) return;
+    this.losses++;
+    this.#empty();
+    if (this.#isOpen) this.#checkpoint(() => {});
+  }
+
+  #empty(): void {
+    this.#files.replace(this.#files.runs, "empty");
+    this.#files.watermark = undefined;
+    this.#memtable = new Memtable();
+    this.#frozen = [];
+    this.#empties.clear();
+  }
+
+  #checkpoint(done: () => void): void {
+    this.#checkpointsDue++;
+    this.#checkpoints.run(
+      () => this.#writeMemtables(),
+      () => {
+        this.#checkpointsDue--;
+        this.#isWritingMemtable = false;
+        this.#mergeIfDue();
+        this.#wake();
+        done();
+      },
+    );
+  }
+
+  /** After a failure the memtables stay frozen, and the next checkpoint takes them along. */
+  *#writeMemtables(): Task<void> {
+    const { logEnd, barrier, mistake } = this.#options;
+    const [files, watermark, losses] = [this.#files, logEnd(), this.losses];
+    const isWanted = (): boolean => losses === this.losses;
+    this.#checkpointSegment = watermark.segment;
+    this.#frozen = [this.#memtable, ...this.#frozen].filter(({ memoryBytes }) => memoryBytes > 0);
+    this.#memtable = new Memtable();
+    if (mistake !== "run-takes-unflushed-changes" && !(yield* wait<boolean>(barrier))) return;
+    this.#isWritingMemtable = true;
+    while (files.runs.length >= RUNS_MAX && this.#merges > 0) yield* this.#nextEnd();
+    const cursor = new Cursor(
+      this.#frozen.flatMap((table) => table.sources(Infinity)),
+      WHOLE_ORDER,
+    );
+    const job = { cursor, keepsRemovals: files.runs.length > 0, isWanted };
+    const written = this.#frozen.length === 0 ? "empty" : yield* files.write(job, this.#blockBytes);
+    if (!isWanted() || (typeof written === "string" && written !== "empty")) return;
+    files.replace([], written);
+    files.watermark = watermark;
+    this.#frozen = [];
+    yield* files.save();
+  }
+
+  /** Several merges may run at once, so that small runs do not pile up behind a long one. */
+  #mergeIfDue(): void {
+    const inputs = this.#isOpen ? planRunMerge(this.#files.runs) : [];
+    if (inputs.length === 0) return;
+    this.#merges++;
+    for (const input of inputs) input.isMerging = true;
+    run(this.#merge(inputs), (isMerged) => {
+      this.#merges--;
+      for (const input of inputs) input.isMerging = false;
+      if (isMerged) this.#mergeIfDue();
+      this.#wake();
+    });
+  }
+
+  *#merge(inputs: readonly Run[]): Task<boolean> {
+    const { disk, reserveBytes, mistake } = this.#options;
+    const [files, losses] = [this.#files, this.losses];
+    const holds = inputs.map((input) => input.hold());
+    const keepsRemovals = inputs.at(-1) !== files.runs.at(-1) && mistake !== "removal-dropped-early";
+    const neededBytes = bytesOf(inputs) * (keepsRemovals ? 1 : 1 - 2 * removalsShareOf(inputs));
+    const freeBytes = (yield* wait<number | undefined>((done) => disk.freeBytes(done))) ?? Infinity;
+    const cursor = new Cursor(
+      inputs.map((input) => input.streamedSource()),
+      WHOLE_ORDER,
+    );
+    const job = { cursor, keepsRemovals, isWanted: () => this.#isOpen && losses === this.losses };
+    const written = freeBytes - neededBytes < reserveBytes ? "full" : yield* files.write(job, this.#blockBytes);
+    for (const end of holds) end();
+    if (written === "damaged") this.#lose(losses);
+    if (typeof written === "string" && written !== "empty") return false;
+    files.replace(inputs, written);
+    return (yield* files.save()) === undefined;
+  }
+
+  #nextEnd(): Task<void> {
+    return wait((done) => this.#waiting.push(done));
+  }
+
+  #wake(): void {
+    for (const go of this.#waiting.splice(0)) go();
+  }
+}
+
+function bytesOf(runs: readonly Run[]): number {
+  return runs.reduce((sum, { bytes }) => sum + bytes, 0);
+}

@@ -1,0 +1,47 @@
+/** Takes the first entries from a cursor. It jumps over spans that are known to be empty, and notes those that it finds (I559). */
+import { restOf, type Span } from "@kvorum/core";
+import { wait, type Task } from "../task.js";
+import { entryAt } from "./block-search.js";
+import { isRemoval, type Cursor } from "./cursor.js";
+import type { EmptySpans } from "./empty-spans.js";
+
+/** After how many removals in a row a read looks for a known span, remembers its own, and lets other work run. */
+const REMOVALS = { look: 8, remember: 32, pause: 8_192 };
+
+export function* readRange(
+  cursor: Cursor,
+  limit: number,
+  empties: EmptySpans,
+  pause: (go: () => void) => void,
+): Task<Uint8Array[]> {
+  const { span } = cursor;
+  const witness = empties.begin(span);
+  const entries: Uint8Array[] = [];
+  const found: Span[] = [];
+  // The removals since the last entry.
+  let [removals, first, last] = [0, span.from, span.from];
+  const endOfRemovals = (): void => {
+    if (removals >= REMOVALS.remember)
+      found.push({ from: span.reverse ? last : first, to: span.reverse ? first : last, reverse: false });
+    removals = 0;
+  };
+  yield* cursor.seek();
+  for (let at = cursor.current; at !== undefined; at = cursor.current) {
+    const entry = entryAt(at.block, at.index);
+    let known: Span | undefined;
+    if (isRemoval(at)) {
+      if (removals++ === 0) first = entry;
+      last = entry;
+      if (removals % REMOVALS.pause === 0) yield* wait<void>(pause);
+      if (removals % REMOVALS.look === 0) known = empties.around(entry);
+    } else {
+      endOfRemovals();
+      if (entries.push(entry) >= limit) break;
+    }
+    if (known !== undefined) yield* cursor.seek(restOf(span, span.reverse ? known.from : known.to));
+    else if (!cursor.step()) yield* cursor.load();
+  }
+  endOfRemovals();
+  empties.end(witness, found);
+  return entries;
+}

@@ -1,0 +1,50 @@
+/** Reads the changes of the order from the log behind the watermark. Applying a batch a second time changes nothing. */
+import type { EntryChanges } from "@kvorum/core";
+import { decodeEntryChanges } from "../format/entry-changes.js";
+import type { Hash64 } from "../format/hash.js";
+import type { Watermark } from "../format/order-manifest.js";
+import { decodeHead, HEAD_BYTES, kinds, recordBytes, valueOf } from "../format/record.js";
+import { SEGMENT_HEADER_BYTES } from "../format/segment-header.js";
+import type { Segment } from "../segment.js";
+import type { Task } from "../task.js";
+import { Window } from "../window.js";
+
+const HEAD_AND_KEY_BYTES_MAX = HEAD_BYTES + 0xffff;
+
+export interface ReplayedLog {
+  readonly hash64: Hash64;
+  readonly segments: readonly Segment[];
+  /** The number of its last batch. */
+  readonly sequence: number;
+}
+
+/** Returns false if a batch is missing or damaged, or if the runs contain one that the log has lost. */
+export function* replay(log: ReplayedLog, watermark: Watermark, apply: (changes: EntryChanges) => void): Task<boolean> {
+  const { hash64 } = log;
+  const segments = log.segments.filter(({ id }) => id >= watermark.segment);
+  const [first] = segments;
+  // Recovery cuts off a segment's last batches after it has written them again, so a shorter segment alone proves no loss.
+  if (first?.id !== watermark.segment || (first.end < watermark.offset && log.sequence < watermark.sequence))
+    return false;
+  let { sequence } = watermark;
+  for (const segment of segments) {
+    const window = new Window(segment, segment.end);
+    for (let offset = segment === first ? watermark.offset : SEGMENT_HEADER_BYTES; offset < segment.end;) {
+      if (!window.has(offset, HEAD_AND_KEY_BYTES_MAX)) yield* window.moveTo(offset, HEAD_AND_KEY_BYTES_MAX);
+      const head = decodeHead(hash64, window.bytes, window.view, offset - window.from, { segment: segment.id, offset });
+      // The output of a merge has only copies.
+      if (head?.isMoved === true) break;
+      if (head === undefined || head.sequence > sequence + 1) return false;
+      sequence = Math.max(sequence, head.sequence);
+      const length = recordBytes(head.keyLength, head.valueLength);
+      if (head.kind === kinds.entries) {
+        if (!window.has(offset, length)) yield* window.moveTo(offset, length);
+        const value = valueOf(hash64, window.bytes, window.view, offset - window.from, head);
+        if (value === undefined) return false;
+        apply(decodeEntryChanges(value));
+      }
+      offset += length;
+    }
+  }
+  return sequence >= log.sequence;
+}
