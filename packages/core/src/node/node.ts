@@ -98,7 +98,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
       hasEnded: () => this.#stopping || parts.ended,
-      ownIndexes: this.#rangeParts.ownIndexes,
     });
     this.tableBuckets = this.#admin.tableBuckets;
     this.doorReports = this.#admin.doorReports;
@@ -132,7 +131,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     scrub.start();
     reaper.start();
     this.#parts.upkeep.start();
-    this.#rangeParts.ownIndexes.start();
   }
 
   /** Refuses new requests, waits for running ones, delivers hints, and records on disk whether the stop was clean. */
@@ -158,7 +156,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.quiet();
     this.#admin.bucketAdmin.stop();
     this.#rangeParts.orders.stop();
-    this.#rangeParts.ownIndexes.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
     // that.
     storage.apply({}, () => {
@@ -419,7 +416,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       transactions: { ...this.#transactions.stats },
       watch: this.#watch.stats(),
       orderCacheBytes: this.#rangeParts.orders.memoryBytes,
-      indexBytes: this.#rangeParts.ownIndexes.memoryBytes,
+      indexBytes: 0,
     });
   }
 

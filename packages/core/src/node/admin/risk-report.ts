@@ -16,10 +16,10 @@ import type { ConflictPage, Reply, Reports } from "../api/api.js";
 import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
-import type { OwnIndexes } from "../indexes/own-indexes.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { OwnOrder } from "../order/own-order.js";
 import type { Rebalancing } from "../rebalancing/rebalancing.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
@@ -33,7 +33,7 @@ export interface RiskReportOptions {
   readonly placements: Placements;
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly boot: Pick<Boot, "isConfirmed">;
-  readonly ownIndexes: Pick<OwnIndexes, "isBuilding">;
+  readonly order: Pick<OwnOrder, "unfinished">;
   readonly strays: Strays;
   readonly collections: Collections;
   readonly handoff: Handoff;
@@ -83,7 +83,7 @@ export class RiskReport {
       faults: environment.faults.recent(),
       strays: this.#options.strays.count(),
       isUnconfirmed: !this.#options.boot.isConfirmed,
-      isIndexing: this.#options.ownIndexes.isBuilding,
+      isIndexing: this.#options.order.unfinished.length > 0,
     };
   }
 

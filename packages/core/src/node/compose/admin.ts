@@ -13,7 +13,6 @@ import { RoomWatch } from "../admin/room-watch.js";
 import { Strays } from "../admin/strays.js";
 import { TableAdmin } from "../admin/table-admin.js";
 import { MembersHistory } from "../admin/value-history.js";
-import type { OwnIndexes } from "../indexes/own-indexes.js";
 import { TransferService } from "../rebalancing/transfer-service.js";
 import { healthyFallbacks } from "../requests/fallbacks.js";
 import type { NodeParts } from "./parts.js";
@@ -38,13 +37,12 @@ interface OfNode {
   /** Runs before the deletion of a bucket is answered. */
   readonly afterDeletion: (bucket: string, done: () => void) => void;
   readonly hasEnded: () => boolean;
-  readonly ownIndexes: OwnIndexes;
 }
 
 export function composeAdmin(
   parts: NodeParts,
   { intake, lister, replicaService }: RequestParts,
-  { afterDeletion, hasEnded, ownIndexes }: OfNode,
+  { afterDeletion, hasEnded }: OfNode,
 ): AdminParts {
   const { environment, storage, peers, membership, placements, buckets, states, stats, replica } = parts;
   const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
@@ -95,7 +93,7 @@ export function composeAdmin(
   const valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
   const riskReport = new RiskReport({
     boot: parts.boot,
-    ownIndexes,
+    order: parts.order,
     buckets,
     doorReports,
     collections: new Collections({ environment, placements, stats, replica, states }),

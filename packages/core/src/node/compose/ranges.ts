@@ -25,8 +25,8 @@ export function composeRanges(
   const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
   const { replica, states, stats, deleted, registers, suffrage } = parts;
   const orders = new OrderCache({ environment, replica, deadlines });
-  const own = new OwnIndexes({ environment, deadlines, placements, buckets, replica, states, stats, indexesOf });
-  replica.writer.followers.push(orders, own);
+  const own = new OwnIndexes({ environment, placements, order: parts.order });
+  replica.writer.followers.push(orders);
   const service = new RangeService({
     environment,
     placements,

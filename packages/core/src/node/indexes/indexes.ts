@@ -19,11 +19,11 @@ import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { IndexDefinition, IndexesOf, IndexQuery, IndexReads, ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
+import { indexedValues } from "../order/indexed-values.js";
 import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.js";
 import type { PageRead, Source } from "../ranges/page-read.js";
 import { isUnder } from "../ranges/slow-scan.js";
 import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
-import { indexedValues } from "../order/indexed-values.js";
 
 export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
   readonly indexesOf: IndexesOf | undefined;

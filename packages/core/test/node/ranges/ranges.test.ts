@@ -4,6 +4,8 @@ import type { Outcome } from "../../../src/base/failure.js";
 import type { ItemPage } from "../../../src/node/api/ranges.js";
 import type { Transacted } from "../../../src/wire/messages.js";
 import { valueOf } from "../consensus/register-cluster.js";
+import { spaces } from "../../../src/ordering/spaces.js";
+import { spanUnder } from "../../../src/ordering/span.js";
 import { BY_PARTS, Shelf, UNREPAIRED, type Query } from "./shelf.js";
 
 const ALL = ["n1", "n2", "n3"];
@@ -134,8 +136,7 @@ test("an index is built for existing items, is ready then, and is dropped with i
   for (const name of ALL) cluster.member(name).storage.readDelayMs = 100;
   shelf.indexes = [BY_PARTS];
   expect(isReady()).toEqual({ ok: true, value: false });
-  cluster.timeline.until(() => ALL.every((name) => cluster.node(name).stats().indexBytes > 0), 5_000, "the build");
-  cluster.timeline.run(1_000);
+  cluster.timeline.run(5_000);
   expect(isReady()).toEqual({ ok: true, value: true });
   const keys = (more: object): string[] =>
     shelf.read(ALL, { index: "parts", equal: [], ...more }).map(({ key }) => key);
@@ -146,7 +147,9 @@ test("an index is built for existing items, is ready then, and is dropped with i
   ]);
   expect([0, 1, 2].flatMap((index) => keys({ segment: { index, total: 3 } })).sort()).toEqual(keys({}));
   shelf.indexes = [];
-  cluster.timeline.until(() => cluster.node("n2").stats().indexBytes === 0, 5_000, "the drop");
+  cluster.timeline.run(5_000);
+  const span = spanUnder(Uint8Array.of(spaces.index));
+  expect(cluster.wait((done) => cluster.member("n2").storage.range(span, 1, done))).toEqual([]);
 });
 
 test("a member that is cut off refuses, unless the query is content with fewer owners", () => {
