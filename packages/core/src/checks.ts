@@ -14,6 +14,7 @@ export * from "./base/closest.js";
 export * from "./base/duration.js";
 export * from "./base/entity-tag.js";
 export * from "./base/limits.js";
+export * from "./base/memory-shares.js";
 export * from "./base/names.js";
 export * from "./base/shell.js";
 export * from "./base/ttl.js";

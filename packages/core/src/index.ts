@@ -3,6 +3,7 @@ export * from "./client.js";
 export * from "./access/access-control.js";
 export * from "./access/token-record.js";
 export * from "./base/assert.js";
+export * from "./base/memory-shares.js";
 export * from "./base/computation.js";
 export * from "./base/json-guard.js";
 export * from "./base/memory-budget.js";

@@ -44,7 +44,7 @@ export class RecordCache {
   #old: Generation;
 
   constructor(bytesMax: number) {
-    this.generationBytes = bytesMax >>> 1;
+    this.generationBytes = Math.floor(bytesMax / 2);
     this.#young = new Generation(this.generationBytes);
     this.#old = new Generation(this.generationBytes);
   }

@@ -54,7 +54,10 @@ export interface NodeConfig {
   readonly messageLifeMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
-  readonly orderCacheBytesMax: number;
+  /** The budget of all caches and buffers; undefined to follow the container's limit. */
+  readonly memoryBytes?: number | undefined;
+  /** Replaces the order's share of it. */
+  readonly orderBytes?: number | undefined;
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;
   readonly siblingsMax: number;

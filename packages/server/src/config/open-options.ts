@@ -64,6 +64,11 @@ export interface NodeOptions {
   readonly joinToken?: string | undefined;
   /** The storage engine of a new data folder (default `log`). */
   readonly engine?: Engine | undefined;
+  /**
+   * One budget for all caches and buffers: bytes, or a text such as `512mb`; at least 64 MiB. The index of keys comes on
+   * top. The default follows the container's limit, or the machine's memory.
+   */
+  readonly memory?: number | string | undefined;
   /** Bytes, or a text such as `4MiB`. */
   readonly valueBytesMax?: number | string | undefined;
   readonly siblingsMax?: number | undefined;
@@ -93,6 +98,8 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
     const value = given.get(optionName(name)) ?? settingOf(name).fallback;
     if (value !== undefined) settings[name] = value;
   }
+  // A program may compute a part of its memory, which is seldom a whole number.
+  if (typeof options.memory === "number") settings["memory"] = Math.floor(options.memory);
   const parsed = schema.safeParse(settings);
   if (!parsed.success) {
     const [issue] = parsed.error.issues;

@@ -3,7 +3,7 @@
  * are in settings.ts.
  */
 import { existsSync } from "node:fs";
-import { limits, memberProblem, parseDuration, tokenIdOf } from "@kvorum/core/checks";
+import { limits, memberProblem, MEMORY_BYTES_MIN, parseDuration, tokenIdOf } from "@kvorum/core/checks";
 import { z } from "zod";
 import { formatAddress, parseAddress, type Address } from "./address.js";
 import { formatDuration } from "./duration.js";
@@ -74,8 +74,12 @@ function whole(from: number, to: number): z.ZodType<number, string | number> {
 }
 
 /** A size in bytes: a number, or a text with a unit. */
-function size(from: number, to: number): z.ZodType<number, string | number> {
-  const allowed = `bytes, such as 4096, 512KiB or 4MiB, from ${formatSize(from)} to ${formatSize(to)}`;
+function size(
+  from: number,
+  to: number,
+  what = "bytes, such as 4096, 512KiB or 4MiB",
+): z.ZodType<number, string | number> {
+  const allowed = `${what}, from ${formatSize(from)} to ${formatSize(to)}`;
   return text(allowed, (written) => {
     const bytes = parseSize(written);
     return bytes !== undefined && bytes >= from && bytes <= to ? bytes : undefined;
@@ -167,7 +171,8 @@ export const schema = z.strictObject({
   drain: duration(0, HOUR_MS),
   "log-format": word(["text", "json"], "text or json"),
   "log-level": word(["debug", "info", "warn", "error"], "debug, info, warn or error"),
-  "order-cache-bytes": size(1024 * 1024, 2 ** 40),
+  memory: size(MEMORY_BYTES_MIN, 2 ** 40, "a size with its unit, such as 512mb or 1.5gb").optional(),
+  "order-cache-bytes": size(1024 * 1024, 2 ** 40).optional(),
   "value-bytes-max": size(1, limits.valueBytesCeiling),
   "siblings-max": whole(1, 10_000),
   "siblings-bytes-max": size(0, limits.valueBytesCeiling),
@@ -213,7 +218,8 @@ export function toNodeConfig(from: Settings): NodeConfig {
     hintTtlMs: from["hint-ttl"],
     reapIntervalMs: from["reap-interval"],
     messageLifeMs: from["message-life"],
-    orderCacheBytesMax: from["order-cache-bytes"],
+    memoryBytes: from.memory,
+    orderBytes: from["order-cache-bytes"],
     lwwHistoryMs: from["lww-history"],
     requestTimeoutMs: from["request-timeout"],
     slowRequestMs: from["slow-request"],

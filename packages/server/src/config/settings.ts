@@ -103,6 +103,10 @@ export const settings = {
     help: "write another administrator's token into the data folder, if all others are lost",
     own: true,
   },
+  memory: {
+    argument: "<size>",
+    help: "one budget for all caches and buffers of each node, such as 512mb; Node.js and the index of keys come on top (default: follows the container's limit, or the machine's memory)",
+  },
   engine: { argument: "<engine>", help: "what the data folder is made for: log or lmdb", fallback: "log" },
   "gossip-interval": { argument: interval, help: "time between gossip rounds", fallback: "1s" },
   "anti-entropy-interval": {
@@ -149,8 +153,7 @@ export const settings = {
   },
   "order-cache-bytes": {
     argument: "<bytes>",
-    help: "memory for the sorted keys of collections, of which each must fit: about 40 bytes for an item",
-    fallback: "256MiB",
+    help: "memory for the order of ranges, lists and indexes, in place of its share of --memory",
   },
   "request-timeout": { argument: interval, help: "how long a request may take unless it says so", fallback: "5s" },
   "value-bytes-max": {

@@ -1,17 +1,17 @@
 /** Converts sizes as people write them, such as `4096`, `512KiB`, `4Mi` or `16mb`, to bytes and back. */
 
-const units = { MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
+const units = { TiB: 1024 ** 4, GiB: 1024 ** 3, MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
 
 /**
  * Returns undefined if `text` is not a size. `MB` and `M` are 1,024 KiB too, as in the settings of PostgreSQL and nginx: a limit that is read so refuses nothing
  * that its author meant to allow.
  */
 export function parseSize(text: string): number | undefined {
-  const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmg])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
+  const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmgt])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
   if (match === null) return undefined;
   // `512.000` may mean thousands of bytes. Other fractions come from scripts that compute a size.
   if (match[2] === undefined && /^\d{1,3}\.\d{3}$/.test(match[1] as string)) return undefined;
-  return Math.round(Number(match[1]) * 1024 ** " kmg".indexOf(match[2] ?? " "));
+  return Math.round(Number(match[1]) * 1024 ** " kmgt".indexOf(match[2] ?? " "));
 }
 
 /** Uses the largest unit that needs no fraction: 1,048,576 is `1MiB`. */

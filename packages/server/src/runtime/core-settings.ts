@@ -27,7 +27,7 @@ export function settingsOf(config: RunConfig): ConstructorParameters<typeof Star
     antiEntropyIntervalMs: config.antiEntropyIntervalMs,
     reapIntervalMs: config.reapIntervalMs,
     messageLifeMs: config.messageLifeMs,
-    orderCacheBytesMax: config.orderCacheBytesMax,
+    orderCacheBytesMax: limits.orderCacheBytesMax,
     lwwHistoryMs: config.lwwHistoryMs,
   };
 }

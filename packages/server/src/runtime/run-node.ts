@@ -9,6 +9,7 @@ import {
   Faults,
   limits,
   noNetwork,
+  planMemory,
   Rng,
   Starter,
   type Access,
@@ -21,6 +22,7 @@ import {
 import { ConfigError } from "../config/config-error.js";
 import { formatAddress, type Address } from "../config/address.js";
 import { isExposed } from "../config/exposure.js";
+import { availableMemory, checkMemory, defaultMemory } from "../config/memory.js";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { goneText, watchFolder } from "../data-folder/gone.js";
@@ -71,7 +73,11 @@ import { called, Signal } from "./promises.js";
  * operator can solve.
  */
 export async function runNode(config: RunConfig, log: Log = () => {}): Promise<NodeInProcess> {
-  const openStorage = await loadEngine(config.engine);
+  const available = availableMemory();
+  const memory = planMemory(config.memoryBytes ?? defaultMemory(available), { orderBytes: config.orderBytes });
+  const shortage = checkMemory(memory.budgetBytes, available);
+  if (shortage !== undefined) log("warn", shortage);
+  const openStorage = await loadEngine(config.engine, memory.limits);
   const { name, tls, tlsOptional: isOptional } = config;
   const certificates =
     tls === undefined ? undefined : await Certificates.load({ folder: tls, name, isOptional, clock: systemClock, log });

@@ -2,7 +2,7 @@
 import { getRandomValues } from "node:crypto";
 import { mkdir, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { limits, type Primitives } from "@kvorum/core";
+import { ampleMemory, limits, type Primitives } from "@kvorum/core";
 import { openLog, run, type LogOptions, type LogStorage, type OpenLog, type Pace } from "@kvorum/store";
 import { PRIVATE_FOLDER } from "../data-folder/private.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
@@ -17,8 +17,10 @@ export interface LogStorageOptions {
   /** The folder for the log's files. It is created if it does not exist. */
   readonly path: string;
   readonly primitives: Primitives;
-  /** Smaller sizes for tests. */
-  readonly sizes?: Partial<Pick<LogOptions, "segmentBytes" | "cacheBytes" | "spaceTarget" | "reserveBytes">>;
+  /** The shares of a node's memory, and smaller sizes for tests. */
+  readonly sizes?: Partial<
+    Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
+  >;
 }
 
 /** Rejects with an error that says what an operator can do. */
@@ -29,7 +31,7 @@ export async function openLogStorage({ path, primitives, sizes }: LogStorageOpti
   const segmentBytes = clamp((blocks * bsize) / SEGMENTS_ON_A_DISK, SEGMENT_BYTES_MIN, limits.segmentBytes);
   const options: LogOptions = {
     ...{ disk: new NodeDisk(path), primitives, segmentBytes, reserveBytes: segmentBytes, pace },
-    ...{ cacheBytes: limits.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
+    ...{ cacheBytes: ampleMemory.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
     ...gatherBatches(),

@@ -1,5 +1,5 @@
 /** Opens the storage engine of a data folder: the log or LMDB. */
-import type { Primitives, Storage } from "@kvorum/core";
+import { ampleMemory, type Primitives, type Storage } from "@kvorum/core";
 import type { LogSnapshot, LogStats } from "@kvorum/store";
 import { ConfigError } from "../config/config-error.js";
 import type { Engine } from "../config/engine.js";
@@ -19,11 +19,12 @@ export type OpenStorage = (path: string, primitives: Primitives) => Promise<Open
  * Loads an engine, and returns how to open a storage with it. Call this before a data folder is opened: it rejects with {@link ConfigError} if the engine's
  * package is not installed.
  */
-export async function loadEngine(engine: Engine): Promise<OpenStorage> {
+export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<OpenStorage> {
   switch (engine) {
     case "log":
       return async (path, primitives) => {
-        const storage = await openLogStorage({ path, primitives });
+        const sizes = { cacheBytes: memory.storeCacheBytes, orderBytes: memory.orderBytes };
+        const storage = await openLogStorage({ path, primitives, sizes });
         return { storage, stats: () => storage.stats(), snapshot: () => storage.snapshot() };
       };
     case "lmdb":
