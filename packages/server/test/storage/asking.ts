@@ -120,6 +120,17 @@ export function scanMeta(storage: Storage, prefix: string): Promise<string[]> {
   );
 }
 
+export const range = (
+  storage: Storage,
+  from: string,
+  to: string,
+  limit = Infinity,
+  reverse = false,
+): Promise<string[] | undefined> =>
+  new Promise((resolve) =>
+    storage.range({ from: bytes(from), to: bytes(to), reverse }, limit, (entries) => resolve(entries?.map(text))),
+  );
+
 export const close = (storage: Storage): Promise<void> => new Promise((resolve) => storage.close(resolve));
 
 /** Opens a new storage for each test, and deletes its data afterwards. */

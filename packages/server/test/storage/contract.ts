@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe } from "vitest";
 import { Held, type StoragePlace } from "./asking.js";
 import { durability } from "./contract-durability.js";
 import { equalsAMap } from "./contract-model.js";
+import { order } from "./contract-order.js";
 import { recordsAndFacts } from "./contract-records.js";
 import { scans } from "./contract-scans.js";
 
@@ -16,6 +17,7 @@ export function storageContract(name: string, make: () => Promise<StoragePlace>)
 
     recordsAndFacts(held);
     scans(held);
+    order(held);
     durability(held);
     equalsAMap(held);
   });

@@ -8,6 +8,8 @@ import type { Hash64 } from "./hash.js";
 const CHECK_BYTES = 8;
 /** Long entries that differ only at their ends would else make a block huge in memory. */
 const EXPANSION_MAX = 8;
+/** However long they are, so that the tree stays low. */
+const ENTRIES_MIN = 6;
 
 export interface BlockPlace {
   readonly offset: number;
@@ -38,9 +40,10 @@ export class BlockEncoder {
     readonly blockBytes: number,
   ) {}
 
-  /** Never with one entry, however long: each level must have fewer blocks than the one below. */
   get isFull(): boolean {
-    return this.count > 1 && Math.max(this.#body.length, this.#wholeBytes / EXPANSION_MAX) >= this.blockBytes;
+    return (
+      this.count >= ENTRIES_MIN && Math.max(this.#body.length, this.#wholeBytes / EXPANSION_MAX) >= this.blockBytes
+    );
   }
 
   /** Valid until the next entry is added. */

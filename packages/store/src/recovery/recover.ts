@@ -272,7 +272,8 @@ function judge(
   const name = (bytes: Uint8Array): string => primitives.text.decode(bytes, 0, bytes.length);
   const isProven = ({ offset }: ScannedRecord): boolean => offset < verdict.proven;
   const entries = listScan(segment, verdict.records, fingerprintOf(primitives, salt), name);
-  const last = verdict.records.at(-1)?.head;
+  // The opening record has the number of the batch behind it, which may be torn.
+  const last = verdict.records.findLast(({ head }) => head.kind !== kinds.opened)?.head;
   const own = verdict.records.filter(({ head }) => !head.isMoved).at(-1)?.head;
   const file: IndexFile = {
     ...{ segment: segment.id, length: verdict.end, entries },

@@ -3,7 +3,15 @@
  * step.
  */
 import { HASH_MAX, type Batch, type MetaWrite, type RecordWrite, type Rng } from "@kvorum/core";
-import { openLog, run, type LogStorage, type Pace, type SimulatedDisk, type SimulatedDiskOptions } from "@kvorum/store";
+import {
+  openLog,
+  run,
+  type LogOptions,
+  type LogStorage,
+  type Pace,
+  type SimulatedDisk,
+  type SimulatedDiskOptions,
+} from "@kvorum/store";
 import { SMALL } from "../log-on.js";
 import { Model, shown, text, type Content } from "./model.js";
 
@@ -51,12 +59,12 @@ export function diskOptions(rng: Rng, turns: Turns, endAt: number): SimulatedDis
   return { rng, answer: (answer) => turns.add(answer), onStep };
 }
 
-export function open(disk: SimulatedDisk, turns: Turns, spaceTarget = 1.3): LogStorage {
+export function open(disk: SimulatedDisk, turns: Turns, more: Partial<LogOptions> = {}): LogStorage {
   let opened: unknown;
   const defer = (later: () => void): void => turns.add(later);
   const pace: Pace = (_bytes, _urgency, go) => turns.add(go);
   run(
-    openLog({ ...SMALL, segmentBytes: 1_500, segmentBytesMin: 1_000, spaceTarget, disk, defer, pace }),
+    openLog({ ...SMALL, segmentBytes: 1_500, segmentBytesMin: 1_000, spaceTarget: 1.3, disk, defer, pace, ...more }),
     (log) => (opened = log),
   );
   turns.until(() => opened !== undefined);
