@@ -88,6 +88,7 @@ export type Begun = Omit<
 
 /** All pages of a list of keys. */
 export interface Listing {
+  readonly prefix: string;
   readonly node: string;
   readonly bucket: string;
   readonly keys: readonly string[];

@@ -22,6 +22,7 @@ export * from "./workload/clients.js";
 export * from "./workload/consistent/programs.js";
 export * from "./workload/workload.js";
 export * from "./world/healers.js";
+export * from "./world/plants.js";
 export * from "./world/shape.js";
 export * from "./world/simulated-world.js";
 export type * from "./world/world.js";

@@ -1,8 +1,8 @@
 /** A bug that was found once, kept as a small script that every test run replays (as in TigerBeetle's VOPR and riak's kv679_eqc.erl). */
-import type { InjectedBug } from "@kvorum/core";
 import { run, type RunOptions } from "./run/runner.js";
 import type { RunResult } from "./run/result.js";
 import type { Script } from "./run/script.js";
+import type { Plant } from "./world/plants.js";
 
 export interface Regression {
   /** One sentence: what went wrong. */
@@ -10,7 +10,7 @@ export interface Regression {
   /** The invariant that it violated. */
   readonly invariant: string;
   /** The injected bug with which it was found. Without one, it was a bug of the code at that time. */
-  readonly plant?: InjectedBug;
+  readonly plant?: Plant;
   readonly script: Script;
 }
 

@@ -40,6 +40,7 @@ export const rarePaths = [
   "a watcher's changes were judged",
   "a range was read",
   "an index was read",
+  "a lost order was built again",
   "failed: quorum-not-met",
   "failed: overloaded",
   "failed: storage-full",

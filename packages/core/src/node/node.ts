@@ -200,6 +200,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.states;
   }
 
+  get order(): Pick<NodeParts["order"], "base" | "unfinished"> {
+    return this.#parts.order;
+  }
+
   get hints(): Hints {
     return this.#parts.hints;
   }

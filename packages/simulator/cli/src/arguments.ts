@@ -1,7 +1,6 @@
 /** Parses the command line of the simulator. */
 import { parseArgs } from "node:util";
-import { injectedBugs, type InjectedBug } from "@kvorum/core";
-import { LARGE_NODES_MIN, NODES_MAX } from "@kvorum/simulator";
+import { LARGE_NODES_MIN, NODES_MAX, allPlants, type Plant } from "@kvorum/simulator";
 
 export interface Arguments {
   readonly mode: "help" | "plants" | "scenarios" | "replay" | "story" | "shrink" | "seeds";
@@ -14,13 +13,15 @@ export interface Arguments {
   /** The key that a story follows; undefined for all. */
   readonly key: string | undefined;
   readonly json: boolean;
-  readonly plant: InjectedBug | undefined;
+  readonly plant: Plant | undefined;
   /** The size of every cluster at its founding. Undefined: each seed draws its own. */
   readonly nodes: number | undefined;
   /** In every run one member sends invalid messages. */
   readonly erring: boolean;
   /** In every run clients contend for the keys of a consistent bucket. */
   readonly contending: boolean;
+  /** Every run is mainly about the order. */
+  readonly ordering: boolean;
   /** Whether each run has long outages. */
   readonly longOutages: boolean;
   /** Whether each run has long outages and a lull. */
@@ -51,6 +52,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --nodes N        found each cluster with this many members, 1 to ${NODES_MAX}, instead of a random number; from ${LARGE_NODES_MIN} on, some stay down
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
   --contending     in each run, many clients use a consistent bucket, and few the available ones
+  --ordering       in each run, clients use ordered buckets and indexes in a small cluster; half of the runs have the real log
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --workers N      threads (default 2)
@@ -78,6 +80,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     nodes: values.nodes === undefined ? undefined : nodeCount(values.nodes),
     erring: values.erring,
     contending: values.contending,
+    ordering: values.ordering,
     longOutages: values["long-outages"],
     lull: values.lull,
     workers: wholeNumber("workers", values.workers),
@@ -116,6 +119,7 @@ function parse(argv: readonly string[]) {
         erring: { type: "boolean", default: false },
         contending: { type: "boolean", default: false },
         "long-outages": { type: "boolean", default: false },
+        ordering: { type: "boolean", default: false },
         lull: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
@@ -144,7 +148,7 @@ function positive(name: string, text: string): number {
   throw new UsageError(`--${name} is a number above 0, not ${text}`);
 }
 
-function knownPlant(name: string): InjectedBug {
-  if (name in injectedBugs) return name as InjectedBug;
-  throw new UsageError(`no plant is named ${name}; there are ${Object.keys(injectedBugs).join(", ")}`);
+function knownPlant(name: string): Plant {
+  if (name in allPlants) return name as Plant;
+  throw new UsageError(`no plant is named ${name}; there are ${Object.keys(allPlants).join(", ")}`);
 }

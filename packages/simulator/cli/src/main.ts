@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { createPrimitives } from "@kvorum/client/internal";
-import { injectedBugs, type InjectedBug } from "@kvorum/core";
 import {
   decodeRegression,
   drawScript,
@@ -16,6 +15,8 @@ import {
   shrink,
   Story,
   WITH_LULL,
+  allPlants,
+  type Plant,
 } from "@kvorum/simulator";
 import type { RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
@@ -49,7 +50,7 @@ async function main(argv: readonly string[]): Promise<number> {
 }
 
 function listPlants(isJson: boolean): void {
-  const list = Object.entries(injectedBugs).map(([name, what]) => ({ name, what }));
+  const list = Object.entries(allPlants).map(([name, what]) => ({ name, what }));
   console.log(isJson ? JSON.stringify(list) : list.map(({ name, what }) => `${name}\n    ${what}`).join("\n"));
 }
 
@@ -129,7 +130,7 @@ async function playAll(given: Arguments): Promise<number> {
 async function playScenarios(
   totals: Totals,
   { plant, scenario, json }: Arguments,
-  aims?: (scenario: Scenario) => readonly InjectedBug[],
+  aims?: (scenario: Scenario) => readonly Plant[],
 ): Promise<void> {
   const primitives = await createPrimitives();
   const wanted = scenarios.filter(({ name }) => name.includes(scenario));
@@ -147,20 +148,22 @@ function scriptOf(given: Arguments): Script {
   return drawScript(given.first, configOf(given));
 }
 
-function configOf({ nodes, erring, contending, longOutages, lull }: Arguments): Partial<RunConfig> {
+function configOf({ nodes, erring, contending, ordering, longOutages, lull }: Arguments): Partial<RunConfig> {
   return {
     ...(nodes !== undefined && { nodes }),
     ...(contending && MUCH_CONTENTION),
+    ...(ordering && { ordering }),
     ...(erring && { errs: true }),
     ...(longOutages && { longOutages }),
     ...(lull && WITH_LULL),
   };
 }
 
-function optionsOf({ nodes, erring, contending, longOutages, lull }: Arguments): string[] {
+function optionsOf({ nodes, erring, contending, ordering, longOutages, lull }: Arguments): string[] {
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
+    ordering && "--ordering",
     erring && "--erring",
     longOutages && "--long-outages",
     lull && "--lull",
@@ -168,7 +171,7 @@ function optionsOf({ nodes, erring, contending, longOutages, lull }: Arguments):
   return options.filter((option) => option !== false);
 }
 
-function planted(plant: InjectedBug | undefined): ReadonlySet<InjectedBug> {
+function planted(plant: Plant | undefined): ReadonlySet<Plant> {
   return new Set(plant === undefined ? [] : [plant]);
 }
 

@@ -1,11 +1,10 @@
 /** A worker thread: receives seeds one by one, runs each and sends back its result. */
 import { parentPort, workerData } from "node:worker_threads";
 import { createPrimitives } from "@kvorum/client/internal";
-import type { InjectedBug } from "@kvorum/core";
-import { drawScript, run, type RunConfig } from "@kvorum/simulator";
+import { drawScript, run, type RunConfig, type Plant } from "@kvorum/simulator";
 
 export interface WorkerSetup {
-  readonly plants: readonly InjectedBug[];
+  readonly plants: readonly Plant[];
   /** The part of the configuration that is fixed on the command line instead of drawn. */
   readonly given: Partial<RunConfig>;
 }

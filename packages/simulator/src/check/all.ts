@@ -6,6 +6,7 @@ import { bounds } from "./bounds.js";
 import type { MakeChecker } from "./checker.js";
 import { contexts } from "./contexts.js";
 import { convergence } from "./convergence.js";
+import { counts } from "./counts.js";
 import { departures } from "./departures.js";
 import { dots } from "./dots.js";
 import { expiry } from "./expiry.js";
@@ -15,6 +16,7 @@ import { lists } from "./lists.js";
 import { lostWrites } from "./lost-writes.js";
 import { members } from "./members.js";
 import { observation } from "./observation.js";
+import { order } from "./order.js";
 import { phantoms } from "./phantoms.js";
 import { quiet } from "./quiet.js";
 import { rarePathsTaken } from "./rare-paths.js";
@@ -51,6 +53,8 @@ export const checkers: readonly MakeChecker[] = [
   bounds,
   rarePathsTaken,
   agreement,
+  order,
+  counts,
   // Must be last, because it lets time pass and checks that nothing changes.
   observation,
 ];

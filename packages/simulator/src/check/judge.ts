@@ -70,6 +70,10 @@ export class Judge implements parts.Judge {
     return this.#taken.counts;
   }
 
+  get ends(): Ends {
+    return this.#bench.ends;
+  }
+
   get converged(): boolean {
     return this.#converged;
   }

@@ -35,6 +35,7 @@ function check(bench: Bench, losses: Losses, listing: Listing, ofKey: readonly O
     return isBefore && isByMajority(each) && each.fallbacks === 0 && !losses.mayHaveTaken(each);
   });
   const times = listing.keys.filter((each) => each === key).length;
+  if (!key.startsWith(listing.prefix)) return times > 0 ? report(`has ${key} under ${listing.prefix}`) : undefined;
   if (times > 1) report(`has ${key} ${times} times`);
   if (times === 0) {
     const [put] = binding;

@@ -1,10 +1,12 @@
 /**
- * Judges ranges, scans and index queries (I410, I415, I417). Each item has one writer, which takes it through numbered
- * steps and ends with a delete. So for every read, the history tells the earliest and the latest step that it may show.
+ * Judges ranges, scans, lists and index queries (I410, I415, I417). Each item has one writer, which takes it through numbered
+ * steps and ends with a delete or an expiry. So for every read, the history tells the earliest and the latest step that it may show.
  */
+import type { Ends } from "./ends.js";
 
 export interface ItemWrite {
   readonly isDelete: boolean;
+  readonly ttlSeconds: number | undefined;
   readonly startMs: number;
   /** When it was acknowledged; Infinity if it was not. */
   endMs: number;
@@ -27,13 +29,15 @@ export interface Shown {
 
 /** All pages of one read. */
 export interface Reading {
-  readonly by: "range" | "scan" | "index";
+  readonly by: "range" | "scan" | "index" | "list";
   readonly description: string;
   readonly bucket: string;
   readonly isConsistent: boolean;
   readonly startMs: number;
   readonly endMs: number;
   readonly shown: readonly Shown[];
+  /** What a list shows in place of items. */
+  readonly keys: readonly string[];
   /** Whether the read asks for an item that is at this step. */
   readonly asksFor: (item: ItemHistory, step: number) => boolean;
   /** Negative if `a` must come first; undefined where the order is not known. */
@@ -43,9 +47,9 @@ export interface Reading {
 export interface Known {
   readonly items: readonly ItemHistory[];
   readonly readings: readonly Reading[];
-  /** When a disk was last wiped or a record damaged; and only the latter. */
+  readonly ends: Pick<Ends, "mayBeOver" | "isOver">;
+  /** When a disk was last wiped or a record damaged. */
   readonly lostAtMs: number;
-  readonly damagedAtMs: number;
 }
 
 export function judgeReadings(known: Known, report: (invariant: string, what: string) => void): void {
@@ -53,7 +57,7 @@ export function judgeReadings(known: Known, report: (invariant: string, what: st
     const { by, description, startMs, endMs } = reading;
     const say = (what: string): void =>
       report(
-        by === "index" ? "indexes-are-exact" : "ranges-are-exact",
+        by === "index" ? "indexes-are-exact" : by === "list" ? "lists-are-exact" : "ranges-are-exact",
         `${description}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${what}`,
       );
     for (const [at, now] of reading.shown.entries()) {
@@ -61,38 +65,71 @@ export function judgeReadings(known: Known, report: (invariant: string, what: st
       if (before !== undefined && (reading.compare?.(before, now) ?? -1) >= 0)
         say(`has ${nameOf(now.item)} out of order, or twice`);
     }
-    for (const item of known.items) {
-      const problem = item.bucket === reading.bucket ? problemOf(known, reading, item) : undefined;
+    const items = known.items.filter(({ bucket }) => bucket === reading.bucket);
+    for (const [at, key] of reading.keys.entries()) {
+      if (reading.keys.indexOf(key) < at) say(`has ${key} twice`);
+      if (!items.some((item) => item.key === key && stepsOf(known, reading, item).allowed.length > 0))
+        say(`has ${key}, which has no such item`);
+    }
+    for (const item of items) {
+      const problem = problemOf(known, reading, item);
       if (problem !== undefined) say(`${problem}; its writes: ${item.writes.map(told).join(", ")}`);
     }
   }
 }
 
-function problemOf(known: Known, reading: Reading, item: ItemHistory): string | undefined {
+/** The steps at which the item may be during the read, those that the read may show, and whether it must show one. */
+function stepsOf(known: Known, reading: Reading, item: ItemHistory) {
   const latest = item.writes.filter(({ startMs }) => startMs <= reading.endMs).length;
   const earliest = earliestOf(known, reading, item);
-  const steps = reading.shown.filter((shown) => shown.item === item).map(({ step }) => step);
   const possible = Array.from({ length: latest - earliest + 1 }, (_, at) => earliest + at);
-  const isAsked = (step: number): boolean => item.writes[step - 1]?.isDelete === false && reading.asksFor(item, step);
-  const wrong = steps.find((step) => !possible.includes(step) || !isAsked(step));
-  if (wrong !== undefined)
-    return `has ${nameOf(item)} at step ${wrong}, not one of ${possible.filter(isAsked).join(", ") || "none"}`;
+  const isAskedUnless = (hasExpired: (write: ItemWrite) => boolean) => (step: number) => {
+    const write = item.writes[step - 1];
+    return write?.isDelete === false && reading.asksFor(item, step) && !hasExpired(write);
+  };
+  return {
+    possible,
+    allowed: possible.filter(isAskedUnless((write) => known.ends.isOver(write, reading.startMs))),
+    isDue: possible.every(isAskedUnless((write) => known.ends.mayBeOver(write, reading.endMs))),
+  };
+}
+
+function problemOf(known: Known, reading: Reading, item: ItemHistory): string | undefined {
+  const { possible, allowed, isDue } = stepsOf(known, reading, item);
+  const steps = reading.shown.filter((shown) => shown.item === item).map(({ step }) => step);
+  const wrong = steps.find((step) => !allowed.includes(step));
+  if (wrong !== undefined) return `has ${nameOf(item)} at step ${wrong}, not one of ${allowed.join(", ") || "none"}`;
   // An item that moves in an index may be met at both places, or at neither.
   const mayMove = reading.by === "index" && possible.length > 1;
   if (steps.length > 1 && !mayMove) return `has ${nameOf(item)} ${steps.length} times`;
-  // Known gap: an index that is built while a record is damaged lacks it until its repair.
-  const mayLack = mayMove || (reading.by === "index" && known.damagedAtMs > -Infinity);
-  return steps.length === 0 && possible.every(isAsked) && !mayLack ? `misses ${nameOf(item)}` : undefined;
+  const isShown = steps.length > 0 || reading.keys.includes(item.key);
+  return isDue && !isShown && !mayMove ? `misses ${nameOf(item)}` : undefined;
 }
 
 /** In a consistent bucket, a read also shows at least what an earlier one has shown. */
 function earliestOf(known: Known, reading: Reading, item: ItemHistory): number {
+  let earliest = acknowledgedBefore(known, reading, item);
+  if (!reading.isConsistent || reading.by === "list" || earliest === item.writes.length) return earliest;
+  for (const earlier of known.readings)
+    if (earlier.endMs < reading.startMs && earlier.bucket === item.bucket)
+      earliest = Math.max(earliest, stepSeenBy(known, earlier, item));
+  return earliest;
+}
+
+/** A range or a scan that lacks an item which has existed has seen its delete. */
+function stepSeenBy(known: Known, reading: Reading, item: ItemHistory): number {
+  const shown = reading.shown.find((each) => each.item === item);
+  if (shown !== undefined) return shown.step;
+  const last = item.writes.at(-1);
+  const isAsked = (reading.by === "range" || reading.by === "scan") && reading.asksFor(item, 1);
+  const mayBeDeleted = last?.isDelete === true && last.startMs <= reading.endMs;
+  return isAsked && mayBeDeleted && acknowledgedBefore(known, reading, item) > 0 ? item.writes.length : 0;
+}
+
+function acknowledgedBefore(known: Known, reading: Reading, item: ItemHistory): number {
   const binds = ({ startMs, endMs, isFragile }: ItemWrite): boolean =>
     endMs < reading.startMs && !(isFragile && known.lostAtMs >= startMs);
-  const acknowledged = item.writes.findLastIndex(binds) + 1;
-  if (!reading.isConsistent) return acknowledged;
-  const earlier = known.readings.filter(({ endMs }) => endMs < reading.startMs).flatMap(({ shown }) => shown);
-  return Math.max(acknowledged, ...earlier.filter((shown) => shown.item === item).map(({ step }) => step));
+  return item.writes.findLastIndex(binds) + 1;
 }
 
 function nameOf({ key, sort }: ItemHistory): string {

@@ -7,6 +7,7 @@ import { disk, type DiskFault } from "./disk.js";
 import type { Family } from "./family.js";
 import { loss, type LossFault } from "./loss.js";
 import { network, type NetworkFault } from "./network.js";
+import { order, type OrderFault } from "./order.js";
 import { partition, type PartitionFault } from "./partition.js";
 import { pause, type PauseFault } from "./pause.js";
 import { power, type PowerFault } from "./power.js";
@@ -29,6 +30,7 @@ export const families = {
   ring,
   addresses,
   removals,
+  order,
 } as const;
 
 export type FaultFamily = keyof typeof families;
@@ -45,7 +47,8 @@ export type Fault =
   | ZoneFault
   | RingFault
   | AddressFault
-  | RemovalsFault;
+  | RemovalsFault
+  | OrderFault;
 
 export const faultFamilies = Object.keys(families) as readonly FaultFamily[];
 

@@ -37,6 +37,8 @@ export interface RunConfig extends WorldShape {
   readonly contention?: Contention;
   /** Of the writes of items, how many are read back at once (workload/ordered/collectors.ts). */
   readonly readBackShare?: number;
+  /** The run is mainly about the order (run/ordering.ts). */
+  readonly ordering?: boolean;
   /** How many clients watch keys meanwhile (workload/watchers.ts). */
   readonly watchers?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */
@@ -86,6 +88,8 @@ function drawAny(rng: Rng): RunConfig {
     replicas: rng.pick([1, 2, 3, 3, 3, 3, 3, 3, 5]),
     // The log costs half as much again.
     engine: rng.fork("engine").chance(0.12) ? "log" : "image",
+    // Memtables of about five, twenty and sixty entries.
+    logSizes: { orderBytes: rng.fork("order-bytes").pick([2_048, 4_096, 8_192]) },
     partitions: rng.fork("partitions").pick([64, 64, 64, 64, 64, 64, 64, 64, 128, 256]),
     zones: rng.pick([1, 1, 2, 3, 5]),
     families: faultFamilies.filter((family) => rng.fork(family).chance(0.5)),

@@ -30,6 +30,7 @@ export interface Plan {
 /** The shortest partition. For shorter interruptions there are storms and clogs. */
 const PARTITION_MIN_MS = 300;
 const OUTAGE_MAX_MS = 4_000;
+const ORDER_FAULTS_MIN = 3;
 const THROUGH_LULL_SHARE = 0.25;
 
 export function drawPlan(rng: Rng, config: RunConfig): Plan {
@@ -49,7 +50,8 @@ function drawFaults(rng: Rng, config: RunConfig, lullMs = 0): Drawn[] {
   const faults: Drawn[] = [];
   for (const family of config.families) {
     const mine = rng.fork(family);
-    const count = 1 + mine.below(Math.ceil(config.activeMs / stretchOf(config) / 3_000));
+    const least = family === "order" && config.ordering === true ? ORDER_FAULTS_MIN : 1;
+    const count = least + mine.below(Math.ceil(config.activeMs / stretchOf(config) / 3_000));
     for (let i = 0; i < count; i++) {
       const draw = mine.fork(String(i));
       const longerMs = draw.fork("lull").chance(THROUGH_LULL_SHARE) ? lullMs : 0;

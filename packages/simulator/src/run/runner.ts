@@ -2,7 +2,7 @@
  * One run: founds a cluster, lets clients work while faults strike, heals everything, demands that the cluster comes to rest within a limit of
  * virtual time, and asks the judge. The script determines all of it.
  */
-import { limits, type InjectedBug, type Primitives } from "@kvorum/core";
+import { limits, type Primitives } from "@kvorum/core";
 import type { Story } from "../story.js";
 import { demandAgreement } from "../check/agreement.js";
 import { watchForBugs } from "../check/bugs.js";
@@ -29,11 +29,12 @@ import { lullEndMs } from "./lull.js";
 import type { RunResult } from "./result.js";
 import { isSloppy, leastCopies, type Script } from "./script.js";
 import { Violations } from "./violations.js";
+import type { Plant } from "../world/plants.js";
 
 export interface RunOptions {
   readonly primitives: Primitives;
   /** Bugs to inject. */
-  readonly plants?: ReadonlySet<InjectedBug>;
+  readonly plants?: ReadonlySet<Plant>;
   /** Receives the events, to print them. */
   readonly story?: Story;
 }
@@ -105,7 +106,11 @@ class Run {
     return {
       ...{ seed: this.script.seed, config: this.script.config },
       ...{ steps: world.timeline.steps, virtualMs: Math.round(world.nowMs) },
-      acknowledged: acknowledged + (spoiled?.acknowledged ?? 0) + callers.writes("done"),
+      acknowledged:
+        acknowledged +
+        (spoiled?.acknowledged ?? 0) +
+        callers.writes("done") +
+        (this.#collectors?.collections.acknowledged ?? 0),
       unknown: unknown + (spoiled?.unknown ?? 0) + callers.writes("unknown"),
       faults: Object.fromEntries(world.faults),
       sometimes: { ...Object.fromEntries(clients.sometimes), ...Object.fromEntries(this.judge.sometimes) },
@@ -153,7 +158,7 @@ class Run {
   #prepareCollectors(): void {
     const { ordered, errs } = this.script.config;
     if (ordered !== true || errs === true) return;
-    const collections = new Collections(this.world);
+    const collections = new Collections(this.world, this.judge.ends);
     if (!collections.createBuckets())
       return this.violations.report("ranges-recover", "no ordered bucket could be created");
     this.#collectors = new Collectors(this.clients, collections);

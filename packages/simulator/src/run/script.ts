@@ -7,6 +7,7 @@ import { drawWorkload, type Workload } from "../workload/workload.js";
 import { drawConfig, type RunConfig } from "./config.js";
 import { withLargeWorld } from "./large.js";
 import { withLongOutages } from "./long-outages.js";
+import { withOrdering } from "./ordering.js";
 import { drawPlan, type Plan } from "./plan.js";
 
 export interface Script {
@@ -19,10 +20,12 @@ export interface Script {
 /** Draws the script of a seed. `given` overrides parts of the configuration. */
 export function drawScript(seed: number, given: Partial<RunConfig> = {}): Script {
   const rng = new Rng(seed).fork("script");
-  const usual = { ...drawConfig(rng.fork("config")), ...given };
+  const any = drawConfig(rng.fork("config"));
+  const usual = { ...(given.ordering === true ? withOrdering(rng.fork("ordering"), any) : any), ...given };
+  const nodes = given.ordering === true ? usual.nodes : given.nodes;
   const erring = withErringMember(rng.fork("erring"), usual);
   // What an erring member may spoil is defined for a ring that does not change.
-  const sized = erring.errs === true ? erring : { ...withLargeWorld(rng.fork("large"), usual, given.nodes), ...given };
+  const sized = erring.errs === true ? erring : { ...withLargeWorld(rng.fork("large"), usual, nodes), ...given };
   const config = withLongOutages(rng.fork("long-outages"), sized);
   const drawn = drawWorkload(rng.fork("workload"), config);
   const losing: readonly FaultFamily[] = ["loss", "copy", "ring"];

@@ -6,6 +6,7 @@ import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
 import { lostVotes } from "./lost-votes.js";
+import { order } from "./order.js";
 import { outsiders } from "./outsiders.js";
 import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
@@ -27,6 +28,7 @@ export const scenarios: readonly Scenario[] = [
   ...liveness,
   ...losses,
   ...lostVotes,
+  ...order,
   ...outsiders,
   ...ranges,
   ...reaping,

@@ -3,7 +3,7 @@
  * judge of random runs. Each call runs to its end in virtual time.
  */
 import { limits } from "@kvorum/core";
-import type { InjectedBug, Primitives, QuorumArg } from "@kvorum/core";
+import type { Primitives, QuorumArg } from "@kvorum/core";
 import { demandAgreement } from "../check/agreement.js";
 import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
@@ -19,10 +19,11 @@ import type { Frames, Hold } from "../world/hold.js";
 import { calmShape, type WorldShape } from "../world/shape.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { RegisterClients } from "./register-clients.js";
+import type { Plant } from "../world/plants.js";
 
 export interface SceneOptions {
   readonly primitives: Primitives;
-  readonly plants?: ReadonlySet<InjectedBug>;
+  readonly plants?: ReadonlySet<Plant>;
   readonly seed?: number;
   readonly shape?: Partial<WorldShape>;
 }

@@ -14,19 +14,20 @@ export function listKeys(
   by: string,
   bucket: string,
   done: (isComplete: boolean) => void,
+  prefix = "",
 ): void {
   const { node, process } = world.member(by);
   const startMs = world.nowMs;
   const keys: string[] = [];
   const page = (cursor?: string): void =>
     node?.listKeys(
-      { bucket, prefix: "", limit: PAGE_KEYS, ...(cursor !== undefined && { cursor }) },
+      { bucket, prefix, limit: PAGE_KEYS, ...(cursor !== undefined && { cursor }) },
       PAGE_MS,
       (outcome) => {
         if (!outcome.ok) return done(false);
         keys.push(...outcome.value.keys);
         if (outcome.value.cursor !== null) return page(outcome.value.cursor);
-        history.listings.push({ node: by, bucket, keys, startMs, endMs: world.nowMs });
+        history.listings.push({ node: by, bucket, prefix, keys, startMs, endMs: world.nowMs });
         done(true);
       },
     );
@@ -40,6 +41,10 @@ export function listThroughLatecomers(world: SimulatedWorld, history: History, b
   return world.on((event) => {
     if ((event.kind !== "up" && event.kind !== "ring") || lists >= LISTS_MAX || rng.below(3) > 0) return;
     lists++;
-    world.after(rng.below(DELAY_MAX_MS), () => listKeys({ world, history }, event.node, rng.pick(buckets), () => {}));
+    const own = rng.fork(`prefix/${lists}`);
+    const prefix = own.chance(0.5) ? history.operations.at(-1)?.key.slice(0, 1 + own.below(6)) : "";
+    world.after(rng.below(DELAY_MAX_MS), () =>
+      listKeys({ world, history }, event.node, rng.pick(buckets), () => {}, prefix),
+    );
   });
 }

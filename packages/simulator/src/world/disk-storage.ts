@@ -30,7 +30,7 @@ const GATHER_MS = 0.05;
 const ABSENT: ReadOutcome = { kind: "absent" };
 
 export class DiskStorage implements Storage {
-  readonly orderLosses = 0;
+  orderLosses = 0;
   readonly #waiting: Settle[] = [];
   #flushing = false;
   #failed = false;
@@ -86,7 +86,11 @@ export class DiskStorage implements Storage {
   }
 
   range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
-    this.#read(this.disk.visible.order.take(span, limit), done);
+    const { orderLosses } = this;
+    this.#read(this.disk.visible.order.take(span, limit), (entries) => {
+      if (this.process.alive && this.disk.meetsOrderDamage()) this.orderLosses++;
+      done(this.orderLosses === orderLosses && !this.#failed ? entries : undefined);
+    });
   }
 
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void {

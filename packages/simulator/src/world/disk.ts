@@ -2,14 +2,19 @@
  * A member's disk: what is flushed, what is only written, and what a power cut leaves of that. Batches are atomic and ordered, as in a transactional
  * store; records have the bytes of the shipped codec.
  */
-import { Image, type Batch, type RecordKey, type Rng } from "@kvorum/core";
+import { Image, SortedSet, type Batch, type RecordKey, type Rng } from "@kvorum/core";
 import type { SimulatedDisk } from "@kvorum/store";
+
+const READS_TO_DAMAGE_MAX = 8;
 
 export interface DiskCopy {
   readonly image: Image;
   /** Only of a disk that simulates files. */
   readonly files: SimulatedDisk | undefined;
 }
+
+export const orderDamages = ["run-flipped", "manifest-flipped", "run-missing", "order-deleted"] as const;
+export type OrderDamage = (typeof orderDamages)[number];
 
 export class Disk {
   /** What survives every crash. */
@@ -20,6 +25,8 @@ export class Disk {
   #unflushed: Batch[] = [];
   /** How many batches were ever removed from {@link #unflushed}. It turns an index of that list into a position that stays valid. */
   #settled = 0;
+  /** How many reads of the order it takes until one meets a flipped bit. */
+  #readsToDamage = Infinity;
 
   /** The disk is full: writes fail, reads work. */
   full = false;
@@ -45,6 +52,11 @@ export class Disk {
   /** A position in the order of batches: everything written until now. */
   get writtenUpTo(): number {
     return this.#settled + this.#unflushed.length;
+  }
+
+  /** The records and the order of this moment. Valid until the next write. */
+  withOrder(): Image {
+    return this.#visible;
   }
 
   write(batch: Batch): void {
@@ -91,6 +103,7 @@ export class Disk {
   }
 
   wipe(): void {
+    this.#readsToDamage = Infinity;
     this.#proven = new Image();
     this.#visible = new Image();
     this.#settled += this.#unflushed.length;
@@ -120,6 +133,26 @@ export class Disk {
     if (value === undefined || value.length === 0 || value !== this.#visible.meta.get(name)) return false;
     this.#overwrite({ meta: [{ name, value: this.#withFlippedBit(value) }] });
     return true;
+  }
+
+  /** A start notices all damage but that inside a run. Returns false if there is nothing to damage. */
+  damageOrder(how: OrderDamage): boolean {
+    if (how === "run-flipped") this.#readsToDamage = 1 + this.rng.below(READS_TO_DAMAGE_MAX);
+    else this.#emptyOrder();
+    return true;
+  }
+
+  /** Call it for each read of the order. If it returns true, the order is lost. */
+  meetsOrderDamage(): boolean {
+    if (--this.#readsToDamage > 0) return false;
+    this.#emptyOrder();
+    return true;
+  }
+
+  #emptyOrder(): void {
+    this.#readsToDamage = Infinity;
+    for (const image of [this.#proven, this.#visible]) image.order = new SortedSet();
+    this.#unflushed = this.#unflushed.map((batch) => ({ ...batch, entries: undefined }));
   }
 
   #withFlippedBit(value: Uint8Array): Uint8Array {

@@ -97,12 +97,13 @@ export class LogDiskStorage implements Storage {
     if (!this.process.alive) return;
     const owned = ownedBatch(batch);
     const kept: Batch = { ...owned, ...(batch.heard === true && { heard: true as const }) };
+    const shown: Batch = { ...owned, entries: undefined };
     this.#when((log) => {
       this.disk.aim("");
-      this.disk.write(kept);
+      this.disk.write(shown);
       const upTo = this.disk.writtenUpTo;
       log.apply(kept, (error) => {
-        if (error === "full") this.disk.refused(kept);
+        if (error === "full") this.disk.refused(shown);
         if (error === undefined) this.disk.flush(upTo);
         if (error === "full") this.watch.refused();
         if (error === "failed") this.watch.failed();

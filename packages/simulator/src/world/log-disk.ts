@@ -1,8 +1,8 @@
 /**
  * A member's disk as files, for the real log engine. A power cut leaves torn sectors and missing names, and the log must recover from them. The
- * images in the base class are only for checkers: what was durable, and what a read would find.
+ * images in the base class are only for checkers: what was durable, and what a read would find. They leave the order out, which checkers read from the files.
  */
-import { HASH_MAX, Image, type Batch, type Primitives, type RecordKey, type Rng } from "@kvorum/core";
+import { HASH_MAX, Image, spanUnder, type Batch, type Primitives, type RecordKey, type Rng } from "@kvorum/core";
 import {
   factPlaceOf,
   openLog,
@@ -14,17 +14,19 @@ import {
   type LogStorage,
   type SimulatedDiskOptions,
 } from "@kvorum/store";
-import { Disk, type DiskCopy } from "./disk.js";
+import { Disk, type DiskCopy, type OrderDamage } from "./disk.js";
 
 /** Small, so that segments rotate and merge within a run. */
 const SIZES = {
   segmentBytes: 16 * 1024,
   segmentBytesMin: 4 * 1024,
   cacheBytes: 0,
+  orderBytes: 8 * 1024,
   spaceTarget: 1.5,
   reserveBytes: 0,
 } as const;
 const KEPT_VALUE_BYTES = 1;
+const ORDER_MANIFEST = "ORDER";
 
 export class LogDisk extends Disk {
   #files: SimulatedDisk;
@@ -35,10 +37,20 @@ export class LogDisk extends Disk {
   constructor(
     rng: Rng,
     readonly primitives: Primitives,
+    readonly options: Partial<LogOptions> = {},
   ) {
     super(rng);
     this.#salt = BigInt(rng.u32());
     this.#files = new SimulatedDisk(this.#atOnce());
+  }
+
+  /** The files of the running process, or of the last one. */
+  get files(): SimulatedDisk {
+    return this.#files;
+  }
+
+  get running(): LogStorage | undefined {
+    return this.#running;
   }
 
   /** Returns the files for a new process. */
@@ -48,7 +60,7 @@ export class LogDisk extends Disk {
   }
 
   logOptions(disk: SimulatedDisk, turns: Pick<LogOptions, "defer" | "pace">): LogOptions {
-    return { ...SIZES, ...turns, disk, primitives: this.primitives, salt: () => this.#salt };
+    return { ...SIZES, ...this.options, ...turns, disk, primitives: this.primitives, salt: () => this.#salt };
   }
 
   /** The log has been opened. What it has found is durable from now on. */
@@ -138,6 +150,33 @@ export class LogDisk extends Disk {
     return true;
   }
 
+  override damageOrder(how: OrderDamage): boolean {
+    const files = this.#files;
+    const runs = files.names.filter((name) => name.endsWith(".run"));
+    if (runs.length === 0) return false;
+    if (how === "run-flipped" || how === "manifest-flipped") {
+      const name = how === "run-flipped" ? this.rng.pick(runs) : ORDER_MANIFEST;
+      const length = files.bytes(name)?.length ?? 0;
+      return length > 0 && this.#flipIn(name, 0, length);
+    }
+    const all = this.rng.chance(0.5) ? runs : [...runs, ORDER_MANIFEST];
+    for (const name of how === "run-missing" ? [this.rng.pick(runs)] : all) files.remove(name, () => {});
+    return true;
+  }
+
+  /** As a start after a kill would find them. The order is empty if any part of it is damaged. */
+  override withOrder(): Image {
+    const { log, until } = this.#openCopy();
+    const image = imageOf(log, this.proven);
+    let isRead = false;
+    log.range(spanUnder(new Uint8Array()), Infinity, (added = []) => {
+      image.apply({ entries: { removed: [], added } });
+      isRead = true;
+    });
+    until(() => isRead);
+    return image;
+  }
+
   #flipIn(file: string, at: number, length: number): boolean {
     const bytes = this.#files.bytes(file);
     if (bytes === undefined || at + length > bytes.length) return false;
@@ -150,9 +189,21 @@ export class LogDisk extends Disk {
     return { rng: this.rng, answer: (answer) => answer() };
   }
 
-  /** Opens a copy of the log to see what a start would find. */
+  /** What a start would find. */
   #content(): Image {
+    return imageOf(this.#openCopy().log, this.proven);
+  }
+
+  /** The copy answers at once, and `until` runs what it defers. */
+  #openCopy(): { log: LogStorage; until: (isDone: () => boolean) => void } {
     const later: (() => void)[] = [];
+    const until = (isDone: () => boolean): void => {
+      while (!isDone()) {
+        const task = later.shift();
+        if (task === undefined) throw new Error("a copy of the log does not answer");
+        task();
+      }
+    };
     let log: LogStorage | undefined;
     const turns = {
       defer: (task: () => void) => void later.push(task),
@@ -161,12 +212,12 @@ export class LogDisk extends Disk {
     const files = this.#files.copy(this.#atOnce());
     // Opening needs some free space, even on a full disk.
     files.capacity = Number.POSITIVE_INFINITY;
-    run(openLog(this.logOptions(files, turns)), (opened) => {
+    run(openLog({ ...this.logOptions(files, turns), mistake: undefined }), (opened) => {
       if (typeof opened === "string") throw new Error(`a copy of the log does not open: ${opened}`);
       log = opened;
     });
-    while (log === undefined) later.shift()?.();
-    return imageOf(log, this.proven);
+    until(() => log !== undefined);
+    return { log: log as LogStorage, until };
   }
 }
 

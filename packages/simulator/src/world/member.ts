@@ -6,32 +6,32 @@ import {
   type Envelope,
   type Link,
   type Node,
-  type InjectedBug,
   type RecordKey,
   type Rng,
   type Storage,
 } from "@kvorum/core";
 import { reporting } from "./batch-answers.js";
 import type { Chronicle } from "./chronicle.js";
-import { Disk, type DiskCopy } from "./disk.js";
+import { Disk, type DiskCopy, type OrderDamage } from "./disk.js";
 import { DiskStorage, type FlushWatch } from "./disk-storage.js";
 import { LogDisk } from "./log-disk.js";
 import { LogDiskStorage } from "./log-disk-storage.js";
 import { Endpoint } from "./endpoint.js";
 import type { SimNetwork } from "./network.js";
-import { indexesOf } from "./ordered.js";
+import { KnownIndexes } from "./ordered.js";
 import { Process } from "./process.js";
 import { recorderOf } from "./stream.js";
 import { settingsOf } from "./settings.js";
 import type { WorldShape } from "./shape.js";
 import { WallClock } from "./wall-clock.js";
 import type { CrashKind } from "./world.js";
+import { bugsIn, mistakeIn, type Plant } from "./plants.js";
 
 /** What a member knows of the world. */
 export interface Surroundings {
   readonly network: SimNetwork;
   readonly shape: WorldShape;
-  readonly plants: ReadonlySet<InjectedBug>;
+  readonly plants: ReadonlySet<Plant>;
   readonly chronicle: Chronicle;
 }
 
@@ -42,6 +42,7 @@ const RESTART_MS = 400;
 export class Member {
   readonly disk: Disk;
   readonly wall: WallClock;
+  readonly indexes = new KnownIndexes();
   #address: string;
   /** The member should run: if its process ends by itself, it is started again. */
   #wanted = false;
@@ -72,7 +73,10 @@ export class Member {
     this.#address = addressOf(name);
     this.disk =
       world.shape.engine === "log"
-        ? new LogDisk(rng.fork("disk"), world.network.options.primitives)
+        ? new LogDisk(rng.fork("disk"), world.network.options.primitives, {
+            ...world.shape.logSizes,
+            mistake: mistakeIn(world.plants),
+          })
         : new Disk(rng.fork("disk"));
     this.wall = new WallClock(world.network.timeline);
   }
@@ -247,6 +251,14 @@ export class Member {
     return true;
   }
 
+  /** Returns false if the disk has no such file. Except for a flipped bit, no process may be running. */
+  damageOrder(how: OrderDamage): boolean {
+    if (!this.disk.damageOrder(how)) return false;
+    this.world.chronicle.fault("damage-order", this.name, how);
+    this.world.chronicle.bit(how);
+    return true;
+  }
+
   #compose(process: Process): void {
     const { world, name, zone, address } = this;
     const { shape } = world;
@@ -255,9 +267,9 @@ export class Member {
     const storage = this.#openStorage(process);
     const starter: Starter = new Starter({
       ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
-      injectedBugs: world.plants,
+      injectedBugs: bugsIn(world.plants),
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
-      ...(shape.ordered === true && { indexesOf }),
+      ...(shape.ordered === true && { indexesOf: this.indexes.of }),
       rng,
       entropy: (count) => Uint8Array.from({ length: count }, () => rng.below(256)),
       network: {

@@ -1,4 +1,4 @@
-/** The two ordered buckets of a world, and their index. A value is the number of its step, and then its colour. */
+/** The two ordered buckets of a world, and their indexes. A value is the number of its step, and then its colour. */
 import type { IndexDefinition, IndexesOf } from "@kvorum/core";
 
 export const orderedBuckets = { orders: "ordered", ledger: "ordered-consistent" } as const;
@@ -14,7 +14,19 @@ export const BY_COLOUR: IndexDefinition = {
       .slice(1),
 };
 
-export const indexesOf: IndexesOf = (bucket) => (bucket in orderedBuckets ? [BY_COLOUR] : []);
+/** The indexes of which one member has heard. They differ only in their ids. */
+export class KnownIndexes {
+  all: readonly IndexDefinition[] = [BY_COLOUR];
+  readonly of: IndexesOf = (bucket) => (bucket in orderedBuckets ? this.all : []);
+
+  define(id: string): void {
+    if (!this.all.some((known) => known.id === id)) this.all = [...this.all, { ...BY_COLOUR, id }];
+  }
+
+  drop(id: string): void {
+    this.all = this.all.filter((known) => known.id !== id);
+  }
+}
 
 /** Each step moves an item in the index. */
 export function colourAt(step: number): string {

@@ -1,4 +1,5 @@
 /** The size and speed of a simulated world, as plain data. */
+import type { LogOptions } from "@kvorum/store";
 import { allHealers, type Healers } from "./healers.js";
 
 export interface WorldShape {
@@ -26,6 +27,8 @@ export interface WorldShape {
   readonly queueBytesMax: number;
   /** `log`: members use the real log engine over simulated files. `image` (the default): a faster model of a transactional store. */
   readonly engine?: "image" | "log";
+  /** The sizes of that engine, where they differ from the small ones of log-disk.ts. */
+  readonly logSizes?: Partial<Pick<LogOptions, "segmentBytes" | "segmentBytesMin" | "cacheBytes" | "orderBytes">>;
   /** How long a flush takes on a healthy disk, roughly. */
   readonly flushMs: number;
   /** Reads of the disk answer later instead of within the call. */

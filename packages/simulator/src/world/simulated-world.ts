@@ -10,12 +10,13 @@ import {
   type ClientPuts,
   type ClientWatch,
   type GetCommand,
+  type Image,
   type KeyId,
   type Message,
   type Node,
   type Transact,
 } from "@kvorum/core";
-import type { InjectedBug, Primitives, PutCommand } from "@kvorum/core";
+import type { Primitives, PutCommand } from "@kvorum/core";
 import { RunDigest } from "../digest.js";
 import { Chronicle } from "./chronicle.js";
 import { ClientHost } from "./client-host.js";
@@ -29,13 +30,14 @@ import { Roster } from "./roster.js";
 import type { WorldShape } from "./shape.js";
 import { Timeline } from "./timeline.js";
 import { REGISTERS, type CrashKind, type World, type WorldListener } from "./world.js";
+import type { Plant } from "./plants.js";
 
 export interface WorldOptions {
   readonly seed: number;
   readonly primitives: Primitives;
   readonly shape: WorldShape;
   /** Bugs to inject into the nodes. */
-  readonly plants?: ReadonlySet<InjectedBug>;
+  readonly plants?: ReadonlySet<Plant>;
 }
 
 const DIAL_TIMEOUT_MS = 1_000;
@@ -50,7 +52,7 @@ export class SimulatedWorld implements World {
   readonly chronicle = new Chronicle(this.digest);
   readonly primitives: Primitives;
   readonly shape: WorldShape;
-  readonly plants: ReadonlySet<InjectedBug>;
+  readonly plants: ReadonlySet<Plant>;
   readonly network: SimNetwork;
   readonly roster: Roster;
   readonly ownersSoFar = new OwnersSoFar();
@@ -208,8 +210,14 @@ export class SimulatedWorld implements World {
 
   records(name: string, matches: (id: Uint8Array) => boolean): { readonly key: KeyId; readonly bytes: Uint8Array }[] {
     const { visible } = this.member(name).disk;
-    const records = [...visible.records()].filter(({ key }) => matches(key));
+    const records = [...visible.records()].filter(
+      ({ partition, key }) => partition < this.shape.partitions && matches(key),
+    );
     return records.map((record) => ({ key: this.keyOfId(record.key), bytes: visible.get(record) as Uint8Array }));
+  }
+
+  withOrder(name: string): Image {
+    return this.member(name).disk.withOrder();
   }
 
   // ── Clients ──

@@ -5,7 +5,7 @@
 import type { Timeline } from "./timeline.js";
 
 /** Where every run begins: an hour in November 2023. */
-const EPOCH_MS = 1_700_000_000_000;
+export const EPOCH_MS = 1_700_000_000_000;
 
 export class WallClock {
   #baseMs = EPOCH_MS;

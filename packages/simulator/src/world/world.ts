@@ -6,10 +6,10 @@ import type {
   ClientPuts,
   ClientWatch,
   GetCommand,
+  Image,
   KeyId,
   Message,
   Node,
-  InjectedBug,
   Primitives,
   PutCommand,
   Rng,
@@ -17,6 +17,7 @@ import type {
 } from "@kvorum/core";
 import type { Weather } from "./path.js";
 import type { WorldShape } from "./shape.js";
+import type { Plant } from "./plants.js";
 
 /** The consistent bucket. All others are available. */
 export const REGISTERS = "registers";
@@ -80,10 +81,10 @@ export type WorldEvent =
 export type WorldListener = (event: WorldEvent) => void;
 
 export interface World {
-  readonly shape: Pick<WorldShape, "streams" | "replicas" | "hintRedirectAfterMs">;
+  readonly shape: Pick<WorldShape, "streams" | "partitions" | "replicas" | "hintRedirectAfterMs">;
   readonly primitives: Primitives;
   /** The injected bugs, in nodes and in clients. */
-  readonly plants: ReadonlySet<InjectedBug>;
+  readonly plants: ReadonlySet<Plant>;
   readonly nowMs: number;
   /** A random stream that depends only on the seed and on `meaning`. */
   rng(meaning: string): Rng;
@@ -113,6 +114,8 @@ export interface World {
   registers(name: string): readonly { readonly key: KeyId; readonly bytes: Uint8Array }[];
   /** The same for the records whose ids match. */
   records(name: string, matches: (id: Uint8Array) => boolean): ReturnType<World["registers"]>;
+  /** All records of a member, and its order. */
+  withOrder(name: string): Image;
 
   /**
    * Sends a client's request to a member over a simulated connection. Calls `done` once: with the reply, or with undefined if the connection broke or

@@ -41,7 +41,7 @@ export function encodeMark(text: TextCodec, { counted, index, kind, hash, tag }:
   return writer.take();
 }
 
-function decodeMark(text: TextCodec, entry: Uint8Array): BuildMark {
+export function decodeMark(text: TextCodec, entry: Uint8Array): BuildMark {
   const reader = new Reader(text, entry.subarray(1));
   const [counted, index] = [reader.string(), reader.string()];
   return { counted, index, kind: markKinds[reader.u8()] ?? "retired", hash: reader.u64(), tag: reader.u16() };

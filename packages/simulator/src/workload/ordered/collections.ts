@@ -5,11 +5,12 @@ import {
   type Bounds,
   type ItemPage,
   type KeyId,
+  type KeyPage,
   type Node,
   type Outcome,
   type PageItem,
 } from "@kvorum/core";
-import { judgeReadings, type ItemHistory, type Reading, type Shown } from "../../check/ranges.js";
+import { judgeReadings, type ItemHistory, type Known, type Reading, type Shown } from "../../check/ranges.js";
 import { BY_COLOUR, colourAt, orderedBuckets, stepIn, valueAt, type OrderedBucket } from "../../world/ordered.js";
 import type { SimulatedWorld } from "../../world/simulated-world.js";
 import { createBucket } from "../create-bucket.js";
@@ -19,28 +20,42 @@ export interface Item extends ItemHistory {
   context: Uint8Array;
 }
 
-/** With a key, a range; with a colour, a query of the index; with neither, a scan. */
+/** With a key, a range; with a colour, a query of the index; with neither, a scan or a list. */
 export interface Asked extends Pick<Bounds, "reverse"> {
   readonly bucket: OrderedBucket;
   readonly key?: string;
   readonly start?: string;
   readonly colour?: string;
+  /** The id of the index, unless it is the lasting one. */
+  readonly index?: string;
+  /** Of the keys of a scan or a list. */
+  readonly prefix?: string;
+  readonly isList?: boolean;
+  /** A range ends with the first page that has an item. */
+  readonly isHead?: boolean;
   readonly limit: number;
 }
 
+/** `expire` puts a value with a TTL. */
+export type ItemChange = "put" | "delete" | "expire";
+
+const TTL_SECONDS = 1;
 const WRITE_MS = 1_000;
 const PAGE_MS = 1_500;
 
 export class Collections {
   readonly #items = new Map<string, Item>();
   readonly readings: Reading[] = [];
-  readonly #losses = { lostAtMs: -Infinity, damagedAtMs: -Infinity };
+  #lostAtMs = -Infinity;
+  acknowledged = 0;
 
-  constructor(readonly world: SimulatedWorld) {
+  constructor(
+    readonly world: SimulatedWorld,
+    readonly ends: Known["ends"],
+  ) {
     world.on((event) => {
       if (event.kind !== "fault") return;
-      if (event.fault === "wipe" || event.fault === "damage") this.#losses.lostAtMs = world.nowMs;
-      if (event.fault === "damage") this.#losses.damagedAtMs = world.nowMs;
+      if (event.fault === "wipe" || event.fault === "damage") this.#lostAtMs = world.nowMs;
     });
   }
 
@@ -63,14 +78,15 @@ export class Collections {
     return keyIdOf(this.world.primitives, this.world.shape.partitions, bucket, key, orderedBuckets[bucket], sort);
   }
 
-  /** Takes the item to its next step. After a delete, or a write whose outcome is unknown, it must not be written again. */
-  write(node: string, item: Item, isDelete: boolean, done: (mayGoOn: boolean) => void): void {
+  /** Takes the item to its next step. After a delete, a TTL, or a write whose outcome is unknown, it must not be written again. */
+  write(node: string, item: Item, change: ItemChange, done: (mayGoOn: boolean) => void): void {
     const { world } = this;
-    const write = { isDelete, startMs: world.nowMs, endMs: Infinity, isFragile: false };
+    const [isDelete, ttlSeconds] = [change === "delete", change === "expire" ? TTL_SECONDS : undefined];
+    const write = { isDelete, ttlSeconds, startMs: world.nowMs, endMs: Infinity, isFragile: false };
     const step = item.writes.push(write);
     const content = isDelete
       ? { value: undefined, contentType: "" }
-      : { value: valueAt(step), contentType: "text/plain" };
+      : { value: valueAt(step), contentType: "text/plain", ttlSeconds };
     const manner = { w: undefined, sloppy: false, ifAbsent: false, operation: undefined, hops: 0 };
     const command = { kind: "put", id: this.keyOf(item).id, context: item.context, ...content, ...manner } as const;
     world.request("collector", node, command, WRITE_MS, (reply) => {
@@ -78,7 +94,8 @@ export class Collections {
       if (isRefused) item.writes.pop();
       if (reply?.kind !== "put-done") return done(isRefused);
       [write.endMs, write.isFragile, item.context] = [world.nowMs, reply.needed < 2, reply.context.slice()];
-      done(!isDelete);
+      this.acknowledged++;
+      done(change === "put");
     });
   }
 
@@ -87,20 +104,23 @@ export class Collections {
     const { world } = this;
     const startMs = world.nowMs;
     const shown: Shown[] = [];
+    const keys: string[] = [];
     const page = (number: number, cursor: string | undefined): void => {
       const { node, process } = world.member(nodes[number % nodes.length] as string);
       if (node === undefined) return done("the member is down");
       let isOver = false;
-      const end = (outcome: Outcome<ItemPage> | undefined): void => {
+      const end = (outcome: Outcome<ItemPage | KeyPage> | undefined): void => {
         if (isOver) return;
         isOver = true;
         cancel();
         if (outcome?.ok !== true) return done(outcome?.failure.detail ?? "no answer");
-        shown.push(...outcome.value.items.flatMap((item) => this.#shownBy(node, asked.bucket, item)));
+        if ("keys" in outcome.value) keys.push(...outcome.value.keys);
+        else shown.push(...outcome.value.items.flatMap((item) => this.#shownBy(node, asked.bucket, item)));
         const next = outcome.value.cursor;
-        if (next !== null) return void world.after(0, () => page(number + 1, next));
+        const last = asked.isHead === true ? shown.at(-1)?.item.sort : undefined;
+        if (next !== null && last === undefined) return void world.after(0, () => page(number + 1, next));
         const description = `the read ${JSON.stringify(asked)} through ${nodes.join(" ")}`;
-        this.readings.push({ ...demandsOf(asked), description, startMs, endMs: world.nowMs, shown });
+        this.readings.push({ ...demandsOf(asked, last), description, startMs, endMs: world.nowMs, shown, keys });
         done(undefined);
       };
       const cancel = world.after(2 * PAGE_MS, () => end(undefined));
@@ -110,7 +130,10 @@ export class Collections {
   }
 
   judge(report: (invariant: string, what: string) => void): void {
-    judgeReadings({ items: [...this.#items.values()], readings: this.readings, ...this.#losses }, report);
+    judgeReadings(
+      { items: [...this.#items.values()], readings: this.readings, ends: this.ends, lostAtMs: this.#lostAtMs },
+      report,
+    );
   }
 
   #shownBy(node: Node, bucket: OrderedBucket, { key, sort = "", got }: PageItem): Shown[] {
@@ -121,27 +144,27 @@ export class Collections {
 
 function askPage(
   node: Node,
-  { key, colour, ...rest }: Asked,
+  { key, colour, index = BY_COLOUR.id, isList, ...rest }: Asked,
   cursor: string | undefined,
-  done: (page: Outcome<ItemPage>) => void,
+  done: (page: Outcome<ItemPage | KeyPage>) => void,
 ): void {
   const query = { ...rest, cursor };
   const options = { door: "embedded", timeoutMs: PAGE_MS } as const;
   if (key !== undefined) node.ranges.range({ ...query, key }, options, done);
-  else if (colour !== undefined) node.indexes.query({ ...query, index: BY_COLOUR.id, equal: [colour] }, options, done);
+  else if (colour !== undefined) node.indexes.query({ ...query, index, equal: [colour] }, options, done);
+  else if (isList === true)
+    node.listKeys({ prefix: "", ...rest, ...(cursor !== undefined && { cursor }) }, PAGE_MS, done);
   else node.ranges.scan(query, options, done);
 }
 
-function demandsOf({
-  bucket,
-  key,
-  start = "",
-  colour,
-  reverse,
-}: Asked): Omit<Reading, "description" | "startMs" | "endMs" | "shown"> {
-  const by = key !== undefined ? "range" : colour !== undefined ? "index" : "scan";
-  // All keys have one length.
-  const nameOf = ({ item }: Shown): string => item.key + item.sort;
+/** `last`: the sort key at which the reader has stopped. */
+function demandsOf(
+  { bucket, key, start = "", colour, reverse, prefix = "", isList }: Asked,
+  last: string | undefined,
+): Omit<Reading, "description" | "startMs" | "endMs" | "shown" | "keys"> {
+  const by = key !== undefined ? "range" : colour !== undefined ? "index" : isList === true ? "list" : "scan";
+  // In an id, the byte behind the key is greater than any of a text.
+  const nameOf = ({ item }: Shown): string => `${item.key}~${item.sort}`;
   const compare = (a: Shown, b: Shown): number =>
     nameOf(a) === nameOf(b) ? 0 : nameOf(a) < nameOf(b) === (reverse !== true) ? -1 : 1;
   return {
@@ -149,7 +172,11 @@ function demandsOf({
     bucket,
     isConsistent: orderedBuckets[bucket] === "ordered-consistent",
     asksFor: (item, step) =>
-      (key ?? item.key) === item.key && item.sort >= start && (colour ?? colourAt(step)) === colourAt(step),
+      (key ?? item.key) === item.key &&
+      item.key.startsWith(prefix) &&
+      item.sort >= start &&
+      item.sort <= (last ?? item.sort) &&
+      (colour ?? colourAt(step)) === colourAt(step),
     compare: by === "scan" ? undefined : compare,
   };
 }

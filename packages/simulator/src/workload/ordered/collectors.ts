@@ -1,4 +1,4 @@
-/** Clients that write items and read ranges, scans and indexes of the ordered buckets while the faults strike. */
+/** Clients that write items and read ranges, scans, lists and indexes of the ordered buckets while the faults strike. */
 import type { Rng } from "@kvorum/core";
 import type { RunConfig } from "../../run/config.js";
 import { colourAt, COLOURS, type OrderedBucket } from "../../world/ordered.js";
@@ -8,13 +8,17 @@ import type { Asked, Collections, Item } from "./collections.js";
 const BUCKETS: readonly OrderedBucket[] = ["orders", "ledger"];
 const KEYS = ["a", "b", "c"];
 const CLIENTS = 3;
-const STEPS = 30;
+const STEPS = { usual: 30, ordering: 50 };
+const PREFIXES = ["", "a", "b", "c1"];
+const QUEUE = "queue";
 /** After the healing, members need some seconds to notice broken connections. */
 const LAST_READ = { tries: 20, pauseMs: 500 };
 
 export class Collectors {
   /** The items that may be written again, and that no client is writing. */
   readonly #open: Item[] = [];
+  /** The items of the queue that may be deleted, the oldest first. */
+  readonly #queued: Item[] = [];
   #active = 0;
 
   constructor(
@@ -26,25 +30,32 @@ export class Collectors {
     return this.#active === 0;
   }
 
-  start({ activeMs, readBackShare = 0 }: Pick<RunConfig, "activeMs" | "readBackShare">): void {
+  start({ activeMs, readBackShare = 0, ordering }: RunConfig): void {
     const { world } = this.all;
-    for (let client = 1; client <= CLIENTS; client++) {
+    const steps = ordering === true ? STEPS.ordering : STEPS.usual;
+    const repeat = (client: string, act: (rng: Rng, step: number, done: () => void) => void): void => {
       const next = (left: number): void => {
         if (left === 0) return void this.#active--;
         const rng = world.rng(`collector/${client}/${left}`);
-        const act = (): void => {
-          const done = (): void => next(left - 1);
-          if (!rng.chance(0.7)) return this.#read(rng, drawAsked(rng), done);
-          this.#write(rng, `${rng.below(10)}.${client}.${left}`, (item) => {
-            if (item !== undefined && rng.chance(readBackShare)) this.#read(rng, drawReadBack(rng, item), done);
-            else done();
-          });
-        };
-        world.after(rng.float() * 2 * (activeMs / STEPS), act);
+        world.after(rng.float() * 2 * (activeMs / steps), () => act(rng, left, () => next(left - 1)));
       };
       this.#active++;
-      next(STEPS);
+      next(steps);
+    };
+    for (let client = 1; client <= CLIENTS; client++) {
+      repeat(String(client), (rng, left, done) => {
+        if (!rng.chance(0.7)) return this.#read(rng, this.#withIndex(rng, drawAsked(rng)), done);
+        this.#write(rng, `${rng.below(10)}.${client}.${left}`, (item) => {
+          // A run about the order has more writes, and need not pay for more reads.
+          if (item === undefined || !rng.chance((readBackShare * STEPS.usual) / steps)) return done();
+          this.#read(rng, this.#withIndex(rng, drawReadBack(rng, item)), done);
+        });
+      });
     }
+    const bucket = world.rng("collector/queue").pick(BUCKETS);
+    repeat(QUEUE, (rng, left, done) =>
+      rng.chance(0.5) ? this.#enqueue(rng, bucket, String(999 - left), done) : this.#dequeue(rng, bucket, done),
+    );
   }
 
   /** Call it when all faults are healed. Lets time pass. */
@@ -54,7 +65,11 @@ export class Collectors {
     const mayFail = (): boolean =>
       world.standing.some((name) => (world.node(name)?.healing ?? 0) > 0) && lens.ownersOf(0).length === 1;
     const rng = world.rng("collector/last");
-    for (const asked of BUCKETS.flatMap((bucket) => [{ bucket }, ...COLOURS.map((colour) => ({ bucket, colour }))])) {
+    for (const asked of BUCKETS.flatMap((bucket) => [
+      { bucket },
+      { bucket, isList: true },
+      ...COLOURS.map((colour) => ({ bucket, colour })),
+    ])) {
       let isOver = false;
       const attempt = (left: number): void =>
         this.#read(rng, { ...asked, limit: 100 }, (failure) => {
@@ -73,11 +88,40 @@ export class Collectors {
     const node = this.#drawNode(rng);
     if (node === undefined) return done(undefined);
     const [known] = rng.chance(0.6) ? this.#open.splice(rng.below(this.#open.length + 1), 1) : [];
-    const item = known ?? this.collections.item(rng.pick(BUCKETS), rng.pick(KEYS), newSort);
-    this.collections.write(node, item, item.writes.length > 0 && rng.chance(0.4), (mayGoOn) => {
+    // A key with a single item leaves the lists with it.
+    const suffix = rng.fork("alone").chance(0.25) ? newSort : "";
+    const item = known ?? this.collections.item(rng.pick(BUCKETS), rng.pick(KEYS) + suffix, newSort);
+    const put = rng.fork("ttl").chance(0.15) ? "expire" : "put";
+    this.collections.write(node, item, item.writes.length > 0 && rng.chance(0.4) ? "delete" : put, (mayGoOn) => {
       if (mayGoOn) this.#open.push(item);
       done(item);
     });
+  }
+
+  #enqueue(rng: Rng, bucket: OrderedBucket, sort: string, done: () => void): void {
+    const [node, item] = [this.#drawNode(rng), this.collections.item(bucket, QUEUE, sort)];
+    if (node === undefined) return done();
+    this.collections.write(node, item, rng.chance(0.1) ? "expire" : "put", (mayGoOn) => {
+      if (mayGoOn && item.writes.length > 0) this.#queued.push(item);
+      done();
+    });
+  }
+
+  /** Deletes the oldest item, and reads the head behind all that are dead. */
+  #dequeue(rng: Rng, bucket: OrderedBucket, done: () => void): void {
+    const node = this.#drawNode(rng);
+    const item = node === undefined ? undefined : this.#queued.shift();
+    if (node === undefined || item === undefined) return done();
+    this.collections.write(node, item, "delete", (isRefused) => {
+      if (isRefused) this.#queued.unshift(item);
+      this.#read(rng, { bucket, key: QUEUE, limit: rng.pick([1, 3]), isHead: true }, done);
+    });
+  }
+
+  /** A query takes the newest index of which some member has heard. Others may be building it, or have dropped it. */
+  #withIndex(rng: Rng, asked: Asked): Asked {
+    const index = rng.fork("index").pick(this.collections.world.roster.all).indexes.all.at(-1)?.id;
+    return asked.colour === undefined || index === undefined ? asked : { ...asked, index };
   }
 
   #read(rng: Rng, asked: Asked, done: (failure: string | undefined) => void): void {
@@ -104,7 +148,8 @@ function drawReadBack(rng: Rng, { bucket, key, writes }: Item): Asked {
 
 function drawAsked(rng: Rng): Asked {
   const page = { bucket: rng.pick(BUCKETS), limit: rng.pick([1, 2, 3, 100]) };
-  if (rng.chance(0.15)) return { ...page, limit: rng.pick([4, 100]) };
+  if (rng.chance(0.3))
+    return { ...page, limit: rng.pick([4, 100]), prefix: rng.pick(PREFIXES), isList: rng.chance(0.5) };
   if (rng.chance(0.3)) return { ...page, colour: rng.pick(COLOURS), reverse: rng.chance(0.5) };
   return { ...page, key: rng.pick(KEYS), start: rng.pick(["", "", "3"]), reverse: rng.chance(0.5) };
 }

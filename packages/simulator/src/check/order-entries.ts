@@ -1,0 +1,69 @@
+/** Computes the entries of a disk's records again, and compares them with its order. The marks in the order say what must be there. */
+import {
+  Build,
+  BucketNames,
+  decodeMark,
+  decodeRecord,
+  entriesOf,
+  indexEntries,
+  spaces,
+  spanUnder,
+  valuesToIndex,
+} from "@kvorum/core";
+import type { Image, Node, Primitives } from "@kvorum/core";
+import { BY_COLOUR } from "../world/ordered.js";
+
+/** Both as text for people. */
+export interface Differences {
+  readonly missing: string[];
+  readonly surplus: string[];
+}
+
+export function compareOrder(states: Node["states"], partitions: number, image: Image): Differences {
+  const { primitives } = states;
+  const under = (...head: number[]): Uint8Array[] => image.order.take(spanUnder(Uint8Array.from(head)), Infinity);
+  const builds = buildsIn(primitives, under(spaces.build));
+  const names = new BucketNames(primitives);
+  const unexplained = new Set(
+    under()
+      .filter(([space]) => space !== spaces.build)
+      .map(textOf),
+  );
+  const missing: string[] = [];
+  for (const { partition, hash, key: id, value } of image.records()) {
+    // The partition behind the ring's holds overwritten values.
+    const record = partition < partitions ? decodeRecord(primitives, hash, value) : undefined;
+    if (record === undefined) continue;
+    for (const build of builds) {
+      if (build.retired !== "no" || (build.counted !== "" && build.counted !== names.countedAs(id))) continue;
+      const kept = [{ head: build.head, definition: BY_COLOUR }];
+      const entries =
+        build.counted === ""
+          ? entriesOf(states, { partition, hash, id }, record)
+          : indexEntries(states, kept, id, valuesToIndex(states, kept, record.body));
+      const isDue = (build.isBuilt || hash < build.nextHash) && !build.damaged.has(hash);
+      for (const entry of new Set(entries.map(textOf))) if (!unexplained.delete(entry) && isDue) missing.push(entry);
+    }
+  }
+  for (const { retired, head } of builds)
+    if (retired !== "no") for (const entry of under(...head)) unexplained.delete(textOf(entry));
+  return { missing: missing.map(shown), surplus: [...unexplained].map(shown) };
+}
+
+function buildsIn(primitives: Primitives, marks: readonly Uint8Array[]): Build[] {
+  const builds = new Map([[" ", new Build(primitives, "", "")]]);
+  for (const mark of marks.map((entry) => decodeMark(primitives.text, entry))) {
+    const name = `${mark.counted} ${mark.index}`;
+    if (!builds.has(name)) builds.set(name, new Build(primitives, mark.counted, mark.index));
+    builds.get(name)?.saved(mark);
+  }
+  return [...builds.values()];
+}
+
+function textOf(entry: Uint8Array): string {
+  return String.fromCharCode(...entry);
+}
+
+function shown(entry: string): string {
+  return entry.replaceAll(/[^!-~]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
+}

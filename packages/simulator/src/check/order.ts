@@ -1,0 +1,50 @@
+/** Each member's order agrees with its records, at each start and at the end (I585). It is lost only by damage or a full disk (I586). */
+import type { Bench, Checker } from "./checker.js";
+import { compareOrder } from "./order-entries.js";
+
+const BUILD_MS = 10_000;
+const LOOK_MS = 50;
+/** After these faults, a record may be replaced that cannot be read, so that its entries stay. */
+const RECORD_DAMAGE = ["damage", "damage-fact"];
+const ORDER_DAMAGE = [...RECORD_DAMAGE, "damage-order", "disk-full"];
+
+export function order(bench: Bench): Checker {
+  const { world } = bench;
+  /** As `member fault`. They stay after a wipe, because an old copy may bring the damage back. */
+  const suffered = new Set<string>();
+  const hasSuffered = (name: string, faults: string[]): boolean =>
+    faults.some((fault) => suffered.has(`${name} ${fault}`));
+  const built = new Set<string>();
+  const lost = (name: string): void => {
+    if (hasSuffered(name, ORDER_DAMAGE)) bench.mark("a lost order was built again");
+    else bench.report("no-order-is-lost", `${name} has no order at ${world.nowMs.toFixed(1)} ms, without damage`);
+  };
+  const compare = (name: string, when: string): void => {
+    const [node, image] = [world.node(name), world.withOrder(name)];
+    if (node === undefined) return;
+    if (image.order.size === 0 && built.has(name) && !hasSuffered(name, ORDER_DAMAGE)) lost(name);
+    const { missing, surplus } = compareOrder(node.states, world.shape.partitions, image);
+    for (const entry of missing) bench.report("the-order-lacks-nothing", `${name} lacks ${entry} ${when}`);
+    if (hasSuffered(name, RECORD_DAMAGE)) return;
+    for (const entry of surplus) bench.report("no-entry-is-left-behind", `${name} has ${entry} ${when}`);
+  };
+  return {
+    event: (event) => {
+      const { kind, node: name } = event;
+      if (kind === "fault") suffered.add(`${name} ${event.fault}`);
+      if (kind === "fault" && event.fault === "wipe") built.delete(name);
+      if (kind === "up") compare(name, `at its start at ${world.nowMs.toFixed(1)} ms`);
+      // Each build has a flush before its end.
+      const isBuilt = kind === "flushed" ? world.node(name)?.order.base.isBuilt : undefined;
+      if (isBuilt === true) built.add(name);
+      if (isBuilt === false && built.delete(name)) lost(name);
+    },
+    end: () => {
+      for (const name of world.standing) {
+        const isBuilt = (): boolean => (world.node(name)?.order.unfinished.length ?? 0) === 0;
+        if (!world.until(isBuilt, BUILD_MS, LOOK_MS)) bench.report("builds-end", `${name} still builds its order`);
+        compare(name, "at the end");
+      }
+    },
+  };
+}
