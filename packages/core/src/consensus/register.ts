@@ -177,6 +177,25 @@ export function isUnfinished(body: Uint8Array): boolean {
   return (flagsIn(body) & (WITH_INTENT | WITH_OUTBOX)) !== 0;
 }
 
+/** Whether it is a register with neither a value nor an intent. @throws MalformedError */
+export function isTombstone(body: Uint8Array): boolean {
+  return isRegisterBody(body) && body[1] === 0 && !hasIntent(body);
+}
+
+/** Reads no more than the version. @throws MalformedError */
+export function versionIn(body: Uint8Array): Ballot {
+  const reader = new Reader(noText, body);
+  readHeader(reader);
+  skipBallot(reader);
+  reader.u8();
+  return readBallot(reader);
+}
+
+/** Whether both are tombstones of one delete. Their ballots, receipts and outboxes may differ. */
+export function isSameDelete(a: Uint8Array, b: Uint8Array): boolean {
+  return isTombstone(a) && isTombstone(b) && compareBallots(versionIn(a), versionIn(b)) === 0;
+}
+
 function flagsIn(body: Uint8Array): number {
   const reader = new Reader(noText, body);
   readHeader(reader);

@@ -149,7 +149,8 @@ export class Dispatcher {
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));
       case "range":
-        return this.#options.rangeService.handle(message, answer);
+      case "names":
+        return this.#options.rangeService.handle(message, link.hello.name, answer);
       case "candidates":
         return this.#options.ownIndexes.handle(message, answer);
       case "compare":

@@ -131,6 +131,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     scrub.start();
     reaper.start();
     this.#parts.upkeep.start();
+    this.#rangeParts.tombstones.expect();
   }
 
   /** Refuses new requests, waits for running ones, delivers hints, and records on disk whether the stop was clean. */
@@ -155,7 +156,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
     this.#admin.bucketAdmin.stop();
-    this.#rangeParts.orders.stop();
+    this.#rangeParts.tombstones.stop();
+    this.#rangeParts.expired.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
     // that.
     storage.apply({}, () => {
@@ -419,7 +421,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       retiredActors,
       transactions: { ...this.#transactions.stats },
       watch: this.#watch.stats(),
-      orderCacheBytes: this.#rangeParts.orders.memoryBytes,
+      orderCacheBytes: 0,
       indexBytes: 0,
     });
   }

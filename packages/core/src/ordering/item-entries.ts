@@ -1,7 +1,9 @@
 /** The two entries by which ranges, scans and lists find an item: one in the order of scans, and one by its name alone. */
-import type { KeyId } from "../base/key-id.js";
-import { groupOfHash } from "./item-positions.js";
+import { compareBytes, startsWith } from "../base/bytes.js";
+import { keyStartOf, slashOf, type KeyId } from "../base/key-id.js";
+import { GROUP_BYTES, groupOfHash, idAt } from "./item-positions.js";
 import { bucketEntry, gapOf, spaces } from "./spaces.js";
+import { concat, spanUnder, type Span } from "./span.js";
 
 export function itemEntries({ id, hash }: KeyId): Uint8Array[] {
   const item = bucketEntry(spaces.item, id, 2);
@@ -9,4 +11,39 @@ export function itemEntries({ id, hash }: KeyId): Uint8Array[] {
   item[gap] = group >>> 8;
   item[gap + 1] = group;
   return [item, bucketEntry(spaces.name, id)];
+}
+
+/** Translates between the positions of one bucket's items and their entries, which are in the same order. */
+export class ItemSpace {
+  /** Bucket and kind, as ids begin with them. */
+  readonly idHead: Uint8Array;
+  readonly #head: Uint8Array;
+
+  constructor(prefix: Uint8Array) {
+    this.idHead = prefix.slice(0, keyStartOf(prefix, slashOf(prefix)));
+    this.#head = bucketEntry(spaces.item, this.idHead);
+  }
+
+  entriesIn({ from, to, reverse }: Span): Span {
+    return { from: this.#boundOf(from), to: this.#boundOf(to), reverse };
+  }
+
+  positionOf(entry: Uint8Array): Uint8Array {
+    const { idHead } = this;
+    const gap = this.#head.length;
+    const shift = gap - idHead.length;
+    const position = new Uint8Array(entry.length - shift);
+    position[0] = entry[gap] as number;
+    position[1] = entry[gap + 1] as number;
+    position.set(idHead, GROUP_BYTES);
+    for (let at = gap + GROUP_BYTES; at < entry.length; at++) position[at - shift] = entry[at] as number;
+    return position;
+  }
+
+  /** A bound may come from a cursor, and so be any bytes. */
+  #boundOf(bound: Uint8Array): Uint8Array {
+    const [group, id] = [concat(this.#head, bound.subarray(0, GROUP_BYTES)), idAt(bound)];
+    if (startsWith(id, this.idHead)) return concat(group, id.subarray(this.idHead.length));
+    return compareBytes(id, this.idHead) < 0 ? group : spanUnder(group).to;
+  }
 }

@@ -2,13 +2,13 @@
  * The order of ranges and scans. An item's position is its *group*, the upper 16 bits of its hash, and then its id. So
  * the items of one key follow each other by their sort keys, and the order is the same with any number of partitions.
  */
-import { high32, joined, low32 } from "../base/bytes.js";
-import type { KeyId } from "../base/key-id.js";
+import { high32, joined, low32, startsWith } from "../base/bytes.js";
+import { kindOfId, sortStartOf, type KeyId } from "../base/key-id.js";
 import type { Primitives } from "../base/primitives.js";
-import type { Span } from "./span.js";
+import { spanUnder, type Span } from "./span.js";
 
 const GROUPS = 0x1_0000;
-const GROUP_BYTES = 2;
+export const GROUP_BYTES = 2;
 
 export function groupOfHash(hash: bigint): number {
   return high32(hash) >>> 16;
@@ -65,7 +65,12 @@ export function groupsOf({ from, to }: Span): { readonly first: number; readonly
   return { first: groupAt(from), last: groupAt(to) - (to.length > GROUP_BYTES ? 0 : 1) };
 }
 
-/** The lowest and the highest hash of a run of groups. */
-export function hashesOf(first: number, last: number): { readonly from: bigint; readonly to: bigint } {
-  return { from: joined(first << 16, 0), to: joined((last << 16) | 0xffff, 0xffff_ffff) };
+/** In an ordered bucket: the cut behind all items of the position's key. */
+export function behindKey(position: Uint8Array): Uint8Array {
+  return spanUnder(position.subarray(0, GROUP_BYTES + sortStartOf(idAt(position)))).to;
+}
+
+/** The prefix of a plain bucket is also the beginning of ids of other kinds. */
+export function isUnder(id: Uint8Array, prefix: Uint8Array): boolean {
+  return startsWith(id, prefix) && kindOfId(id) === kindOfId(prefix);
 }

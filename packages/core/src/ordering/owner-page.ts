@@ -8,7 +8,7 @@ import { compareIn, contains, firstCut, isBeforeCut, type Span } from "./span.js
 
 /**
  * - `value`: the state has values, which may have expired.
- * - `tombstone`: it has none. Tombstones must be listed: they outvote an owner that has missed the delete.
+ * - `tombstone`: it has none. An owner may leave it out (decision 79), since an item that only some owners name is read alone.
  * - `doubt`: only a read of this item can tell, for example because its record is damaged.
  */
 const holdings = ["value", "tombstone", "doubt"] as const;
@@ -36,6 +36,7 @@ export interface OwnerPage {
 }
 
 const NOTHING = new Uint8Array();
+export const EMPTY_PAGE: PackedPage = { entries: NOTHING, states: NOTHING, cut: undefined };
 
 /** Used for one page after the other. */
 export class PagePacker {
@@ -55,6 +56,7 @@ export class PagePacker {
   }
 
   take(cut: Uint8Array | undefined): PackedPage {
+    if (cut === undefined && this.#entries.length === 0) return EMPTY_PAGE;
     const [entries, states] = [this.#entries, this.#states].map((writer) => {
       const bytes = writer.length === 0 ? NOTHING : writer.take();
       writer.reset();
@@ -100,7 +102,7 @@ export interface MergeRules {
 }
 
 export interface Merged {
-  /** The items that may have a value. Those on which all owners agree have their state; the others must be read. */
+  /** The items that may have a value. Those on which the owners differ are in doubt. */
   readonly candidates: readonly Entry[];
   readonly cut: Uint8Array | undefined;
 }
@@ -128,8 +130,8 @@ export function mergePages(span: Span, pages: readonly OwnerPage[], rules: Merge
       (said.length === pages.length || rules.ignoresTombstones === true) &&
       said.every(({ holding, digest }) => holding === first.holding && digest === first.digest);
     if (said.every(({ holding }) => holding === "tombstone") && (isAgreed || !rules.areRegisters)) continue;
-    const agreed = isAgreed ? said.find(({ state }) => state !== undefined) : undefined;
-    candidates.push(agreed ?? { ...first, state: undefined });
+    if (isAgreed) candidates.push(said.find(({ state }) => state !== undefined) ?? first);
+    else candidates.push({ position: first.position, holding: "doubt", digest: 0n, state: undefined });
   }
   return { candidates, cut };
 }

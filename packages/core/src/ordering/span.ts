@@ -65,6 +65,11 @@ export function cutBehind({ reverse }: Span, position: Uint8Array): Uint8Array {
   return reverse ? position : concat(position, ZERO);
 }
 
+/** The cut behind all of the span. */
+export function endOf({ from, to, reverse }: Span): Uint8Array {
+  return reverse ? from : to;
+}
+
 export function restOf(span: Span, cut: Uint8Array): Span {
   return within(span, span.reverse ? { from: span.from, to: cut } : { from: cut, to: span.to });
 }

@@ -35,6 +35,11 @@ export interface LocalRecord {
   readonly reaped?: boolean | undefined;
   /** This replica has accepted the register's state under its promise. A copy that repair has brought is no vote (I358). */
   readonly voted?: boolean | undefined;
+  /**
+   * Ranges, scans and lists do not visit it: it is a register's tombstone that is known to be chosen, or its values have
+   * expired (decision 79). A change that says nothing keeps the flag as long as its reason holds.
+   */
+  readonly unlisted?: boolean | undefined;
 }
 
 const RECORD_VERSION = 1;
@@ -42,6 +47,7 @@ const FLAG_INCOMPLETE = 1;
 const FLAG_LIFETIME = 2;
 const FLAG_REAPED = 4;
 const FLAG_VOTED = 8;
+const FLAG_UNLISTED = 16;
 /** version u8, flags u8, boot u32, birth u48, digest u64, seal u32. */
 export const RECORD_HEADER_BYTES = 24;
 const BOOT_AT = 2;
@@ -67,7 +73,7 @@ export class RecordEncoder {
   constructor(readonly primitives: Primitives) {}
 
   /** The result is valid until the next call. */
-  encode(keyHash: bigint, { body, digest, incomplete, lifetime, reaped, voted }: LocalRecord): Uint8Array {
+  encode(keyHash: bigint, { body, digest, incomplete, lifetime, reaped, voted, unlisted }: LocalRecord): Uint8Array {
     const size = RECORD_HEADER_BYTES + body.length;
     if (size > this.#bytes.length || this.#bytes.length > BUFFER_BYTES_MAX) this.#makeRoom(size);
     const [bytes, view] = [this.#bytes, this.#view];
@@ -76,7 +82,8 @@ export class RecordEncoder {
       (incomplete ? FLAG_INCOMPLETE : 0) |
       (lifetime === undefined ? 0 : FLAG_LIFETIME) |
       (reaped === true ? FLAG_REAPED : 0) |
-      (voted === true ? FLAG_VOTED : 0);
+      (voted === true ? FLAG_VOTED : 0) |
+      (unlisted === true ? FLAG_UNLISTED : 0);
     view.setUint32(BOOT_AT, lifetime?.boot ?? 0);
     const birth = lifetime?.birth ?? 0;
     view.setUint16(BIRTH_AT, Math.floor(birth / 0x1_0000_0000));
@@ -111,6 +118,7 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
     lifetime: lifetimeIn(bytes),
     reaped: (flags & FLAG_REAPED) === 0 ? undefined : true,
     voted: votedIn(bytes) || undefined,
+    unlisted: unlistedIn(bytes) || undefined,
   };
 }
 
@@ -124,6 +132,10 @@ export function isPlainRecord(record: Uint8Array): boolean {
 
 export function votedIn(record: Uint8Array): boolean {
   return ((record[1] as number) & FLAG_VOTED) !== 0;
+}
+
+export function unlistedIn(record: Uint8Array): boolean {
+  return ((record[1] as number) & FLAG_UNLISTED) !== 0;
 }
 
 export function digestIn(record: Uint8Array): bigint {

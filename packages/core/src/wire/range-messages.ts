@@ -12,7 +12,7 @@ import {
   writeQuorum,
 } from "./codec-parts.js";
 import { getMessages, type Got } from "./get-messages.js";
-import { clientRequest, reply, request, unserved } from "./descriptor.js";
+import { clientRequest, reply, request, unserved, type ValueChecks } from "./descriptor.js";
 import { pageRequest, type PageRequest } from "./page-request.js";
 
 /** Asks for a page of one key's items. An empty cursor means the first page. */
@@ -63,10 +63,14 @@ export interface AskRange extends Asked {
   readonly parts: readonly { readonly partition: number; readonly epoch: number; readonly withStates: boolean }[];
 }
 
-/**
- * `unknown`: the owner may lack items. `sorting`: it is still reading the ids of a large collection. `too-large`: they
- * do not fit into its memory for orders.
- */
+/** The same for a list. The size of values does not count, and a `value` in the answer has not expired. */
+export interface AskNames extends Omit<AskRange, "kind"> {
+  readonly kind: "names";
+  /** Of each key, the owner names the items up to the first that is no tombstone. */
+  readonly jumps: boolean;
+}
+
+/** `unknown`: the owner may lack items. `sorting`: it is building its order. `too-large`: only from release 0.2. */
 export const rangeRefusals = ["unknown", "sorting", "too-large"] as const;
 const rangeStatuses = ["ok", "fenced", ...rangeRefusals] as const;
 
@@ -110,6 +114,36 @@ function writeAsked(writer: Writer, { from, to, reverse, limit }: Asked): void {
 
 function readAsked(reader: Reader): Asked {
   return { from: reader.blob(), to: reader.blob(), reverse: readFlags(reader, 1)(0), limit: reader.uvarint() };
+}
+
+function checkRange({ prefix, parts, limit }: AskRange | AskNames, valid: ValueChecks): string | undefined {
+  return (
+    valid.idPrefix(prefix) ??
+    valid.count(limit, "listLimitMax") ??
+    valid.each(parts, ({ partition }) => valid.partition(partition))
+  );
+}
+
+function writeRange(writer: Writer, message: AskRange | AskNames): void {
+  writeAsked(writer, message);
+  writer.blob(message.prefix);
+  writer.uvarint(message.bytesMax);
+  writeList(writer, message.parts, ({ partition, epoch, withStates }) => {
+    writer.u16(partition);
+    writer.uvarint(epoch);
+    writeFlags(writer, withStates);
+  });
+}
+
+function readRange(reader: Reader): AskRange {
+  const { from, to, reverse, limit } = readAsked(reader);
+  const [prefix, bytesMax] = [reader.blob(), reader.uvarint()];
+  const parts = readList(reader, () => ({
+    partition: reader.u16(),
+    epoch: reader.uvarint(),
+    withStates: readFlags(reader, 1)(0),
+  }));
+  return { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
 }
 
 function writePart(writer: Writer, part: PartSaid): void {
@@ -198,30 +232,21 @@ export const rangeMessages = {
     size: "list",
     // The states in the answer are shown, but never stored.
     carries: "no-state",
-    check: ({ prefix, parts, limit }, valid) =>
-      valid.idPrefix(prefix) ??
-      valid.count(limit, "listLimitMax") ??
-      valid.each(parts, ({ partition }) => valid.partition(partition)),
+    check: checkRange,
+    write: writeRange,
+    read: readRange,
+  }),
+  names: request<AskNames>({
+    number: 168,
+    protocol: 3,
+    size: "list",
+    carries: "no-state",
+    check: checkRange,
     write(writer, message) {
-      writeAsked(writer, message);
-      writer.blob(message.prefix);
-      writer.uvarint(message.bytesMax);
-      writeList(writer, message.parts, ({ partition, epoch, withStates }) => {
-        writer.u16(partition);
-        writer.uvarint(epoch);
-        writeFlags(writer, withStates);
-      });
+      writeRange(writer, message);
+      writeFlags(writer, message.jumps);
     },
-    read(reader) {
-      const { from, to, reverse, limit } = readAsked(reader);
-      const [prefix, bytesMax] = [reader.blob(), reader.uvarint()];
-      const parts = readList(reader, () => ({
-        partition: reader.u16(),
-        epoch: reader.uvarint(),
-        withStates: readFlags(reader, 1)(0),
-      }));
-      return { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
-    },
+    read: (reader) => ({ ...readRange(reader), kind: "names", jumps: readFlags(reader, 1)(0) }),
   }),
   "range-said": reply<RangeSaid>({
     number: 163,

@@ -93,6 +93,7 @@ export const injectedBugs = {
     "the pages of owners are merged beyond the end of the shortest one that has more (I410)",
   "tombstones-left-out": "a range ignores tombstones, and shows each value that one owner has (I410)",
   "range-takes-copy-for-vote": "a range counts each record of a register as a vote of the present owners (I410)",
+  "unchosen-tombstone-unlisted": "a register's tombstone leaves the order before it is known to be chosen (I563)",
   "range-while-filled": "an owner answers for a range while it is being filled (I414)",
   "candidate-not-checked":
     "an index keeps former entries, and a query shows their items without checking the index key (I415)",

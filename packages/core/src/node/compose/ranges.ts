@@ -2,7 +2,8 @@
 import type { IndexesOf } from "../api/ranges.js";
 import { Indexes } from "../indexes/indexes.js";
 import { OwnIndexes } from "../indexes/own-indexes.js";
-import { OrderCache } from "../ranges/order-cache.js";
+import { ChosenTombstones } from "../ranges/chosen-tombstones.js";
+import { ExpiredValues } from "../ranges/expired-values.js";
 import type { PageReadParts } from "../ranges/page-read.js";
 import { RangeService } from "../ranges/range-service.js";
 import { Ranges } from "../ranges/ranges.js";
@@ -13,7 +14,8 @@ export interface RangeParts {
   readonly ranges: Ranges;
   readonly indexes: Indexes;
   readonly rangeService: RangeService;
-  readonly orders: OrderCache;
+  readonly tombstones: ChosenTombstones;
+  readonly expired: ExpiredValues;
   readonly ownIndexes: OwnIndexes;
 }
 
@@ -24,9 +26,10 @@ export function composeRanges(
 ): RangeParts {
   const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
   const { replica, states, stats, deleted, registers, suffrage } = parts;
-  const orders = new OrderCache({ environment, replica, deadlines });
+  const tombstones = new ChosenTombstones(parts);
+  const expired = new ExpiredValues(parts);
+  replica.writer.onTombstone = () => tombstones.expect();
   const own = new OwnIndexes({ environment, placements, order: parts.order });
-  replica.writer.followers.push(orders);
   const service = new RangeService({
     environment,
     placements,
@@ -37,7 +40,11 @@ export function composeRanges(
     states,
     stats,
     registers,
-    orders,
+    membership,
+    deleted,
+    order: parts.order,
+    tombstones,
+    expired,
   });
   const readAlone: PageReadParts["readAlone"] = (id, r, timeoutMs, done) => {
     const request = intake.request(id, { door: "node", timeoutMs });
@@ -65,5 +72,12 @@ export function composeRanges(
     own,
     indexesOf,
   };
-  return { ranges: new Ranges(reading), indexes: new Indexes(reading), rangeService: service, orders, ownIndexes: own };
+  return {
+    ranges: new Ranges(reading),
+    indexes: new Indexes(reading),
+    rangeService: service,
+    tombstones,
+    expired,
+    ownIndexes: own,
+  };
 }

@@ -4,7 +4,7 @@ import { fail, ok } from "../../base/failure.js";
 import { hashOfId, idOf, idPrefixOf, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { indexPosition, nameAt, partBytes, partsBytes } from "../../ordering/index-positions.js";
-import { positionOf, spanOfPart } from "../../ordering/item-positions.js";
+import { positionOf, spanOfPart, isUnder } from "../../ordering/item-positions.js";
 import {
   compareIn,
   concat,
@@ -22,7 +22,6 @@ import type { RequestOptions } from "../api/request.js";
 import { indexedValues } from "../order/indexed-values.js";
 import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.js";
 import type { PageRead, Source } from "../ranges/page-read.js";
-import { isUnder } from "../ranges/slow-scan.js";
 import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
 
 export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {

@@ -275,6 +275,11 @@ export class Membership {
     return fact && facts.decodeVersion(this.#options.environment.primitives, fact);
   }
 
+  /** Whether the member has told a version that does not know the messages of protocol 3. */
+  isOfProtocol2(name: string): boolean {
+    return this.versionOf(name)?.startsWith("0.2.") === true;
+  }
+
   /** Whether other machines can use the member without tokens or TLS, as it has said itself. */
   isExposed(name: string): boolean {
     const member = this.memberTable.member(name);

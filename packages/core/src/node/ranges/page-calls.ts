@@ -43,6 +43,7 @@ interface Question {
 const NOTHING = new Uint8Array();
 const UNKNOWN: PartSaid = { status: "unknown" };
 const LESSONS_MAX = 4;
+const SORTING_PAUSE_MS = 100;
 
 export class PageCalls {
   readonly #questions: readonly Question[];
@@ -166,17 +167,20 @@ export class PageCalls {
     const hear = (reply: Message | NoReply): void => {
       if (this.#isOver) return;
       const said = reply.kind === "range-said" ? reply.parts : [];
+      const sorting: Question[] = [];
       asked.forEach(({ question }, at) => {
         if (question.outcome !== undefined) return;
-        question.waiting--;
+        if (said[at]?.status === "sorting") sorting.push(question);
+        else question.waiting--;
         if (at >= said.length && said.length > 0) this.#leftOut(question);
         else this.#hear(member, question, said[at] ?? UNKNOWN);
         this.#plan(question);
       });
+      if (sorting.length > 0) this.#askLater(member, sorting);
       this.#proceed();
     };
     if (this.#isOver) return;
-    if (member === environment.self) service.handle(message, hear);
+    if (member === environment.self) service.handle(message, member, hear);
     else this.#requestIds.push(peers.ask(member, message, this.read.leftMs, hear));
   }
 
@@ -192,8 +196,16 @@ export class PageCalls {
     if (said.status === "unknown") return;
     question.obstacle = said.status;
     this.#askRest(question);
-    // It has waited before it answered.
-    if (said.status === "sorting") this.#queue(question, member);
+  }
+
+  #askLater(member: string, questions: readonly Question[]): void {
+    this.parts.environment.clock.after(SORTING_PAUSE_MS, () => {
+      for (const question of questions) {
+        question.waiting--;
+        if (question.outcome === undefined) this.#queue(question, member);
+      }
+      this.#proceed();
+    });
   }
 
   #takePage(member: string, { partition, pages }: Question, packed: PackedPage): void {
@@ -238,16 +250,16 @@ export class PageCalls {
   }
 }
 
-function failureOf({ partition, needed, pages, obstacle }: Question): Outcome<never> {
-  if (obstacle === "sorting") {
+function failureOf({ partition, needed, pages, obstacle, waiting }: Question): Outcome<never> {
+  if (obstacle === "sorting" && waiting > 0) {
     const detail =
-      "the owners are still sorting a large collection, as they do at its first read after a start; try again shortly";
+      "the owners are still sorting their keys, as they do once after an upgrade, a restore or damage; try again shortly";
     return fail("overloaded", detail, "none", { retryAfterMs: limits.sortingRetryMs });
   }
   if (obstacle === "too-large")
     return fail(
       "too-large",
-      "the sort keys of a collection do not fit into its owners' memory; raise --order-cache-bytes",
+      "the sort keys of a collection do not fit into the memory of owners that run release 0.2; upgrade them",
     );
   const detail = `partition ${partition} needs the items of ${needed} owners and ${pages.length} answered in time; try again`;
   return fail("quorum-not-met", detail, "none", { needed, received: pages.length });

@@ -55,7 +55,7 @@ export interface Source<Candidate> {
 }
 
 /** The first reads show how large the items are, and so how many more may be in memory at once. */
-const READS_AT_ONCE = { first: 16, max: 256 };
+const READS_AT_ONCE = { first: 16, dead: 64, max: 256 };
 /** The client must learn why its read has failed before it gives up itself. */
 const ANSWER_MS = 100;
 
@@ -63,6 +63,8 @@ export class PageRead {
   readonly deadlineAtMs: number;
   /** What is left to read. */
   span: Span;
+  /** How many candidates in a row have given no item. As many more are tried at once, so that a long row takes few rounds. */
+  misses = 0;
   readonly #items: Item[] = [];
   readonly #bytesMax: number;
   #bytes = 0;
@@ -155,6 +157,11 @@ export class PageRead {
     return this.#isOver;
   }
 
+  /** A page that has used up its time on the way ends with a cursor. If the cause lasts, the next page fails at its start (I565). */
+  fail(failure: Outcome<never>): void {
+    if (!this.answerIfDone()) this.answer(failure);
+  }
+
   answer(outcome: Outcome<ItemPage>): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -177,10 +184,13 @@ export class PageRead {
     done: (areAllTaken: boolean) => void,
   ): void {
     let at = 0;
-    const end = (areAllTaken: boolean): void => {
+    const advance = (areAllTaken: boolean): void => {
       const last = candidates[at - 1]?.position;
       const reached = areAllTaken ? cut : last && cutBehind(this.span, last);
       if (reached !== undefined) [this.span, this.#hasAdvanced] = [restOf(this.span, reached), true];
+    };
+    const end = (areAllTaken: boolean): void => {
+      advance(areAllTaken);
       done(areAllTaken);
     };
     repeat((again) => {
@@ -188,12 +198,14 @@ export class PageRead {
       if (this.#isFull || (at > 0 && this.leftMs < this.order.timeoutMs / 2)) return end(false);
       this.#readNext(candidates, at, source, (outcome) => {
         if (!outcome.ok) {
-          this.answer(outcome);
+          advance(false);
+          this.fail(outcome);
           return done(false);
         }
         for (const item of outcome.value) {
           if (this.#isFull) break;
           at++;
+          this.misses = item === null ? this.misses + 1 : 0;
           if (item === null) continue;
           this.#items.push(item);
           this.#bytes += item.bytes;
@@ -212,7 +224,8 @@ export class PageRead {
   ): void {
     const { environment, states, readAlone } = this.parts;
     const fitting = this.count === 0 ? 0 : Math.ceil((this.wantedBytes * this.count) / this.#bytes);
-    let reads = Math.min(READS_AT_ONCE.max, Math.max(READS_AT_ONCE.first, fitting));
+    const spare = Math.min(READS_AT_ONCE.dead, this.misses);
+    let reads = Math.min(READS_AT_ONCE.max, Math.max(READS_AT_ONCE.first, fitting, spare));
     const items: (Item | null)[] = [];
     let failure: Outcome<never> | undefined;
     let open = 1;
@@ -225,7 +238,7 @@ export class PageRead {
     const one = (): void => {
       if (--open === 0) done(failure ?? ok(items.slice(0, useful)));
     };
-    for (let at = from, wanted = this.wanted; at < candidates.length && wanted > 0 && reads > 0; at++) {
+    for (let at = from, wanted = this.wanted + spare; at < candidates.length && wanted > 0 && reads > 0; at++) {
       const candidate = candidates[at] as Candidate;
       const known = source.known(candidate);
       items.push(known ?? null);

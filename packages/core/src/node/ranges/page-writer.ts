@@ -1,91 +1,118 @@
-/** Reads this node's records at sorted positions, and packs what it has of them into a page. */
-import { isRegister, type KeyId } from "../../base/key-id.js";
+/** Reads this node's records in the order of their positions, and packs what it has of them into a page for each partition. */
+import { isItem, isRegister, type KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import { repeat } from "../../base/repeat.js";
 import { ballotIn, hasIntent } from "../../consensus/register.js";
-import { keyAt } from "../../ordering/item-positions.js";
-import { PagePacker, type PackedPage } from "../../ordering/owner-page.js";
-import type { SortedSet } from "../../ordering/sorted-set.js";
-import { cutBehind, restOf, type Span } from "../../ordering/span.js";
-import { bodyIn, digestIn, votedIn } from "../../replication/record.js";
-import type { Placement } from "../../ring/placement.js";
+import { itemEntries } from "../../ordering/item-entries.js";
+import { behindKey, groupAt, keyAt, partitionOfGroup, spanOfPart } from "../../ordering/item-positions.js";
+import { PagePacker, type Holding, type PackedPage } from "../../ordering/owner-page.js";
+import { compareIn, cutBehind, isBeforeCut, isEmpty, restOf, within, type Span } from "../../ordering/span.js";
+import { bodyIn, digestIn, unlistedIn, votedIn } from "../../replication/record.js";
+import type { AskNames, AskRange } from "../../wire/messages.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import type { OwnOrder } from "../order/own-order.js";
+import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
+import type { ChosenTombstones } from "./chosen-tombstones.js";
+import type { ExpiredValues } from "./expired-values.js";
+import { OwnPositions, type Stretch } from "./own-positions.js";
 
 export interface PageWriterParts {
   readonly environment: Environment;
+  readonly membership: Pick<Membership, "clockDoubt" | "isOfProtocol2">;
+  readonly placements: Placements;
   readonly replica: Pick<Replica, "glance" | "read">;
   readonly states: States;
+  readonly deleted: Pick<DeletedBuckets, "isUnswept">;
   readonly registers: Pick<Registers, "isFlushed">;
+  readonly order: OwnOrder;
+  readonly tombstones: Pick<ChosenTombstones, "hurry">;
+  readonly expired: ExpiredValues;
 }
 
-/** What one answer may still take, over all its partitions. */
-export class Room {
-  /** Of records that are read in vain, such as tombstones. */
-  others = 2_048;
+type Part = AskRange["parts"][number];
 
-  constructor(
-    public items: number,
-    public bytes: number,
-  ) {}
-
-  get isLeft(): boolean {
-    return this.items > 0 && this.bytes > 0 && this.others > 0;
-  }
-}
-
-export interface PageOrder {
-  readonly positions: SortedSet;
-  readonly span: Span;
-  /** Where the page ends if it takes the whole span. */
-  readonly cut: Uint8Array | undefined;
-  readonly prefix: Uint8Array;
-  readonly placement: Placement;
-  readonly withStates: boolean;
-  readonly room: Room;
-}
-
-const POSITIONS_AT_ONCE = { min: 32, max: 1_024 };
-const READS_AT_ONCE = 32;
+const READS_AT_ONCE = { first: 4, max: 32 };
+/** An answer ends when it has passed so many dead records, read so many bytes, or taken so long. */
+const ANSWER_MAX = { dead: 2_048, bytes: 2 * limits.pageBytesMax, ms: limits.fallbackAfterMs / 2 };
 /** A packer with larger buffers is not kept for the next page. */
 const PACKER_BYTES_MAX = 256 * 1024;
 
 export class PageWriter {
   static #spare: PagePacker | undefined;
   readonly #packer = PageWriter.#spare ?? new PagePacker();
+  readonly #pages: PackedPage[] = [];
+  readonly #partitions: ReadonlySet<number>;
   readonly #areRegisters: boolean;
-  #last: Uint8Array | undefined;
+  readonly #jumps: boolean;
+  readonly #untilMs: number;
+  readonly #fromDisk = new Map<Uint8Array, { readonly held: Held; readonly isFlushed: boolean }>();
+  /** What the answer may still take. */
+  #items: number;
+  #bytes: number;
+  #dead = 0;
+  #deadInRow = 0;
+  #bytesRead = 0;
+  #largestBytes = 0;
+  /** When it jumps: the cut behind the last key that has shown a value. */
+  #jumpedTo: Uint8Array | undefined;
 
+  /** `served`: at least one of the partitions that are asked for, in their order. */
   constructor(
     readonly parts: PageWriterParts,
-    readonly order: PageOrder,
+    readonly ask: AskRange | AskNames,
+    readonly served: readonly Part[],
   ) {
     PageWriter.#spare = undefined;
-    this.#areRegisters = isRegister(order.prefix);
+    this.#partitions = new Set(served.map(({ partition }) => partition));
+    this.#areRegisters = isRegister(ask.prefix);
+    this.#jumps = ask.kind === "names" && ask.jumps && isItem(ask.prefix);
+    this.#untilMs = parts.environment.clock.monotonicMs() + ANSWER_MAX.ms;
+    this.#items = ask.limit;
+    this.#bytes = Math.max(1, Math.min(ask.bytesMax, limits.pageBytesMax));
   }
 
-  write(done: (page: PackedPage) => void): void {
-    const { positions, span, room } = this.order;
-    const end = (cut: Uint8Array | undefined): void => {
-      const page = this.#packer.take(cut);
-      if (this.#packer.capacity <= PACKER_BYTES_MAX) PageWriter.#spare = this.#packer;
-      done(page);
-    };
-    repeat((again) => {
-      const cut = this.#last && cutBehind(span, this.#last);
+  /** Gives the pages of the first partitions, at least one. Undefined if the order was lost meanwhile. */
+  write(done: (pages: readonly PackedPage[] | undefined) => void): void {
+    const { ask, served } = this;
+    const { environment, order } = this.parts;
+    const read = order.read.bind(order, order.base);
+    const own = new OwnPositions(environment.primitives, read, ask.prefix, this.#jumps);
+    let rest = within(ask, { from: this.#spanOf(served[0] as Part).from, to: this.#spanOf(served.at(-1) as Part).to });
+    if (isEmpty(rest)) return done(this.#finish(rest));
+    repeat((again) =>
       // One more than fits, to tell whether the page is the last.
-      const most = Math.min(POSITIONS_AT_ONCE.max, Math.max(POSITIONS_AT_ONCE.min, room.items + 1));
-      const next = positions.take(cut === undefined ? span : restOf(span, cut), most);
-      for (let at = 0; at < next.length; at++) {
-        const position = next[at] as Uint8Array;
-        if (!room.isLeft && this.#last !== undefined) return end(cutBehind(span, this.#last));
-        if (!this.#addFromMemory(position)) return this.#addFromDisk(next.slice(at, at + READS_AT_ONCE), again);
-      }
-      if (next.length < most) end(this.order.cut);
-      else again();
-    });
+      own.next(rest, this.#items + this.#dead + 1, (stretch) => {
+        if (stretch === undefined) return done(undefined);
+        this.#take(stretch, (cut) => {
+          rest = restOf(restOf(rest, cut), this.#jumpedTo ?? cut);
+          if (!isEmpty(rest)) rest = within(rest, { from: this.#spanOf(this.#turnTo(rest.from)).from, to: rest.to });
+          if (isEmpty(rest) || this.#isFull || this.#isLate || own.isSpent) done(this.#finish(rest));
+          else again();
+        });
+      }),
+    );
+  }
+
+  get #isFull(): boolean {
+    return this.#items <= 0 || this.#bytes <= 0 || this.#dead >= ANSWER_MAX.dead || this.#bytesRead >= ANSWER_MAX.bytes;
+  }
+
+  get #isLate(): boolean {
+    return this.parts.environment.clock.monotonicMs() > this.#untilMs;
+  }
+
+  #spanOf({ partition }: Part): Span {
+    return spanOfPart(partition, this.parts.environment.identity.partitions);
+  }
+
+  #partitionAt(position: Uint8Array): number {
+    return partitionOfGroup(groupAt(position), this.parts.environment.identity.partitions);
   }
 
   #keyAt(position: Uint8Array): KeyId {
@@ -93,73 +120,141 @@ export class PageWriter {
     return keyAt(primitives, identity.partitions, position);
   }
 
-  #addFromMemory(position: Uint8Array): boolean {
-    const key = this.#keyAt(position);
-    const record = this.parts.replica.glance(key);
-    if (record === undefined) return false;
-    if (record === "absent") this.#pass(position);
-    else this.#add(position, bodyIn(record), digestIn(record), votedIn(record) && this.parts.registers.isFlushed(key));
-    return true;
+  /** Ends the pages of the partitions before the position, and returns the next one. */
+  #turnTo(position: Uint8Array): Part {
+    const [pages, partition] = [this.#pages, this.#partitionAt(position)];
+    while (pages.length < this.served.length - 1 && (this.served[pages.length] as Part).partition < partition)
+      pages.push(this.#packer.take(undefined));
+    return this.served[pages.length] as Part;
   }
 
-  #addFromDisk(positions: readonly Uint8Array[], done: () => void): void {
-    const { replica, registers } = this.parts;
-    const found = new Array<{ readonly held: Held; readonly isFlushed: boolean }>(positions.length);
-    let open = positions.length;
-    const addAll = (): void => {
-      for (const [at, { held, isFlushed }] of found.entries()) {
+  #finish(rest: Span): PackedPage[] {
+    const [pages, packer] = [this.#pages, this.#packer];
+    if (isEmpty(rest)) while (pages.length < this.served.length) pages.push(packer.take(undefined));
+    else if (rest.reverse) pages.push(packer.take(rest.to));
+    else if (compareIn(rest, this.#spanOf(this.#turnTo(rest.from)).from, rest.from) < 0)
+      pages.push(packer.take(rest.from));
+    if (packer.capacity <= PACKER_BYTES_MAX) PageWriter.#spare = packer;
+    return pages;
+  }
+
+  /** `done` gets the cut up to which the stretch was taken. */
+  #take({ positions: all, cut }: Stretch, done: (cut: Uint8Array) => void): void {
+    const positions = all.filter((position) => this.#partitions.has(this.#partitionAt(position)));
+    let at = 0;
+    const stop = (): void => done(cutBehind(this.ask, positions[at - 1] as Uint8Array));
+    this.#fromDisk.clear();
+    repeat((again) => {
+      for (; at < positions.length; at++) {
         const position = positions[at] as Uint8Array;
-        if (at > 0 && !this.order.room.isLeft) break;
-        if (held.kind === "absent") this.#pass(position);
-        else if (held.kind === "unknown") this.#addDoubt(position, held.record?.body.length ?? 0);
-        else this.#add(position, held.record.body, held.record.digest, held.record.voted === true && isFlushed);
+        if (this.#jumpedTo !== undefined && isBeforeCut(this.ask, position, this.#jumpedTo)) continue;
+        if (this.#isFull) return stop();
+        if (!this.#addKnown(position)) return at > 0 && this.#isLate ? stop() : this.#load(positions, at, again);
       }
-      done();
-    };
-    positions.forEach((position, at) => {
+      done(cut);
+    });
+  }
+
+  /** Reads as many records from `first` on as the answer will probably need. */
+  #load(positions: readonly Uint8Array[], first: number, done: () => void): void {
+    const { replica, registers } = this.parts;
+    const fitting = this.#largestBytes === 0 ? READS_AT_ONCE.first : Math.ceil(this.#bytes / this.#largestBytes);
+    let left = Math.min(READS_AT_ONCE.max, fitting, this.#items + this.#deadInRow);
+    let jumpedTo: Uint8Array | undefined;
+    let open = 1;
+    for (let at = first; at < positions.length && left > 0; at++) {
+      const position = positions[at] as Uint8Array;
+      if (jumpedTo !== undefined && isBeforeCut(this.ask, position, jumpedTo)) continue;
+      if (this.#jumps && this.#deadInRow === 0) jumpedTo = behindKey(position);
+      left--;
+      if (this.#fromDisk.has(position)) continue;
+      open++;
       const key = this.#keyAt(position);
       // The disk returns the record of now. A vote may be flushed or undone until then.
       const wasFlushed = registers.isFlushed(key);
       replica.read(key, (held) => {
-        found[at] = { held, isFlushed: wasFlushed && registers.isFlushed(key) };
-        if (--open === 0) addAll();
+        this.#fromDisk.set(position, { held, isFlushed: wasFlushed && registers.isFlushed(key) });
+        if (--open === 0) done();
       });
-    });
+    }
+    if (--open === 0) done();
+  }
+
+  /** False if the record must be read from disk first. */
+  #addKnown(position: Uint8Array): boolean {
+    const { replica, registers } = this.parts;
+    const key = this.#keyAt(position);
+    const read = this.#fromDisk.size === 0 ? undefined : this.#fromDisk.get(position);
+    if (read === undefined) {
+      const record = replica.glance(key);
+      if (record === undefined) return false;
+      if (record === "absent" || unlistedIn(record)) this.#passStale(key);
+      else this.#add(position, key, bodyIn(record), digestIn(record), votedIn(record) && registers.isFlushed(key));
+      return true;
+    }
+    const { held, isFlushed } = read;
+    this.#fromDisk.delete(position);
+    if (held.kind === "unknown") this.#pack(position, "doubt", 0n, held.record?.body);
+    else if (held.kind === "absent" || held.record.unlisted === true) this.#passStale(key);
+    else this.#add(position, key, held.record.body, held.record.digest, held.record.voted === true && isFlushed);
+    return true;
   }
 
   /** `isVote`: of a register, whether it is this node's vote and on its disk. */
-  #add(position: Uint8Array, body: Uint8Array, digest: bigint, isVote: boolean): void {
-    const { environment, states } = this.parts;
-    const { room, withStates } = this.order;
+  #add(position: Uint8Array, key: KeyId, body: Uint8Array, digest: bigint, isVote: boolean): void {
+    const { states, tombstones, expired } = this.parts;
     const outline = states.outline(body);
-    const isLive = outline === ONE_VALUE || states.liveCount(body, environment.clock.wallMs()) > 0;
-    // As for a read of a register (I343). An intent, or a value that has expired, leaves the answer to such a read.
-    const needsRound = (): boolean => outline !== ONE_VALUE && (hasIntent(body) || (outline.valued > 0 && !isLive));
-    if (this.#areRegisters && (needsRound() || !this.#counts(body, isVote)))
-      return this.#addDoubt(position, body.length);
-    if (outline.valued === 0) this.#packer.add(position, "tombstone", digest);
-    else this.#packer.add(position, "value", digest, withStates ? body : undefined);
-    room.bytes -= position.length + (outline.valued === 0 ? 0 : body.length);
-    if (isLive) room.items--;
-    else room.others--;
-    this.#last = position;
+    const life = outline === ONE_VALUE ? "live" : this.#lifeOf(body);
+    this.#bytesRead += body.length;
+    this.#largestBytes = Math.max(this.#largestBytes, body.length);
+    if (this.#areRegisters) {
+      // As for a read of a register (I343). An intent, or a value that has expired, leaves the answer to such a read.
+      const needsRound = outline !== ONE_VALUE && (hasIntent(body) || (outline.valued > 0 && life !== "live"));
+      if (outline.valued === 0 && !needsRound) tombstones.hurry();
+      if (needsRound || !this.#counts(key, body, isVote)) this.#pack(position, "doubt", 0n, body);
+      else this.#pack(position, outline.valued === 0 ? "tombstone" : "value", digest, body);
+    } else if (outline.valued === 0) this.#passStale(key);
+    else if (life !== "dead") this.#pack(position, life === "live" ? "value" : "doubt", digest, body);
+    else {
+      this.#pass();
+      expired.met(key, outline, body.length);
+    }
   }
 
-  #counts(body: Uint8Array, isVote: boolean): boolean {
-    const { phase, epoch } = this.order.placement;
+  /** A read of the item knows what to do while clocks disagree. */
+  #lifeOf(body: Uint8Array): "live" | "dead" | "unclear" {
+    const { environment, membership, states } = this.parts;
+    const [nowMs, doubt] = [environment.clock.wallMs(), membership.clockDoubt];
+    if (states.liveCount(body, Math.max(nowMs, doubt?.latestMs ?? 0)) > 0) return "live";
+    return doubt !== undefined && states.liveCount(body, Math.min(nowMs, doubt.earliestMs)) > 0 ? "unclear" : "dead";
+  }
+
+  #counts({ partition }: KeyId, body: Uint8Array, isVote: boolean): boolean {
+    const { phase, epoch } = this.parts.placements.of(partition);
     if (isVote && phase === 3 && ballotIn(body).epoch === epoch) return true;
     return this.parts.environment.injectedBugs.has("range-takes-copy-for-vote");
   }
 
-  #addDoubt(position: Uint8Array, bytes: number): void {
-    this.#packer.add(position, "doubt", 0n);
-    this.order.room.items--;
-    this.order.room.bytes -= position.length + bytes;
-    this.#last = position;
+  #pack(position: Uint8Array, holding: Holding, digest: bigint, body: Uint8Array | undefined): void {
+    const { withStates } = this.#turnTo(position);
+    this.#packer.add(position, holding, digest, withStates && holding === "value" ? body : undefined);
+    this.#bytes -= position.length;
+    if (holding === "tombstone") return this.#pass();
+    if (this.ask.kind === "range") this.#bytes -= body?.length ?? 0;
+    this.#items--;
+    this.#deadInRow = 0;
+    if (this.#jumps) this.#jumpedTo = behindKey(position);
   }
 
-  #pass(position: Uint8Array): void {
-    this.order.room.others--;
-    this.#last = position;
+  /** The record has changed since its entry was read, or has replaced a damaged one, whose entries stay behind. */
+  #passStale(key: KeyId): void {
+    const { deleted, order } = this.parts;
+    if (!deleted.isUnswept(key.id)) order.mend(key, itemEntries(key));
+    this.#pass();
+  }
+
+  #pass(): void {
+    this.#dead++;
+    this.#deadInRow++;
   }
 }

@@ -1,42 +1,27 @@
-/** An owner's side of ranges and scans: it answers with what it has in a span, or says that it may lack items (I414). */
+/** An owner's side of ranges, scans and lists: it answers with what it has in a span, or says that it may lack items (I414). */
 import { BucketNames, isRegister, sortStartOf } from "../../base/key-id.js";
-import { limits } from "../../base/limits.js";
-import { repeat } from "../../base/repeat.js";
-import { groupOfHash, groupsOf, hashesOf, positionIn, positionOf, spanOfPart } from "../../ordering/item-positions.js";
-import { SortedSet } from "../../ordering/sorted-set.js";
-import { contains, isEmpty, spanUnder, within, type Span } from "../../ordering/span.js";
-import type { Scanned, StoredRecord } from "../../ports/storage.js";
-import type { AskRange, PartSaid, RangeSaid } from "../../wire/messages.js";
+import { groupOfHash, groupsOf, partOfHash } from "../../ordering/item-positions.js";
+import { EMPTY_PAGE, type PackedPage } from "../../ordering/owner-page.js";
+import type { AskNames, AskRange, PartSaid, RangeSaid } from "../../wire/messages.js";
 import type { Suffrage } from "../consensus/api.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
-import type { Placements } from "../membership/placements.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
-import type { Replica } from "../replica/replica.js";
-import type { NoOrder, OrderCache } from "./order-cache.js";
-import { PageWriter, Room, type PageOrder, type PageWriterParts } from "./page-writer.js";
-import { isUnder } from "./slow-scan.js";
+import { PageWriter, type PageWriterParts } from "./page-writer.js";
 
 export interface RangeServiceParts extends PageWriterParts {
-  readonly replica: Pick<Replica, "glance" | "read" | "scan">;
-  readonly placements: Placements;
   readonly fence: Fence;
   readonly suffrage: Suffrage;
   readonly buckets: Pick<Buckets, "isStray" | "isDropped">;
   readonly stats: Pick<PartitionStats, "mayHave">;
-  readonly orders: OrderCache;
 }
 
-type Part = AskRange["parts"][number];
-type Sorted = (found: Pick<PageOrder, "positions" | "span" | "cut"> | NoOrder) => void;
+type Ask = AskRange | AskNames;
+type Part = Ask["parts"][number];
 
-const NOTHING = new Uint8Array();
-const NO_ITEMS: PartSaid = { status: "ok", entries: NOTHING, states: NOTHING, cut: undefined };
+const NO_ITEMS = saidOf(EMPTY_PAGE);
 const UNKNOWN: PartSaid = { status: "unknown" };
-/** A scan sorts smaller groups anew for each page, so that it does not push the orders of ranges out of the cache. */
-const SMALL_GROUP = { records: 256, bytes: 1024 * 1024 };
-/** After this time an answer takes no further partition. */
-const ANSWER_MS = 20;
+const SORTING: PartSaid = { status: "sorting" };
 
 export class RangeService {
   readonly #names: BucketNames;
@@ -45,106 +30,68 @@ export class RangeService {
     this.#names = new BucketNames(parts.environment.primitives);
   }
 
-  handle(ask: AskRange, answer: (said: RangeSaid) => void): void {
-    const { environment, stats } = this.parts;
-    const room = new Room(ask.limit, Math.min(ask.bytesMax, limits.pageBytesMax));
-    const untilMs = environment.clock.monotonicMs() + ANSWER_MS;
-    const bucket = new Set([this.#names.countedAs(ask.prefix)]);
-    const said: PartSaid[] = [];
-    let isOver = false;
-    repeat((again) => {
-      const part = ask.parts[said.length];
-      if (part === undefined || isOver) return answer({ kind: "range-said", parts: said });
-      const refusal = this.#refusal(ask, part);
-      if (refusal !== undefined || !stats.mayHave(part.partition, bucket)) {
-        said.push(refusal ?? NO_ITEMS);
-        return again();
-      }
-      this.#read(ask, part, room, (page) => {
-        // A transfer may have passed meanwhile, or the sweeper may have deleted the partition.
-        said.push(this.#refusal(ask, part) ?? page);
-        isOver =
-          page.status !== "ok" || page.cut !== undefined || !room.isLeft || environment.clock.monotonicMs() > untilMs;
-        again();
-      });
-    });
+  handle(ask: Ask, from: string, answer: (said: RangeSaid) => void): void {
+    const { order, membership, expired } = this.parts;
+    const say = (parts: readonly PartSaid[]): void => answer({ kind: "range-said", parts });
+    const read = (): void => expired.check((isListed) => this.#read(ask, isListed && order.base.isBuilt, say));
+    if (!isInOrder(ask)) say(ask.parts.map(() => UNKNOWN));
+    // Such a member asks again without a pause.
+    else if (!order.base.isBuilt && membership.isOfProtocol2(from)) order.waitBriefly(read);
+    else read();
   }
 
-  #refusal({ prefix }: AskRange, part: Part): PartSaid | undefined {
+  #read(ask: Ask, hasOrder: boolean, say: (parts: readonly PartSaid[]) => void): void {
+    const counted = this.#names.countedAs(ask.prefix);
+    const [bucket, doubted] = [new Set([counted]), this.#doubted(ask, counted)];
+    const known = ask.parts.map((part) => {
+      const refusal = this.#refusal(ask, part) ?? (doubted.has(part.partition) ? UNKNOWN : undefined);
+      return refusal ?? (this.parts.stats.mayHave(part.partition, bucket) ? undefined : NO_ITEMS);
+    });
+    const served = ask.parts.filter((_, at) => known[at] === undefined);
+    const end = (pages: readonly PackedPage[] | undefined): void => {
+      if (pages === undefined) return say(known.map((each) => each ?? SORTING));
+      const said: PartSaid[] = [];
+      let next = 0;
+      for (const part of ask.parts) {
+        const page = known[said.length] ?? pages[next++];
+        if (page === undefined) break;
+        // A transfer may have passed meanwhile, or the sweeper may have deleted the partition.
+        said.push("status" in page ? page : (this.#refusal(ask, part) ?? saidOf(page)));
+      }
+      say(said);
+    };
+    if (hasOrder && served.length > 0) new PageWriter(this.parts, ask, served).write(end);
+    else end(undefined);
+  }
+
+  /** The partitions in which the span has the place of a record that was damaged when the order was built. */
+  #doubted(ask: Ask, counted: string): Set<number> {
+    const { environment, order } = this.parts;
+    const { first, last } = groupsOf(ask);
+    const hashes = order.doubts(order.base, counted);
+    const inSpan = hashes.filter((hash) => groupOfHash(hash) >= first && groupOfHash(hash) <= last);
+    return new Set(inSpan.map((hash) => partOfHash(hash, environment.identity.partitions)));
+  }
+
+  #refusal({ kind, prefix }: Ask, part: Part): PartSaid | undefined {
     const { environment, placements, fence, suffrage, buckets } = this.parts;
+    const { injectedBugs } = environment;
     const { partition } = part;
-    if (!fence.serves(partition, part)) return { status: "fenced", records: fence.refusal(partition).records };
-    if (environment.injectedBugs.has("range-while-filled")) return undefined;
+    if (!fence.serves(partition, part) && !(kind === "names" && injectedBugs.has("list-without-epoch")))
+      return { status: "fenced", records: fence.refusal(partition).records };
+    if (injectedBugs.has("range-while-filled")) return undefined;
     const isWhole = isRegister(prefix) ? suffrage.mayPromise(partition) : !placements.isSyncing(partition);
     const isOutdated = buckets.isStray(prefix) || buckets.isDropped(prefix);
     return isWhole && placements.isOwner(partition) && !isOutdated ? undefined : UNKNOWN;
   }
+}
 
-  #read(ask: AskRange, { partition, withStates }: Part, room: Room, done: (page: PartSaid) => void): void {
-    const { environment, placements, orders } = this.parts;
-    const { prefix } = ask;
-    const span = within(ask, spanOfPart(partition, environment.identity.partitions));
-    if (isEmpty(span)) return done(NO_ITEMS);
-    const write: Sorted = (found) => {
-      if (typeof found === "string") return done({ status: found });
-      const placement = placements.of(partition);
-      const order = {
-        positions: found.positions,
-        span: found.span,
-        cut: found.cut,
-        prefix,
-        placement,
-        withStates,
-        room,
-      };
-      new PageWriter(this.parts, order).write(({ entries, states, cut }) =>
-        done({ status: "ok", entries, states, cut }),
-      );
-    };
-    const isOfOneKey = sortStartOf(prefix) > 0;
-    if (isOfOneKey || orders.has(groupsOf(span).first, prefix)) this.#sortInCache(span, prefix, write);
-    else this.#sortByScan(partition, span, prefix, room, write);
-  }
+/** Only the items of one key are read in reverse. */
+function isInOrder({ kind, reverse, prefix, parts }: Ask): boolean {
+  if (reverse) return kind === "range" && sortStartOf(prefix) > 0 && parts.length === 1;
+  return parts.every(({ partition }, at) => at === 0 || partition > (parts[at - 1] as Part).partition);
+}
 
-  /** The span's first group. */
-  #sortInCache(span: Span, prefix: Uint8Array, done: Sorted): void {
-    const { first, last } = groupsOf(span);
-    this.parts.orders.use(first, prefix, (positions) => {
-      if (typeof positions === "string") return done(positions);
-      const cut = first < last ? spanOfPart(first).to : undefined;
-      done({ positions, span: within(span, spanUnder(positionIn(first, prefix))), cut });
-    });
-  }
-
-  /** Whole groups, until they fill the room or a large one comes. The store has the records of a group in no useful order. */
-  #sortByScan(partition: number, span: Span, prefix: Uint8Array, room: Room, done: Sorted): void {
-    const { first, last } = groupsOf(span);
-    const positions = new SortedSet();
-    const group = { number: -1, records: 0, bytes: 0 };
-    let [records, bytes] = [0, 0];
-    let isStopped = false;
-    const visit = ({ hash, key, value }: StoredRecord): boolean => {
-      if (groupOfHash(hash) !== group.number) {
-        [group.number, group.records, group.bytes] = [groupOfHash(hash), 0, 0];
-        isStopped = positions.size > room.items || bytes > room.bytes || records > room.items + room.others;
-      }
-      isStopped ||= ++group.records > SMALL_GROUP.records || group.bytes > SMALL_GROUP.bytes;
-      records++;
-      group.bytes += value.length;
-      const position = positionOf(hash, key);
-      if (isUnder(key, prefix) && contains(span, position)) {
-        positions.add(position);
-        bytes += value.length;
-      }
-      return !isStopped;
-    };
-    const end = ({ damaged }: Scanned): void => {
-      if (isStopped && group.number === first) return this.#sortInCache(span, prefix, done);
-      if (damaged > 0) return done("unknown");
-      const cut = isStopped ? spanOfPart(group.number).from : undefined;
-      done({ positions, span: within(span, { from: span.from, to: cut ?? span.to }), cut });
-    };
-    const { from, to } = hashesOf(first, last);
-    this.parts.replica.scan(partition, from, to, visit, end, prefix);
-  }
+function saidOf({ entries, states, cut }: PackedPage): PartSaid {
+  return { status: "ok", entries, states, cut };
 }

@@ -2,7 +2,7 @@
 import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { repeat } from "../../base/repeat.js";
-import { groupsOf, idAt, keyAt, partitionOfGroup, spanOfPart } from "../../ordering/item-positions.js";
+import { groupsOf, idAt, keyAt, partitionOfGroup, spanOfPart, isUnder } from "../../ordering/item-positions.js";
 import { mergePages, type Entry } from "../../ordering/owner-page.js";
 import type { Got } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
@@ -12,7 +12,6 @@ import type { Coordinator } from "../requests/coordinator.js";
 import { Item } from "./item.js";
 import { PageCalls, type PageCallsParts } from "./page-calls.js";
 import type { PageRead, Source } from "./page-read.js";
-import { isUnder } from "./slow-scan.js";
 
 export interface WalkParts extends PageCallsParts {
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
@@ -22,6 +21,7 @@ export interface WalkParts extends PageCallsParts {
 
 /** The first round of a scan shows how many partitions a page needs. */
 const PARTITIONS_AT_ONCE = { first: 4, max: 1_024 };
+const SPARE_MAX = 1_024;
 
 export class Walk implements Source<Entry> {
   #partitionsDone = 0;
@@ -35,22 +35,20 @@ export class Walk implements Source<Entry> {
 
   run(): void {
     const { parts, read } = this;
-    let rounds = 0;
     const next = (): void => {
       if (read.answerIfDone()) return;
       // A round in which only this node is asked ends at once. Other requests must have their turn.
-      this.#round(rounds++, () => void (read.answerIfDone() || parts.environment.clock.after(0, next)));
+      this.#round(() => void (read.answerIfDone() || parts.environment.clock.after(0, next)));
     };
     next();
   }
 
-  #round(number: number, done: () => void): void {
+  #round(done: () => void): void {
     const { parts, read } = this;
     const { identity, injectedBugs } = parts.environment;
     const { span, order } = read;
     const { prefix } = order;
-    // Further rounds are needed where items were deleted, and there may be many of those.
-    const limit = Math.min(limits.listLimitMax, read.wanted + Math.max(0, 4 * number - 4));
+    const limit = Math.min(limits.listLimitMax, read.wanted + Math.min(SPARE_MAX, read.misses));
     const { from, to, reverse } = span;
     const partitions = this.#nextPartitions();
     const ask = { kind: "range", from, to, reverse, limit, prefix, bytesMax: read.wantedBytes } as const;
@@ -68,7 +66,7 @@ export class Walk implements Source<Entry> {
     calls.start();
     repeat((again) =>
       calls.take(index, (outcome) => {
-        if (!outcome.ok) read.answer(outcome);
+        if (!outcome.ok) read.fail(outcome);
         if (!outcome.ok || outcome.value === "moved") return end();
         const { candidates, cut } = mergePages(span, outcome.value, rules);
         const whole = spanOfPart(partitions[index] as number, identity.partitions);

@@ -47,6 +47,7 @@ export function recordOf(held: Held): LocalRecord | undefined {
 
 /** Whether the change contains only a new body. */
 export function isSameBeside(before: LocalRecord, change: Change): boolean {
+  if (change.unlisted !== undefined && change.unlisted !== (before.unlisted === true)) return false;
   const sameReaped = (before.reaped === true) === (change.reaped === true);
   const sameVoted = (before.voted === true) === (change.voted === true);
   return (

@@ -1,10 +1,10 @@
-/** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics and the followers. */
+/** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics and the order. */
 import { assert } from "../../base/assert.js";
 import { startsWith } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
 import { idOf, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
-import { isRegisterBody } from "../../consensus/register.js";
+import { isRegisterBody, isSameDelete, isTombstone } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
 import type { EntryChanges, MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
 import {
@@ -12,6 +12,7 @@ import {
   digestIn,
   digestOf,
   RecordEncoder,
+  unlistedIn,
   type LifetimeMark,
   type LocalRecord,
 } from "../../replication/record.js";
@@ -56,14 +57,6 @@ export interface RecordWriterOptions {
 
 type Stored = (status: StoredStatus) => void;
 
-/** Keeps something in memory that is derived from this node's records. */
-export interface Follower {
-  /** Called before a record is stored or removed. `before` is undefined if none could be read, and valid only during the call. */
-  changed(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void;
-  /** The disk had no space for a change, so the key has an earlier record again. */
-  undone(key: KeyId): void;
-}
-
 export const NO_META: readonly MetaWrite[] = [];
 const NO_RECORDS: readonly RecordWrite[] = [];
 
@@ -74,7 +67,8 @@ export class RecordWriter {
   readonly #encoder: RecordEncoder;
   readonly #acknowledgesEarly: boolean;
   readonly #tablePrefix: Uint8Array;
-  readonly followers: Follower[] = [];
+  /** Called when a register's tombstone is stored that readers will meet. */
+  onTombstone: () => void = () => {};
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
   setbacks = 0;
 
@@ -103,9 +97,9 @@ export class RecordWriter {
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
-    this.#tellFollowers(key, bodyBefore, body);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
-    const entries = this.#options.entries.changes(key, bodyBefore && { body: bodyBefore }, { body }, isAlike);
+    const old = bodyBefore && { body: bodyBefore, unlisted: unlistedIn(before as Uint8Array) };
+    const entries = this.#options.entries.changes(key, old, { body }, isAlike);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
@@ -124,15 +118,16 @@ export class RecordWriter {
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.summary(key.id, body);
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
-    this.#tellFollowers(key, bodyBefore, body);
     const summaryBefore = bodyBefore && states.outline(bodyBefore);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
-    const entries = this.#options.entries.changes(key, bodyBefore && { body: bodyBefore }, { body }, isAlike);
+    const old = bodyBefore && { body: bodyBefore, unlisted: unlistedIn(before as Uint8Array) };
+    const unlisted = old?.unlisted === true && isSameDelete(old.body, body);
+    const entries = this.#options.entries.changes(key, old, { body, unlisted }, isAlike);
     stats.changed(key, summaryBefore, summary);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     this.#apply(
       key,
-      { body, digest, incomplete: false, lifetime: undefined, voted: true },
+      { body, digest, incomplete: false, lifetime: undefined, voted: true, unlisted },
       markOf(summary),
       entries,
       NO_RECORDS,
@@ -157,7 +152,9 @@ export class RecordWriter {
     // Field by field, as on every path that each write takes: a spread with more fields after it costs a microsecond,
     // and its object outlives the write.
     const { body, incomplete, lifetime, reaped, voted } = change;
-    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted };
+    const staysUnlisted = before?.unlisted === true && (sameBody || isSameDelete(before.body, body));
+    const unlisted = sameBody ? (change.unlisted ?? staysUnlisted) : staysUnlisted;
+    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted, unlisted };
     this.#damaged.written(key.hash);
     this.#tellTree(key, held, treeDigest(record));
     const summary = states.summary(key.id, body, change.state);
@@ -165,7 +162,6 @@ export class RecordWriter {
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.#recent.replaced(key.hash, before.body, body);
     const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
-    if (!sameBody) this.#tellFollowers(key, before?.body, body);
     const entries = this.#options.entries.changes(key, before, record);
     const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
     this.#apply(key, record, markOf(summary), entries, kept, meta, stored);
@@ -177,7 +173,6 @@ export class RecordWriter {
     const before = recordOf(held);
     this.#damaged.written(key.hash);
     this.#tellTree(key, held, NO_DIGEST);
-    this.#tellFollowers(key, before?.body, undefined);
     const { partition, hash, id } = key;
     const entries = this.#options.entries.changes(key, before, undefined);
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }], entries, meta }, (error) => {
@@ -199,6 +194,7 @@ export class RecordWriter {
     const { storage, tags } = this.#options;
     const { partition, hash, id } = key;
     this.#options.onWrite(partition);
+    if (record.unlisted !== true && isTombstone(record.body)) this.onTombstone();
     const isEarly = this.#acknowledgesEarly;
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);
@@ -215,10 +211,6 @@ export class RecordWriter {
     if (isEarly) done("durable");
   }
 
-  #tellFollowers(key: KeyId, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
-    for (const follower of this.followers) follower.changed(key, before, after);
-  }
-
   #applied(key: KeyId, error: StorageError | undefined): void {
     const { actors, trees, onFull } = this.#options;
     if (error !== "full") return;
@@ -226,7 +218,6 @@ export class RecordWriter {
     // The store went back to the earlier record. Other members may have a dot already that it does not know (I5).
     actors.retireAll();
     trees.doubt(key.partition);
-    for (const follower of this.followers) follower.undone(key);
     onFull(key.partition);
   }
 

@@ -12,48 +12,36 @@ const ALL = ["n1", "n2", "n3"];
 const sorts = (shelf: Shelf, by: string, query: Query): unknown[] => shelf.read([by], query).map(({ sort }) => sort);
 const failureOf = (outcome: Outcome<unknown>) => (outcome.ok ? undefined : outcome.failure);
 
-test("I413, I411: a slow first read says so, holds up no other request, and misses no write that is made meanwhile", () => {
-  const shelf = new Shelf("ordered", { members: 1 });
-  const { cluster } = shelf;
-  shelf.fill("large", 3_100);
-  const { storage } = cluster.member("n1");
+/** Returns what lets the build go on. */
+function loseOrder({ cluster }: Shelf, name: string): () => void {
+  const { storage } = cluster.member(name);
   const scan = storage.scan.bind(storage);
-  let longest = 0;
-  storage.scan = (partition, from, to, visit, done) => {
-    let visited = 0;
-    const counting: typeof visit = (record) => ((longest = Math.max(longest, ++visited)), visit(record));
-    const delayMs = from === (shelf.keyOf("small").hash >> 48n) << 48n ? 0 : 400;
-    cluster.timeline.after(delayMs, () => scan(partition, from, to, counting, done));
+  const held: (() => void)[] = [];
+  storage.scan = (...asked) => void held.push(() => scan(...asked));
+  storage.loseOrder();
+  return () => {
+    storage.scan = scan;
+    for (const run of held) run();
   };
-  const first: Outcome<ItemPage>[] = [];
-  shelf.begin("n1", { key: "large" }, (outcome) => first.push(outcome), 1_000);
-  cluster.timeline.run(850);
-  for (let at = 0; at < 10; at++) shelf.write("n1", "large", `new${at}`, "v");
-  shelf.write("n1", "small", "1", "v");
-  expect(sorts(shelf, "n1", { key: "small" })).toEqual(["1"]);
-  expect(first).toEqual([]);
-  cluster.timeline.until(() => first.length > 0, 150, "the answer");
-  expect(first.map(failureOf)).toMatchObject([
-    { code: "overloaded", detail: expect.stringMatching(/still sorting/), retryAfterMs: 1_000 },
-  ]);
-  expect(shelf.read(["n1"], { key: "large", limit: 1_000 })).toEqual(shelf.rows.filter(({ key }) => key === "large"));
-  expect(longest).toBeLessThan(1_100);
-});
+}
 
-test("I412: orders stay within their budget, and a collection that is larger than it is refused", () => {
-  const shelf = new Shelf("ordered", { members: 1, orderCacheBytesMax: 4_000 });
-  for (const key of ["a", "b", "c", "d", "e", "f"]) {
-    shelf.fill(key, 20);
-    expect(sorts(shelf, "n1", { key })).toHaveLength(20);
-    expect(shelf.cluster.node("n1").stats().orderCacheBytes).toBeLessThanOrEqual(4_000);
-  }
-  expect(shelf.cluster.node("n1").stats().orderCacheBytes).toBeGreaterThan(2_000);
-  shelf.fill("large", 700);
-  expect(failureOf(shelf.page("n1", { key: "large" }))).toMatchObject({
-    code: "too-large",
-    detail: expect.stringMatching(/--order-cache-bytes/),
+test("I413: while an owner builds its order the others answer at once, and without them the error says why", () => {
+  const shelf = new Shelf("ordered");
+  const { timeline } = shelf.cluster;
+  shelf.fill("k", 5);
+  const goOn = loseOrder(shelf, "n1");
+  const startMs = timeline.nowMs;
+  for (const by of ALL) for (const query of [{ key: "k" }, {}]) expect(shelf.read([by], query)).toEqual(shelf.rows);
+  expect(timeline.nowMs - startMs).toBeLessThan(50);
+  shelf.cluster.kill("n3");
+  expect(failureOf(shelf.page("n1", { key: "k" }, 1_000))).toMatchObject({
+    code: "overloaded",
+    detail: expect.stringMatching(/still sorting/),
+    retryAfterMs: 1_000,
   });
-  expect(sorts(shelf, "n1", { key: "a" })).toHaveLength(20);
+  shelf.write("n1", "k", "meanwhile", "v");
+  timeline.after(500, goOn);
+  expect(shelf.read(["n1"], { key: "k" })).toEqual(shelf.rows);
 });
 
 test("a scan passes through a large collection in its order, and goes on behind an item that does not exist", () => {
@@ -85,12 +73,13 @@ test.each(["ordered", "ordered-consistent"] as const)(
   },
 );
 
-test("I414: an owner with a damaged record does not answer for its collection", () => {
+test.each([false, true])("I414: an owner with a damaged record does not answer for it; order lost: %s", (isLost) => {
   const shelf = new Shelf("ordered", UNREPAIRED);
   shelf.without("n3", () => shelf.write("n1", "k", "1", "v"));
   const { id, hash, partition } = shelf.keyOf("k", "1");
   shelf.cluster.kill("n2");
   shelf.cluster.member("n1").storage.damage({ key: id, hash, partition });
+  if (isLost) shelf.cluster.member("n1").storage.loseOrder();
   for (const query of [{ key: "k" }, {}]) expect(failureOf(shelf.page("n3", query))?.code).toBe("quorum-not-met");
   shelf.cluster.restart("n2");
   shelf.cluster.timeline.until(() => shelf.cluster.node("n1").healing === 0, 60_000, "the repair", 100);

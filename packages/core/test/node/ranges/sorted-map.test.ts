@@ -96,7 +96,6 @@ test.each(cases)(
     const manner = {
       members: rng.pick([3, 3, 4]),
       readDelayMs: rng.pick([0, 1]),
-      orderCacheBytesMax: rng.pick([2_500, 1e6]),
     };
     const shelf = new Shelf(kind, { seed, ...UNREPAIRED, ...manner });
     const { cluster } = shelf;

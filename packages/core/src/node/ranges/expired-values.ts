@@ -1,0 +1,129 @@
+/**
+ * Unlists the expired values of available buckets that a reader has passed, so that the next one need not (I564). The
+ * clock may have been wrong. So the order keeps them by their time, and they are listed again if the clock goes back.
+ */
+import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import type { Storage } from "../../ports/storage.js";
+import { itemEntries } from "../../ordering/item-entries.js";
+import { restOf, spanUnder } from "../../ordering/span.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import { EXPIRED, expiredAt, lastExpiryMs } from "../order/listing-entries.js";
+import type { OwnOrder } from "../order/own-order.js";
+import { recordOf, type Decided, type Held } from "../replica/held.js";
+import type { StateSummary } from "../replica/partition-stats.js";
+import type { Replica } from "../replica/replica.js";
+import type { States } from "../replica/states.js";
+
+export interface ExpiredValuesParts {
+  readonly environment: Environment;
+  readonly storage: Pick<Storage, "apply">;
+  readonly membership: Pick<Membership, "clockDoubt">;
+  readonly placements: Pick<Placements, "keyOf">;
+  readonly replica: Pick<Replica, "modify">;
+  readonly states: States;
+  readonly order: Pick<OwnOrder, "base" | "read">;
+}
+
+/** Records beyond these bytes are left to a later reader. */
+const WRITING_BYTES_MAX = 4 * limits.pageBytesMax;
+const WRITE_BYTES = 1_024;
+const RELISTED_AT_ONCE = 64;
+/** After the disk has refused a write. */
+const PAUSE_MS = 10_000;
+
+export class ExpiredValues {
+  /** No unlisted value expires after this time. */
+  #latestMs = Infinity;
+  /** The readers that wait for a look at the order. */
+  #waiting: ((isListed: boolean) => void)[] | undefined;
+  #isRelisting = false;
+  #writingBytes = 0;
+  #pausedUntilMs = 0;
+
+  constructor(readonly parts: ExpiredValuesParts) {}
+
+  stop(): void {
+    this.#pausedUntilMs = Infinity;
+  }
+
+  /** Tells whether all values that may be alive now are listed. If not, that is being mended. */
+  check(done: (isListed: boolean) => void): void {
+    const { order } = this.parts;
+    const nowMs = this.#earliestMs;
+    if (nowMs >= this.#latestMs || this.#isRelisting) return done(nowMs >= this.#latestMs);
+    if (this.#waiting !== undefined) return void this.#waiting.push(done);
+    const waiting = (this.#waiting = [done]);
+    const from = expiredAt(nowMs + 1);
+    order.read(order.base, restOf(spanUnder(EXPIRED), from), RELISTED_AT_ONCE, (entries) => {
+      this.#waiting = undefined;
+      if (entries?.length === 0) this.#latestMs = nowMs;
+      else if (entries !== undefined && !this.#isPaused) this.#relistAll(entries, from.length);
+      for (const each of waiting) each(entries?.length === 0);
+    });
+  }
+
+  /** A reader has passed the record, whose values have all expired. */
+  met(key: KeyId, outline: StateSummary, bytes: number): void {
+    const { replica, states } = this.parts;
+    if (!this.#mayUnlist(lastExpiryMs(outline)) || this.#writingBytes > WRITING_BYTES_MAX) return;
+    this.#writingBytes += bytes + WRITE_BYTES;
+    const end = (isRefused: boolean): undefined => {
+      this.#writingBytes -= bytes + WRITE_BYTES;
+      if (isRefused) this.#pause();
+    };
+    const decide = (held: Held): Decided => {
+      if (held.kind !== "state") return end(false);
+      const expiryMs = lastExpiryMs(states.outline(held.record.body));
+      if (!this.#mayUnlist(expiryMs)) return end(false);
+      this.#latestMs = Math.max(this.#latestMs, expiryMs);
+      return { ...held.record, unlisted: true };
+    };
+    replica.modify(key, decide, (status) => end(status !== "durable"));
+  }
+
+  get #earliestMs(): number {
+    const { environment, membership } = this.parts;
+    return Math.min(environment.clock.wallMs(), membership.clockDoubt?.earliestMs ?? Infinity);
+  }
+
+  get #isPaused(): boolean {
+    return this.parts.environment.clock.monotonicMs() < this.#pausedUntilMs;
+  }
+
+  #pause(): void {
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.parts.environment.clock.monotonicMs() + PAUSE_MS);
+  }
+
+  /** A running look at the order might miss the new entry. */
+  #mayUnlist(expiryMs: number): boolean {
+    return expiryMs <= this.#earliestMs && this.#waiting === undefined && !this.#isRelisting && !this.#isPaused;
+  }
+
+  #relistAll(entries: readonly Uint8Array[], idStart: number): void {
+    const { environment, placements } = this.parts;
+    let open = entries.length;
+    this.#isRelisting = true;
+    const one = (isStored: boolean): void => {
+      if (!isStored) this.#pause();
+      if (--open > 0) return;
+      this.#isRelisting = false;
+      environment.clock.after(0, () => void (this.#isPaused || this.check(() => {})));
+    };
+    for (const entry of entries) this.#relist(placements.keyOf(entry.slice(idStart)), entry, one);
+  }
+
+  #relist(key: KeyId, entry: Uint8Array, done: (isStored: boolean) => void): void {
+    const { storage, replica } = this.parts;
+    const decide = (held: Held): Decided => {
+      const record = recordOf(held);
+      if (record?.unlisted === true) return { ...record, unlisted: false };
+      // The record is damaged, or has replaced a damaged one. A reader removes these entries if they are too many.
+      storage.apply({ entries: { removed: [entry], added: itemEntries(key) } }, (error) => done(error === undefined));
+      return undefined;
+    };
+    replica.modify(key, decide, (status) => done(status === "durable"));
+  }
+}
