@@ -29,7 +29,8 @@ ENV NODE_ENV=production \
   KVORUM_LISTEN=0.0.0.0:7401
 VOLUME ["/data"]
 EXPOSE 7400 7401 7402
-HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["kvorum", "health"]
+# After an upgrade or a restore, a node is ready when it has built its order of keys. The first success ends the start period.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=6h --retries=3 CMD ["kvorum", "health"]
 # The node itself is process 1. It stops cleanly on SIGTERM, and leaves no zombies.
 ENTRYPOINT ["kvorum"]
 CMD ["start"]

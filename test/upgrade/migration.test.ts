@@ -40,7 +40,7 @@ async function completed(data: string, engine: string, content: Content): Promis
   await node.start();
   await expectContent(node, content);
   await node.kill();
-  expect(formatOf(data)).toBe(4);
+  expect(formatOf(data)).toBe(5);
   return Number(/is migrated.*"records":(\d+)/.exec(node.log.join("\n"))?.[1] ?? 0);
 }
 
@@ -70,7 +70,7 @@ describe.each(["log", "lmdb"])("with the engine %s", (engine) => {
         expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [4] : [])]).toContain(
           format,
         );
-        expect(formatOf(data)).toBe(4);
+        expect(formatOf(data)).toBe(5);
         left.add(converted);
         if (code !== null) return expect(code).toBe(0);
       }
@@ -114,7 +114,7 @@ it("a folder on which the earlier release runs is refused, and stays as it is", 
   lock(`${boot} 1`);
   const { code, stderr } = await kvorum(["check", "--data", data, "--migrate"]);
   expect([code, stderr]).toEqual([0, expect.stringContaining("is migrated")]);
-  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([4, ["FORMAT", "log"]]);
+  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([5, ["FORMAT", "log"]]);
 });
 
 it("a backup of a stopped folder of format 2 is restored, and reinstate opens such a folder", async () => {

@@ -55,10 +55,14 @@ async function runPatiently(config: OpenConfig, log: Log): Promise<NodeInProcess
     if (last !== "") warn("KVORUM_OPEN_WAITS", `open() has no node yet, and goes on trying: ${last}`);
   }, PATIENCE_MS);
   try {
-    return await runNode(config, (level, event, about) => {
+    const node = await runNode(config, (level, event, about) => {
       last = `${event} ${JSON.stringify(about ?? {})}`;
       log(level, event, about);
     });
+    const failure = await Promise.race([node.built, node.failed]);
+    if (!(failure instanceof Error)) return node;
+    await node.stop();
+    throw failure;
   } finally {
     clearTimeout(patience);
   }

@@ -1,6 +1,7 @@
 /** Kvorum's own storage engine: an append-only log over a disk port. */
 export { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "./disk.js";
 export { checkStore, type CheckReport, type DamagedRecord } from "./check.js";
+export { isOrderFile } from "./format/order-manifest.js";
 export { LogStorage, type LogSnapshot, type LogStats } from "./log-storage.js";
 export type { Pace } from "./merge-output.js";
 export { storeMistakes, type StoreMistake } from "./mistakes.js";

@@ -24,7 +24,7 @@ import { clusterView, digestsView, placeView, ringView } from "./admin/views.js"
 import type * as api from "./api/api.js";
 import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
-import type { IndexReads, RangeReads } from "./api/ranges.js";
+import type { IndexReads, OrderProgress, RangeReads } from "./api/ranges.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { composeAdmin, type AdminParts } from "./compose/admin.js";
@@ -397,7 +397,13 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   ready(): boolean {
     const isWriting = this.#parts.storage.stalledMs < limits.diskStallMs && !this.#admin.roomWatch.shouldStepAside;
-    return isWriting && this.canCoordinate();
+    const build = this.orderProgress();
+    // With a full disk the rule for full disks decides, because clients must reach some member to delete keys.
+    return isWriting && (build?.isAwaited !== true || build.isOutOfRoom) && this.canCoordinate();
+  }
+
+  orderProgress(): OrderProgress | undefined {
+    return this.#parts.order.progress();
   }
 
   /** Like {@link ready}, but ignores this member's own disk: the other owners can store what it coordinates. */
@@ -416,6 +422,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   stats(): api.NodeStats {
     const { siblingWarnings, retiredActors } = this.#coordinator;
     return nodeStats(this.#parts, {
+      orderBuilt: this.orderProgress()?.share ?? 1,
       requestsInFlight: this.requestsInFlight,
       siblingWarnings,
       retiredActors,

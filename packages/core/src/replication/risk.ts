@@ -5,6 +5,7 @@
 import { shownNames } from "../base/names.js";
 import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/duration-text.js";
 import type { Fault } from "../base/failure.js";
+import { buildLine } from "./build-risk.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
 import { verdictOf, type Verdict } from "./verdict.js";
 
@@ -83,6 +84,8 @@ export interface RiskFacts {
   /** The number of keys with several values; undefined when it could not be determined. */
   readonly conflicts: number | undefined;
   readonly certificates?: readonly MemberCertificate[];
+  /** What each member reports of building its order. */
+  readonly builds?: ReadonlyMap<string, string>;
   readonly nowMs: number;
   /** Comparisons and tombstones older than these limits are reported as a risk. */
   readonly comparedStaleMs: number;
@@ -312,7 +315,7 @@ function tiedClocksLine({ members, said }: RiskFacts): string[] {
 }
 
 /** Says for what a member that is up still does not count. */
-function catchingUpLines({ said, owners, hasConsistent }: RiskFacts, name: string): string[] {
+function catchingUpLines({ said, owners, hasConsistent, builds }: RiskFacts, name: string): string[] {
   const { filling, isUnconfirmed, isIndexing } = said.get(name) as MemberRisk;
   const lines: string[] = [];
   const count = filling.filter((partition) => owners[partition]?.includes(name) === true).length;
@@ -324,8 +327,7 @@ function catchingUpLines({ said, owners, hasConsistent }: RiskFacts, name: strin
     lines.push(
       `${name} has no vote in consistent buckets and tables until half of the other members have confirmed its start`,
     );
-  if (isIndexing === true)
-    lines.push(`${name} is still building indexes, and does not count for their queries until then`);
+  if (isIndexing === true) lines.push(buildLine(name, builds?.get(name)));
   return lines;
 }
 

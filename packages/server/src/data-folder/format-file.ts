@@ -17,11 +17,11 @@ export function isFormatLeftover(name: string): boolean {
 }
 
 /** The format that this version reads and writes. */
-export const FORMAT = 4;
+export const FORMAT = 5;
 /** The format of the first release. Folders from this one on are migrated. */
 const OLDEST = 2;
 
-/** Whether the records of a folder must be converted. Those of format 3 need not: format 4 only adds a kind of state. */
+/** Whether the records of a folder must be converted. Formats 4 and 5 only add to format 3. */
 export function needsConversion(format: number): boolean {
   return format === OLDEST;
 }

@@ -62,6 +62,7 @@ import { createWorkers } from "../workers/worker.js";
 import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
 import { requireTokens } from "./first-tokens.js";
 import { StorageError } from "./storage-error.js";
+import { watchBuild } from "./watch-build.js";
 import { watchDescriptors } from "./watch-descriptors.js";
 import type { RunConfig, NodeInProcess } from "./running-node.js";
 import { settingsOf } from "./core-settings.js";
@@ -285,6 +286,8 @@ async function startOn(
     const expirer = new Expirer(ofTables);
     expirer.start();
     watches.push(() => expirer.stop(), activateIndexes({ ...ofTables, registry }));
+    const { built, end } = watchBuild(node, systemClock, log);
+    watches.push(end);
     const refused = await Promise.race([believed(first.node), fatal.received]);
     if (refused instanceof Error) throw refused;
     isStarted = true;
@@ -293,7 +296,7 @@ async function startOn(
       ...{ httpAddress: addressText(http), peerAddress: addressText(peer), api: meter.api(node), access, primitives },
       dynamodbAddress: dynamodb && formatAddress(dynamodb),
       isSecure: certificates !== undefined,
-      ...{ stop, failed: fatal.received, departed: departed.received },
+      ...{ built, stop, failed: fatal.received, departed: departed.received },
     };
   } catch (error) {
     await close();

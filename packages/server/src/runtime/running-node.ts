@@ -19,6 +19,8 @@ export interface RunningNode {
   readonly dynamodbAddress?: string | undefined;
   /** Whether clients must use TLS, so that URLs begin with `https:`. */
   readonly isSecure: boolean;
+  /** Resolves when the node has built its order, or has no room to. Until then it serves single keys, and is not ready. */
+  readonly built: Promise<void>;
   /** Refuses new requests, waits for running ones, then closes everything. */
   stop(): Promise<void>;
   /** Resolves with the reason if the node cannot continue. */

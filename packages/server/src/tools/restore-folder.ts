@@ -10,7 +10,7 @@ import { getRandomValues } from "node:crypto";
 import { constants, copyFile, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { beginJoining, beginNewCluster, type CopyOf, type Log, type Primitives, type StorageError } from "@kvorum/core";
-import type { LogStorage } from "@kvorum/store";
+import { isOrderFile, type LogStorage } from "@kvorum/store";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT, markMigrating, needsConversion, readFormat } from "../data-folder/format-file.js";
@@ -112,6 +112,8 @@ async function told(
 async function copyLog(from: string, to: string, move: boolean): Promise<void> {
   await mkdir(to, PRIVATE_FOLDER);
   for (const name of await readdir(from)) {
+    // A copy of a data folder may serve as a backup, and its order may be from another moment than its log.
+    if (isOrderFile(name)) continue;
     if (move) await rename(join(from, name), join(to, name));
     else await copyFile(join(from, name), join(to, name), constants.COPYFILE_FICLONE);
   }

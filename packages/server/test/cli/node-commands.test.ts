@@ -64,6 +64,7 @@ class FakeNode implements RunningNode {
   stopped = 0;
   fail!: (error: Error) => void;
   readonly failed = new Promise<Error>((resolve) => (this.fail = resolve));
+  built = Promise.resolve();
   depart!: (how: "departed") => void;
   readonly departed = new Promise<"departed">((resolve) => (this.depart = resolve));
   async stop(): Promise<void> {

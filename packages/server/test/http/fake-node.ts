@@ -127,6 +127,7 @@ export class FakeNode implements NodeApi {
     backgroundWaiting: 0,
     diskStalledMs: 0,
     clockAheadMs: 0,
+    orderBuilt: 1,
     readRepairs: 1,
     gossipBytesSent: 2,
     antiEntropyBytesSent: 11,
@@ -328,6 +329,8 @@ export class FakeNode implements NodeApi {
   whenCaughtUp(run: () => void): void {
     run();
   }
+
+  orderProgress(): undefined {}
 
   ready(): boolean {
     return this.isReady;

@@ -62,3 +62,7 @@ export function runFile(id: number): string {
 export function runIdOf(name: string): number | undefined {
   return /^[0-9]{8,}\.run$/.test(name) ? Number.parseInt(name, 10) : undefined;
 }
+
+export function isOrderFile(name: string): boolean {
+  return name.startsWith(ORDER_MANIFEST) || runIdOf(name) !== undefined;
+}

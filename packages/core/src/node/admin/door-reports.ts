@@ -3,16 +3,19 @@
  * between members, as JSON; the server that asked for them reads and checks them.
  */
 import { ok } from "../../base/failure.js";
+import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reply, Reports, ReportSource } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
+import type { OwnOrder } from "../order/own-order.js";
 import type { Peers } from "../rpc/peers.js";
 
 export interface DoorReportsOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly membership: Membership;
+  readonly order: Pick<OwnOrder, "progress">;
 }
 
 export class DoorReports implements Reports {
@@ -26,7 +29,8 @@ export class DoorReports implements Reports {
 
   /** This member's own report; empty if it has none on this topic. */
   own(topic: string): Message {
-    return { kind: "report-said", json: this.source(topic) ?? "" };
+    const json = topic === BUILD_TOPIC ? JSON.stringify(this.#options.order.progress() ?? {}) : this.source(topic);
+    return { kind: "report-said", json: json ?? "" };
   }
 
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void {

@@ -43,7 +43,14 @@ export interface CountingParts {
 /** The numbers that the coordinator counts. */
 export type RequestStats = Pick<
   NodeStats,
-  "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch" | "orderCacheBytes" | "indexBytes"
+  | "orderBuilt"
+  | "requestsInFlight"
+  | "siblingWarnings"
+  | "retiredActors"
+  | "transactions"
+  | "watch"
+  | "orderCacheBytes"
+  | "indexBytes"
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {

@@ -6,6 +6,7 @@ import { withKeyHidden, type MayList } from "../../access/rights.js";
 import { ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { majority } from "../../quorum/needed.js";
+import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
 import { assessRisk, type MemberRisk, type RiskView } from "../../replication/risk.js";
 import { waitingText } from "../../ring/waiting.js";
@@ -94,15 +95,20 @@ export class RiskReport {
     const reachable = names.filter((name) => name === self || membership.seemsAlive(name));
     const deadlineAtMs = clock.monotonicMs() + timeoutMs;
     const answerSelf = (answer: (said: Message) => void): void => this.own(answer);
-    // Both questions go out at once, so a silent member uses up the time only once.
+    // All questions go out at once, so a silent member uses up the time only once.
     let certificates: readonly MemberCertificate[] | undefined;
+    let builds: ReadonlyMap<string, string> | undefined;
     let gathered: { readonly replies: Gathered; readonly conflicts: number | undefined } | undefined;
     const finish = (): void => {
-      if (certificates && gathered)
-        reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates, mayList)));
+      if (certificates && builds && gathered)
+        reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates, builds, mayList)));
     };
     doorReports.ask(CERTIFICATE_TOPIC, timeoutMs, (reports) => {
       certificates = reports.ok ? certificatesOf(reports.value) : [];
+      finish();
+    });
+    doorReports.ask(BUILD_TOPIC, timeoutMs, (reports) => {
+      builds = reports.ok ? reports.value : new Map();
       finish();
     });
     peers.gather(reachable, { kind: "risk" }, deadlineAtMs, answerSelf, (replies) => {
@@ -118,6 +124,7 @@ export class RiskReport {
     replies: Gathered,
     conflicts: number | undefined,
     certificates: readonly MemberCertificate[],
+    builds: ReadonlyMap<string, string>,
     mayList: MayList,
   ): RiskView {
     const { environment, membership, placements, rebalancing, buckets } = this.#options;
@@ -147,6 +154,7 @@ export class RiskReport {
       waiting: text === undefined ? undefined : { names: awaited.map(({ name }) => name), text },
       conflicts,
       certificates,
+      builds,
       nowMs: clock.wallMs(),
       comparedStaleMs: settings.antiEntropyIntervalMs * limits.comparedStaleRounds,
       tombstoneOldMs: limits.tombstoneOldMs,

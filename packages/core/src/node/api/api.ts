@@ -13,7 +13,7 @@ import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../w
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
 import type { CutApi } from "./cuts.js";
-import type { IndexReads, RangeReads } from "./ranges.js";
+import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { WatchApi } from "./watch.js";
 import type {
@@ -171,8 +171,10 @@ export interface NodeApi {
   cancelLeave(name: string, reply: Reply<StayView>): void;
   /** Removes a member that is down. */
   remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>): void;
-  /** Whether this node can serve requests: it is a member, its data folder is not an old copy, and its disk works. */
+  /** Whether this node can serve requests: it is a member, its data folder is not an old copy, its disk works, and its order is built. */
   ready(): boolean;
+  /** Undefined unless the node is building its order or an index. */
+  orderProgress(): OrderProgress | undefined;
   /**
    * Calls `run` at once, unless this node has just started or was paused. Then it first asks the others for the changes
    * of buckets and tables that it has missed, for up to a second or `withinMs`.

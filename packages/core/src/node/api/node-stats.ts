@@ -19,6 +19,8 @@ export interface NodeStats {
   /** The memory of the sorted keys of collections, and that of indexes. */
   readonly orderCacheBytes: number;
   readonly indexBytes: number;
+  /** The share of the order and its indexes that is built, from 0 to 1. */
+  readonly orderBuilt: number;
   readonly readRepairs: number;
   readonly antiEntropyBytesSent: number;
   readonly antiEntropyKeysRepaired: number;

@@ -106,9 +106,21 @@ export interface IndexReads {
   isReady(bucket: string, index: string, timeoutMs: number, reply: (outcome: Outcome<boolean>) => void): void;
 }
 
+/** Of a node that builds its order: after an upgrade, a restore or damage, or for a new index. */
+export interface OrderProgress {
+  /** From 0 to 1. */
+  readonly share: number;
+  /** False if only new indexes are left. */
+  readonly isAwaited: boolean;
+  /** The build waits for space on the disk. */
+  readonly isOutOfRoom: boolean;
+}
+
 export interface IndexDefinition {
   /** Unique in its bucket, and never used again for another function. */
   readonly id: string;
+  /** No client can query it, or not yet. So a node is ready without it. */
+  readonly isHidden?: boolean;
   /**
    * The parts of a value's index key; undefined if the index leaves the value out. It must be pure, and must not throw.
    * All indexes of a bucket get the same array in a row, so that one can parse it for the others.

@@ -89,7 +89,7 @@ export function composeAdmin(
     configured: () => buckets.configured(),
   });
   const repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
-  const doorReports = new DoorReports({ environment, peers, membership });
+  const doorReports = new DoorReports({ environment, peers, membership, order: parts.order });
   const valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
   const riskReport = new RiskReport({
     boot: parts.boot,

@@ -22,7 +22,7 @@ export interface CoverParts extends PageReadParts {
 
 export const NOT_BUILT = fail(
   "overloaded",
-  "the members are still building the index, as they do after its creation and after a start; try again shortly",
+  "the members are still building the index, as they do after its creation, an upgrade or a restore; try again shortly",
   "none",
   { retryAfterMs: limits.sortingRetryMs },
 );

@@ -3,28 +3,38 @@ import type { KeyId } from "../../base/key-id.js";
 import { without } from "../../ordering/spaces.js";
 import type { Span } from "../../ordering/span.js";
 import { decodeRecord } from "../../replication/record.js";
+import type { OrderProgress } from "../api/ranges.js";
 import type { Replica } from "../replica/replica.js";
 import type { Deadlines } from "../rpc/deadlines.js";
+import { BuildProgress } from "./build-progress.js";
 import { Builder, type BuilderOptions } from "./builder.js";
 import type { Build } from "./builds.js";
 import { Waiters } from "./waiters.js";
 
 export interface OwnOrderOptions extends Omit<BuilderOptions, "onBuilt"> {
   readonly deadlines: Deadlines;
+  readonly storage: BuilderOptions["storage"] & BuildProgress["storage"];
   readonly replica: BuilderOptions["replica"] & Pick<Replica, "hold">;
 }
 
 export class OwnOrder {
   readonly #options: OwnOrderOptions;
   readonly #builder: Builder;
+  readonly #progress: BuildProgress;
   readonly #waiters = new Waiters();
 
   constructor(options: OwnOrderOptions) {
     this.#options = options;
-    this.#builder = new Builder({ ...options, onBuilt: () => this.#waiters.wake() });
+    this.#progress = new BuildProgress(options.builds, options.storage);
+    const onBuilt = (): void => {
+      this.progress();
+      this.#waiters.wake();
+    };
+    this.#builder = new Builder({ ...options, onBuilt });
   }
 
   start(): void {
+    this.progress();
     this.#builder.start();
   }
 
@@ -44,6 +54,11 @@ export class OwnOrder {
 
   get unfinished(): Build[] {
     return this.#options.builds.all().filter(({ isBuilt, retired }) => !isBuilt && retired === "no");
+  }
+
+  /** Undefined if all is built. Also notes when the node has ceased to wait for its order. */
+  progress(): OrderProgress | undefined {
+    return this.#progress.look(this.unfinished);
   }
 
   /** Calls `run` when a build ends, or after a short time. */

@@ -89,7 +89,7 @@ export class WatchedStorage implements Storage {
       if (isOrdinary) this.#refusesValues = error === "full";
       if (error === "failed") this.#failed();
       else if (error === "full") this.#refused();
-      else if (this.#isFull && bytes > 0 && !this.#refusesValues) this.#setFull(false);
+      else if (this.#isFull && (bytes > 0 || isOrdinary) && !this.#refusesValues) this.#setFull(false);
       done(error);
     });
   }
@@ -168,8 +168,9 @@ export class WatchedStorage implements Storage {
   }
 }
 
-/** Whether it has a value that may not use the reserve of a full disk. */
-function hasOrdinaryValue({ records = [] }: Batch): boolean {
+/** Whether it has a value, or the entries of a build, that may not use the reserve of a full disk. */
+function hasOrdinaryValue({ records = [], entries }: Batch): boolean {
+  if (entries?.isBulk === true) return true;
   for (const { value, reserve } of records) if (value !== undefined && reserve === undefined) return true;
   return false;
 }

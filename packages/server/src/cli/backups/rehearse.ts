@@ -99,6 +99,12 @@ async function bucketsOf(cli: Cli, restored: readonly Restored[]): Promise<reado
       // The cluster may have asked for tokens that we do not have. So this one always does, and gives us one.
       nodes.push(await cli.services.runNode({ ...config, auth: true, newAdminToken: seeds.length === 0 }, () => {}));
     }
+    cli.say("waiting until the members have built their order of keys");
+    const failure = await Promise.race([
+      Promise.all(nodes.map(({ built }) => built)),
+      ...nodes.map(({ failed }) => failed),
+    ]);
+    if (failure instanceof Error) throw failure;
     const token = (await readFile(join(restored[0]?.data as string, ADMIN_TOKEN_FILE), "utf8")).trim();
     apis.push(...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token }, 1)));
     const names = restored.map(({ name }) => name);

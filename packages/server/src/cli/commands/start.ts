@@ -135,8 +135,10 @@ async function serve(cli: Cli, config: NodeConfig, stop: StopRequest): Promise<E
   }
   const scheme = node.isSecure ? "https" : "http";
   const dynamodb = node.dynamodbAddress === undefined ? "" : ` dynamodb ${scheme}://${node.dynamodbAddress}`;
-  await cli.print(`ready ${config.name} ${scheme}://${node.httpAddress} peer ${node.peerAddress}${dynamodb}\n`);
-  const end = await Promise.race([node.failed, node.departed, stop.requested]);
+  const ending = Promise.race([node.failed, node.departed, stop.requested]);
+  if (await Promise.race([node.built.then(() => true), ending.then(() => false)]))
+    await cli.print(`ready ${config.name} ${scheme}://${node.httpAddress} peer ${node.peerAddress}${dynamodb}\n`);
+  const end = await ending;
   if (end instanceof Error) throw end;
   await node.stop();
   if (end === "departed") cli.say(`${config.name} has left the cluster; its data is with the other members`);

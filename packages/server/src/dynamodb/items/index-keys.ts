@@ -38,13 +38,19 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
     mayMove(versions, changing) ? merged(hashing, versions).bytes : undefined;
   const own = indexes.map((index): IndexDefinition => ({
     id: indexIdOf(index),
+    isHidden: isGlobal(index) && index.status === "CREATING",
     keyOf: (stored) => indexKeyOf(index.key, keysIn(stored)),
     mergedOf,
   }));
   if (ttlAttribute === undefined) return own;
   return [
     ...own,
-    { id: expiryIndexId(ttlAttribute), keyOf: (stored) => expiryKeyOf(ttlAttribute, keysIn(stored)), mergedOf },
+    {
+      id: expiryIndexId(ttlAttribute),
+      isHidden: true,
+      keyOf: (stored) => expiryKeyOf(ttlAttribute, keysIn(stored)),
+      mergedOf,
+    },
   ];
 });
 

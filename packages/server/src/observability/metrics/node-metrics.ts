@@ -180,6 +180,11 @@ export class NodeMetrics {
         "How far this machine's wall clock is ahead of what most members agree on; 0 while it agrees",
         (now) => now.clockAheadMs / 1_000,
       ],
+      [
+        "kvorum_order_built_ratio",
+        "Share of the order of keys and of the indexes that this node has built",
+        (now) => now.orderBuilt,
+      ],
       ["kvorum_hints_pending", "Hints that this node keeps for members that missed a write", (now) => now.hintsPending],
       ["kvorum_hints_pending_bytes", "Bytes of the states that those hints name", (now) => now.hintBytes],
       ["kvorum_hints_oldest_seconds", "Age of the oldest of them", (now) => now.oldestHintAgeMs / 1_000],

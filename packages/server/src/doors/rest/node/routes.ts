@@ -19,12 +19,13 @@ function live(exchange: Exchange): void {
 function ready(exchange: Exchange): void {
   const { node, connections } = exchange.door;
   if (connections.isLeaving) throw new ProblemError("not-ready", "the node will stop soon; ask another one");
-  if (!node.ready())
-    throw new ProblemError(
-      "not-ready",
-      "the node is still joining, or its disk is full or does not answer; ask again, or another node",
-    );
-  exchange.json(200, { status: "ready" });
+  if (node.ready()) return exchange.json(200, { status: "ready" });
+  const build = node.orderProgress();
+  const why =
+    build?.isAwaited === true && !build.isOutOfRoom
+      ? `the node is building its order of keys, and has done ${Math.floor(build.share * 100)}%`
+      : "the node is still joining, or its disk is full or does not answer";
+  throw new ProblemError("not-ready", `${why}; ask again, or another node`);
 }
 
 function metrics(exchange: Exchange): void {

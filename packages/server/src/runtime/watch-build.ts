@@ -1,0 +1,43 @@
+/** Logs how the node builds its order, and tells when a start need not wait for that any longer (I574). */
+import type { Clock, Log, Node } from "@kvorum/core";
+import { Signal } from "./promises.js";
+
+const LOOK_MS = { starting: 10, running: 1_000 };
+/** A build that is over before its first line, as that of a new table, leaves none. */
+const TELL_MS = { first: 500, further: 5_000 };
+const NO_ROOM =
+  "the disk is too full to build the order of keys; add space or delete keys, and the build continues. " +
+  "Until then, ranges, lists and indexes need other members";
+
+export function watchBuild(
+  node: Pick<Node, "orderProgress">,
+  clock: Clock,
+  log: Log,
+): { readonly built: Promise<void>; readonly end: () => void } {
+  const built = new Signal<void>();
+  let isStarting = true;
+  let build: { readonly beganMs: number; tellAtMs: number; isTold: boolean; isOutOfRoom: boolean } | undefined;
+  let cancel: () => void;
+  const look = (): void => {
+    const [progress, nowMs] = [node.orderProgress(), clock.monotonicMs()];
+    if (progress === undefined) {
+      if (build?.isTold === true) log("info", "the build is complete", { ms: Math.round(nowMs - build.beganMs) });
+      build = undefined;
+    } else {
+      const percent = Math.floor(progress.share * 100);
+      build ??= { beganMs: nowMs, tellAtMs: nowMs + TELL_MS.first, isTold: false, isOutOfRoom: false };
+      if (progress.isOutOfRoom ? !build.isOutOfRoom : nowMs >= build.tellAtMs) {
+        if (progress.isOutOfRoom) log("error", NO_ROOM, { percent });
+        else log("info", progress.isAwaited ? "building the order of keys" : "building indexes", { percent });
+        [build.tellAtMs, build.isTold] = [nowMs + TELL_MS.further, true];
+      }
+      build.isOutOfRoom = progress.isOutOfRoom;
+    }
+    // A program must get its node to make room.
+    isStarting &&= progress?.isAwaited === true && !progress.isOutOfRoom;
+    if (!isStarting) built.send();
+    cancel = clock.after(isStarting ? LOOK_MS.starting : LOOK_MS.running, look);
+  };
+  look();
+  return { built: built.received, end: () => cancel() };
+}
