@@ -14,6 +14,7 @@ const ROWS = [
   ["Faults and disk", /^kvorum_(faults|disk|damaged|lost|healed|scrubbed|tree|divergent)/],
   ["Repair", /^kvorum_(hints|read_repairs|antientropy|tombstone)/],
   ["Store", /^kvorum_store/],
+  ["Memory", /^kvorum_memory/],
   ["Connections", /^kvorum_(http|peer)/],
   ["Process", /^(process|nodejs)_/],
   ["Other", /./],

@@ -6,7 +6,15 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { failureCodes, limits, type FailureCode } from "@kvorum/core";
+import {
+  failureCodes,
+  limits,
+  memoryShares,
+  planMemory,
+  type FailureCode,
+  type MemoryLimits,
+  type MemoryShare,
+} from "@kvorum/core";
 import type { Command, Option } from "commander";
 import { errorOf, type KvorumErrorCode } from "../../packages/client/dist/errors.js";
 import { Cli } from "../../packages/server/dist/cli/cli.js";
@@ -21,6 +29,7 @@ import { problemKinds } from "../../packages/server/dist/doors/rest/problem.js";
 import { addCertificateMetrics } from "../../packages/server/dist/observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../../packages/server/dist/observability/metrics/disk-metrics.js";
 import { addDoorMetrics } from "../../packages/server/dist/observability/metrics/door-metrics.js";
+import { addMemoryMetrics } from "../../packages/server/dist/observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../../packages/server/dist/observability/metrics/node-metrics.js";
 import { addPeerMetrics } from "../../packages/server/dist/observability/metrics/peer-metrics.js";
 
@@ -159,7 +168,7 @@ function configuration(): string[] {
           "duration",
           "`200ms`, `90 s`, `1h30m`, `2 days`, `1w`, `0`. Not `1M`, which may mean months, and no other bare number",
         ],
-        ["size", "`4096`, `512k`, `16mb`, `4MiB`. K, M and G are always powers of 1,024"],
+        ["size", "`4096`, `512k`, `16mb`, `4MiB`, `512Mi`, `1.5 GB`. K, M, G and T are always powers of 1,024"],
         ["switch", "a flag without a value; elsewhere `true`, `yes`, `on`, `1`, or `false`, `no`, `off`, `0`"],
         ["list", "items with commas or spaces between them, or an array in a file"],
         ["path", "`~/` and `$HOME/` are the home folder"],
@@ -209,6 +218,27 @@ function amountOf(name: Limit): string {
   return unit === undefined ? value.toLocaleString("en-US") : `${value / unit[1]} ${unit[0]}`;
 }
 
+function memorySection(): string[] {
+  const plans = [64, 128, 256, 512, 1024, 2048, 8192].map((budget) => planMemory(budget * 2 ** 20));
+  const budgets = plans.map(({ budgetBytes }) => formatSize(budgetBytes));
+  const mib = (bytes: number): string => String(Number((bytes / 2 ** 20).toFixed(bytes < 2 ** 23 ? 1 : 0)));
+  const shares = Object.entries(memoryShares) as [MemoryShare, string][];
+  const names = Object.keys(planMemory(0).limits) as (keyof MemoryLimits)[];
+  return [
+    "## Shares of memory",
+    "How `--memory` is divided, in MiB. What a budget has above 8 GiB is left to the system's cache of files.",
+    table(
+      ["share", "holds", ...budgets],
+      shares.map(([name, what]) => [name, what, ...plans.map((plan) => mib(plan.shares[name]))]),
+    ),
+    "These limits follow from it. Some never fall below what the largest request needs, so [large requests can exceed a small share](../decisions/0080-one-budget-of-memory.md).",
+    table(
+      ["limit", ...budgets],
+      names.map((name) => [code(name), ...plans.map((plan) => mib(plan.limits[name]))]),
+    ),
+  ];
+}
+
 function limitsPage(): string[] {
   const source = readFileSync(join(root, "packages/core/src/base/limits.ts"), "utf8");
   // A comment describes the lines that follow it directly.
@@ -234,6 +264,7 @@ function limitsPage(): string[] {
       "[Sizing](../guide/sizing.md) says how much memory and disk a node needs.",
     "## What programs meet",
     tableOf(true),
+    ...memorySection(),
     "## Inside nodes and clients",
     tableOf(false),
   ];
@@ -243,7 +274,8 @@ function metrics(): string[] {
   const { registry } = new NodeMetrics(unused, false, unused);
   addCertificateMetrics(registry, unused);
   addDiskMetrics(registry, "");
-  addPeerMetrics(registry, unused);
+  addPeerMetrics(registry, unused, 0);
+  addMemoryMetrics(registry, unused);
   addDoorMetrics(registry, "http", { count: 0, bytes: 0, cut: 0 }, 0);
   // prom-client's types lack the labels, and our own histograms have neither those nor a type.
   const all = registry.getMetricsAsArray() as unknown as {

@@ -3,21 +3,22 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { limits, ok, type Clock } from "@kvorum/core";
+import { ampleMemory, limits, ok, planMemory, type Clock } from "@kvorum/core";
 import { expect, it, onTestFinished } from "vitest";
 import { testPrimitives as primitives } from "../../core/test/primitives.js";
 import { version } from "../src/version.js";
-import { computations } from "../src/workers/computations.js";
+import { computations, writeComputations } from "../src/workers/computations.js";
 import { createWorkers } from "../src/workers/worker.js";
 
 const programOf = (release: string): string => `
   process.on("message", ({ input }) => {
     if (input === "dies") process.kill(process.pid, "SIGKILL");
-    if (input !== "hangs") process.send({ outcome: { ok: true, value: "there" } });
+    if (input === "fills its heap") return process.kill(process.pid, "SIGTRAP");
+    if (input !== "hangs") process.send({ outcome: { ok: true, value: "there" }, residentBytes: 1 });
   });
   process.send({ version: "${release}" });`;
 
-function start(source: string | undefined) {
+function start(source: string | undefined, memory = ampleMemory) {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-worker-"));
   const program = pathToFileURL(join(folder, "worker.mjs"));
   if (source !== undefined) writeFileSync(program, source);
@@ -27,7 +28,7 @@ function start(source: string | undefined) {
     wallMs: () => 0,
     after: (ms, run) => (timers.set(ms, run), () => timers.delete(ms)),
   };
-  const workers = createWorkers({ program, primitives, clock, log: () => {} });
+  const workers = createWorkers({ program, primitives, clock, log: () => {}, memory });
   onTestFinished(() => {
     workers.close();
     rmSync(folder, { recursive: true });
@@ -37,7 +38,7 @@ function start(source: string | undefined) {
     new Promise((resolve) =>
       workers.offload(computation, input, (outcome) => resolve(outcome.ok ? outcome.value : outcome.failure.code)),
     );
-  return { ask, timers };
+  return { ask, timers, workers };
 }
 
 it("work that ends its process, or takes too long, fails alone", async () => {
@@ -46,6 +47,25 @@ it("work that ends its process, or takes too long, fails alone", async () => {
   const answers = Promise.all([ask("hangs"), ask("")]);
   timers.get(limits.workerTimeoutMs)?.();
   expect(await answers).toEqual(["too-large", "there"]);
+});
+
+it("a second process starts only when a write would wait for other work", async () => {
+  const { ask, workers } = start(programOf(version));
+  const input = { weight: 1 };
+  const write = () => new Promise((resolve) => workers.offload(writeComputations.at(-1), input, resolve));
+  await ask("");
+  await write();
+  expect(workers.memoryBytes()).toBe(1);
+  void ask("hangs");
+  await write();
+  expect(workers.memoryBytes()).toBe(2);
+});
+
+it("I582: work that a small budget has no heap for is refused with the flag's name", async () => {
+  const { workers } = start(programOf(version), planMemory(2 ** 29).limits);
+  const patch = { name: "patch", weightOf: () => 1, run: () => ok("here") };
+  const outcome = await new Promise((resolve) => workers.offload(patch, "fills its heap", resolve));
+  expect(outcome.failure.detail).toContain("128 MB that this node's --memory allows");
 });
 
 it.each([

@@ -40,6 +40,7 @@ export interface LogStats {
   readonly segments: number;
   readonly keys: number;
   readonly indexBytes: number;
+  readonly cacheBytes: number;
   readonly flushes: number;
   readonly merges: number;
   readonly mergedBytes: number;
@@ -281,6 +282,7 @@ export class LogStorage implements Storage {
       ...{ diskBytes: segments.totalBytes, liveBytes: segments.liveBytes, segments: segments.all.length },
       ...{ keys: index.keys, indexBytes: index.bytes, flushes: writer.flushes, fileReads: reader.fileReads },
       ...{ merges: compactor.merges, mergedBytes: compactor.mergedBytes, damagedRecords: this.#damagedRecords },
+      cacheBytes: reader.cacheBytes,
       order: this.#parts.order.stats(),
     };
   }

@@ -18,6 +18,11 @@ export class PlaceTable {
   #before: Uint32Array | undefined;
   #moved = 0;
 
+  /** By how much it has grown. */
+  get grownBytes(): number {
+    return 4 * (this.#words.length - SLOTS_MIN * WORDS);
+  }
+
   /** Returns -1 when there is no such entry. */
   get(high: number, low: number): number {
     const where = placeIn(this.#words, high, low);

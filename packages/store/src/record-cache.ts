@@ -49,6 +49,10 @@ export class RecordCache {
     this.#old = new Generation(this.generationBytes);
   }
 
+  get memoryBytes(): number {
+    return this.#young.memoryBytes + this.#old.memoryBytes;
+  }
+
   /** This does not count as a use of the record, because a scan reads each record once. */
   get(id: RecordId): CachedRecord | undefined {
     return this.#young.get(id) ?? this.#old.get(id);
@@ -136,8 +140,13 @@ class Generation {
     this.#view = new DataView(this.#slab.buffer);
   }
 
+  /** With small records, the table of places takes a third of it. */
+  get memoryBytes(): number {
+    return this.used + this.#places.grownBytes;
+  }
+
   fits(length: number): boolean {
-    return this.used + HEAD_BYTES + length <= this.#slab.length;
+    return this.memoryBytes + HEAD_BYTES + length <= this.#slab.length;
   }
 
   /** Returns where the record's head begins, or -1. */

@@ -42,6 +42,10 @@ export class RecordReader {
     options.index.onChange = (high, low) => options.cache.doubt(high, low);
   }
 
+  get cacheBytes(): number {
+    return this.#options.cache.memoryBytes;
+  }
+
   /**
    * The key's value if it is cached, valid until the next call; `absent` if there is no record; otherwise undefined. The checksum was verified when
    * the record was written or read, and need not be verified again.

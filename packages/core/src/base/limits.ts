@@ -1,5 +1,6 @@
 /**
- * All limits of Kvorum. Names end with their unit. Limits that refuse data apply to clients' requests only: repair
+ * All limits of Kvorum but those that follow `--memory` (memory-shares.ts).
+ * Names end with their unit. Limits that refuse data apply to clients' requests only: repair
  * never drops data because of a limit. Each comment describes the lines below it, and appears in docs/reference/limits.md.
  */
 
@@ -148,8 +149,6 @@ export const limits = /* @__PURE__ */ (() =>
     recordedReadBytesMax: 256 * 1024,
     /** By how much a write's change record may be larger than its value. Only counters come near it, with their totals and receipts. */
     changesBytesBeyondValue: 288 * 1024,
-    /** The memory in which a node keeps replaced versions for that purpose. */
-    recentStatesBytesMax: 8 * 1024 * 1024,
     /**
      * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
      * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.
@@ -173,19 +172,12 @@ export const limits = /* @__PURE__ */ (() =>
     siblingsBytesMax: 8 * 1024 * 1024,
     /** The size of a key's encoded state above which a client's write is refused. */
     stateBytesMax: 40 * 1024 * 1024,
-    /**
-     * How long a client may retry a write, and how many replaced writes a replica remembers in memory to recognise such
-     * retries (a power of two).
-     */
+    /** How long a client may retry a write. */
     operationMemoryMs: 10 * 60_000,
     /** A register keeps a receipt for `operationMemoryMs`, and as much longer as two clocks may differ. */
     receiptLifeMs: 11 * 60_000 + 1_000,
     /** How many receipts a register's state has at most, of about 23 bytes each. As many again may be of refused retries. */
     receiptsMax: 256,
-    /** How many bytes of dropped receipts a node remembers, of all registers together. */
-    archivedReceiptBytesMax: 4 * 1024 * 1024,
-    /** How many bytes a node remembers of the results that are too long for a receipt, such as the items that writes of a table return. */
-    longResultBytesMax: 32 * 1024 * 1024,
     /** The size up to which a patch's new value is among these results, so that a retry gets it even after later writes. */
     patchResultBytesMax: 16 * 1024,
     /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */
@@ -209,27 +201,22 @@ export const limits = /* @__PURE__ */ (() =>
     streamRememberedChangesMax: 32 * 1024,
     /** How many versions a condition may list. */
     conditionVersionsMax: 64,
-    operationsRememberedMax: 512 * 1024,
-    /** How many of these, the newest, a member passes on with a partition. */
+    /** How many of the replaced writes that it remembers for retries, the newest, a member passes on with a partition. */
     operationsTransferredMax: 16 * 1024,
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
     patchRoundBytesMax: 256 * 1024,
     /** Patches and merges of more bytes run in a worker process. Many siblings count as more than their size. */
     inlineWorkBytesMax: 64 * 1024,
-    /** A patch or a merge that needs more time or heap there, or whose view is larger, is refused as too large. */
+    /** A patch or a merge that needs more time there, or whose view is larger, is refused as too large. */
     workerTimeoutMs: 60_000,
-    workerHeapBytes: 512 * 1024 * 1024,
     mergeViewBytesMax: 32 * 1024 * 1024,
-    /** The values that may wait for a worker process, and how long an idle one stays. */
-    workerQueueBytesMax: 256 * 1024 * 1024,
+    /** How long an idle worker process stays. */
     workerIdleMs: 60_000,
     /** After an owner has failed to show its state, patches do not ask all owners for this long. */
     receiptsPauseMs: 2_000,
     /** For how long after its start a node assumes that it has missed earlier writes of every key (operation-memory.ts). */
     operationMemoryFreshMs: 2_000,
-    /** How many idempotency keys a node remembers, in order to refuse the reuse of one for another write. */
-    idempotencyMemoryMax: 100_000,
 
     /**
      * The error of a wall clock beyond which its member does not stamp writes. Stamps further ahead than this come from a
@@ -255,12 +242,6 @@ export const limits = /* @__PURE__ */ (() =>
      */
     replyQueueBytesPause: 8 * 1024 * 1024,
     replyQueueBytesMax: 64 * 1024 * 1024,
-    /**
-     * Memory of all inbound connections of the peer port together, and how much of it one address may use while others
-     * need memory.
-     */
-    peerBytesMax: 256 * 1024 * 1024,
-    peerShareBytesMax: 192 * 1024 * 1024,
     /** Inbound connections from members and clients; further ones are refused. */
     peerConnectionsMax: 4_096,
     /** The pause after a failed attempt to connect; doubled after each further one. */
@@ -268,23 +249,14 @@ export const limits = /* @__PURE__ */ (() =>
     redialMaxMs: 1_000,
     /** How long a request that can no longer succeed waits for pending replies, so that its error reports how many arrived. */
     failureGraceMs: 200,
-    /**
-     * How long an answered read waits for the remaining replies in order to repair these members too, and how many bytes
-     * such reads may hold. Above that, they repair only the members that have answered.
-     */
+    /** How long an answered read waits for the remaining replies in order to repair these members too. */
     readRepairWaitMs: 1_000,
     /** How long a member may take to confirm a read repair. */
     repairAnswerMs: 5_000,
-    readRepairBytesMax: 64 * 1024 * 1024,
     /** How many hints a node stores, and the total size of the hinted states. Above either, it refuses to serve as a fallback. */
     hintsMax: 500_000,
     hintBytesMax: 16 * 1024 * 1024 * 1024,
-    /**
-     * How many bytes answered writes may hold while they wait for owners that have not replied. Above that, hints for
-     * these owners are stored at once.
-     */
-    hintWaitsBytesMax: 16 * 1024 * 1024,
-    /** How long an answered write waits for these owners before it stores hints for them. */
+    /** How long an answered write waits for owners that have not replied, before it stores hints for them. */
     hintWaitMs: 2_000,
     /** How long an owner may be silent before a fallback is asked too, and how many fallbacks one request may ask. */
     fallbackAfterMs: 500,
@@ -352,17 +324,12 @@ export const limits = /* @__PURE__ */ (() =>
      * A node with more work than time accepts fewer, but never less than this: what one client or import sends at once.
      */
     requestsInFlightMin: 512,
-    /** The values of writes from the peer port that a node works on, and what may wait for its disk. Above either, it refuses writes for a moment. */
-    peerWritesBytesMax: 48 * 1024 * 1024,
-    unflushedBytesMax: 64 * 1024 * 1024,
-    /** How long a client is told to wait after such a refusal. */
+    /** How long a client is told to wait after a write was refused for lack of memory. */
     writeRetryMs: 100,
 
     /** The size at which the log starts a new segment: in a large store, and in a small one. Less on a small disk. */
     segmentBytes: 64 * 1024 * 1024,
     segmentBytesMin: 16 * 1024 * 1024,
-    /** The size of the log's cache of recently written and read records. */
-    storeCacheBytes: 256 * 1024 * 1024,
     /**
      * The log's size in relation to its live data. Above the first value segments are merged, faster the closer it gets
      * to the second; writes are delayed before it exceeds the second.
@@ -446,9 +413,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
     pagesAtOnceMax: 4,
     pagesWaitingMax: 64,
-    /** A page of a range, a scan or an index ends with the item at which it reaches this size. Above the second size of all pages together, a node begins no further one. */
+    /** A page of a range, a scan or an index ends with the item at which it reaches this size. */
     pageBytesMax: 4 * 1024 * 1024,
-    pagesBytesMax: 128 * 1024 * 1024,
     /** A bound of a range or of an index query, with its key. */
     boundBytesMax: 64 * 1024,
     /** Into how many segments a scan can be divided. */
@@ -463,8 +429,6 @@ export const limits = /* @__PURE__ */ (() =>
     watchedBucketsMax: 1_024,
     /** How long members go on noting a bucket's changes after its last watcher has left. One that is away for longer gets a reset. */
     watchKeptMs: 10 * 60_000,
-    /** A member's memory for the names of changed keys in all watched buckets. A node with watchers takes twice as much again. */
-    watchBufferBytes: 32 * 1024 * 1024,
 
     /** The size of an HTTP request's head. */
     httpHeaderBytesMax: 32 * 1024,
@@ -474,16 +438,9 @@ export const limits = /* @__PURE__ */ (() =>
     httpConnectionsMax: 10_000,
     /** Open pages of the console, each of which gets live data over a connection of its own. */
     httpEventStreamsMax: 100,
-    /** Watchers over HTTP. Their connections are never closed for room, so they must leave some for other requests. */
+    /** Watchers over HTTP. Their connections are never closed for room, so they must leave some for other requests. Fewer with a small `--memory`. */
     httpWatchersMax: 2_000,
-    /** Memory of all connections of the HTTP door: half-read requests, and answers that wait to be read. One address may hold its share while others need room. */
-    httpBytesMax: 160 * 1024 * 1024,
-    httpShareBytesMax: 80 * 1024 * 1024,
-    /** Memory of the batches, transactions and reads of streams over HTTP whose answers are being collected. Further large ones wait their turn. */
-    httpReadsBytesMax: 64 * 1024 * 1024,
-    /** Bodies above `valueBytesMax` that are worked on at once, such as those of large batches. A larger one runs alone. */
-    httpBodiesBytesMax: 8 * 1024 * 1024,
-    /** How long such a body waits for its turn. With the request's own time, which begins then, it is less than the command line waits for an answer. */
+    /** How long a body above `valueBytesMax` waits for its turn. With the request's own time, which begins then, it is less than the command line waits for an answer. */
     httpBodyWaitMs: 20_000,
     /** Requests that a connection may send ahead of the one that it has no answer to yet. */
     httpPipelinedMax: 1_024,

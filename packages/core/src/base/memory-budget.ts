@@ -17,7 +17,20 @@ const LATE_MS = 250;
 /** When connections must be closed, at least this share of the limit is freed, so that the next request finds memory at once. */
 const FREED_SHARE = 1 / 32;
 
+/** A connection that holds no more than this needs no overdraft. */
+const SMALL_BYTES = 256 * 1024;
+
+/**
+ * Lets the largest requests through a small limit (I582): so many connections at once do not count against it, while
+ * all together stay within `bytesMax`.
+ */
+export interface Overdraft {
+  readonly connections: number;
+  readonly bytesMax: number;
+}
+
 export class MemoryBudget {
+  readonly #overdrawn = new Set<MemoryAccount>();
   readonly #accounts = new Set<MemoryAccount>();
   readonly #byAddress = new Map<string, number>();
   #bytes = 0;
@@ -28,6 +41,7 @@ export class MemoryBudget {
   constructor(
     readonly bytesMax: number,
     readonly shareBytesMax: number,
+    readonly overdraft: Overdraft = { connections: 0, bytesMax },
   ) {}
 
   get bytes(): number {
@@ -47,10 +61,11 @@ export class MemoryBudget {
 
   /** Whether `account` may use `bytes` more. Closes other connections if that frees enough. */
   hasRoom(account: MemoryAccount, bytes: number, nowMs: number): boolean {
-    const missing = this.#bytes + bytes - this.bytesMax;
+    if (this.#bytes + bytes <= this.bytesMax) return true;
+    const missing = this.#overdraw(account, bytes);
     if (missing <= 0) return true;
     this.#makeRoom(account, Math.max(missing, this.bytesMax * FREED_SHARE), nowMs);
-    return this.#bytes + bytes <= this.bytesMax;
+    return this.#overdraw(account, bytes) <= 0;
   }
 
   /** Closes the connection that is needed least; returns false if all are in use. For limits other than memory. */
@@ -61,6 +76,7 @@ export class MemoryBudget {
   /** For {@link MemoryAccount} alone. */
   add(account: MemoryAccount, bytes: number): void {
     this.#bytes += bytes;
+    if (bytes < 0 && account.bytes <= SMALL_BYTES) this.#overdrawn.delete(account);
     const held = (this.#byAddress.get(account.address) ?? 0) + bytes;
     if (held > 0) this.#byAddress.set(account.address, held);
     else this.#byAddress.delete(account.address);
@@ -69,6 +85,25 @@ export class MemoryBudget {
   /** For {@link MemoryAccount} alone. */
   forget(account: MemoryAccount): void {
     this.#accounts.delete(account);
+    this.#overdrawn.delete(account);
+  }
+
+  /** Gives the overdraft to the largest connections until `bytes` more fit. Returns how many bytes are still missing. */
+  #overdraw(asking: MemoryAccount, bytes: number): number {
+    const beyondAll = this.#bytes + bytes - Math.max(this.bytesMax, this.overdraft.bytesMax);
+    if (beyondAll > 0 || this.#overdrawn.has(asking)) return beyondAll;
+    const sizeOf = (account: MemoryAccount): number => account.bytes + (account === asking ? bytes : 0);
+    let missing = this.#bytes + bytes - this.bytesMax;
+    for (const account of this.#overdrawn) missing -= account.bytes;
+    while (missing > 0 && this.#overdrawn.size < this.overdraft.connections && !this.#overdrawn.has(asking)) {
+      let largest = asking;
+      for (const each of this.#accounts)
+        if (!this.#overdrawn.has(each) && sizeOf(each) > sizeOf(largest)) largest = each;
+      if (sizeOf(largest) <= SMALL_BYTES) break;
+      this.#overdrawn.add(largest);
+      missing -= sizeOf(largest);
+    }
+    return missing;
   }
 
   #makeRoom(asking: MemoryAccount, wantedBytes: number, nowMs: number): boolean {

@@ -4,14 +4,14 @@ const MIB = 1024 * 1024;
 
 /** What each share holds. Status, metrics and the reference use these names. */
 export const memoryShares = {
-  records: "records that were read or written lately",
-  order: "new entries and cached blocks of ranges, lists and indexes",
-  connections: "half-read requests, and answers that wait to be read",
-  reads: "pages and batches that are being collected, read repairs",
-  writes: "writes that wait for the disk, for owners or for a stream",
-  retries: "recent writes, to recognize retries and to merge late edits",
-  watches: "changes that watchers may still ask for",
-  workers: "processes for large patches and merges, and their queue",
+  records: "the cache of records",
+  order: "for ranges, lists and indexes",
+  connections: "half-read requests, unread answers",
+  reads: "pages and batches being collected",
+  writes: "waiting for disks, owners or streams",
+  retries: "recent writes and their results",
+  watches: "changes kept for watchers",
+  workers: "processes for large patches and merges",
 } as const;
 
 export type MemoryShare = keyof typeof memoryShares;
@@ -29,7 +29,7 @@ interface Row {
 
 /** Each column adds up to its budget. That of 2 GiB has the fixed limits of 0.2.0; beyond it only caches grow. */
 const TABLE = {
-  storeCacheBytes: { share: "records", at: [14, 128, 192, 288, 5984] },
+  storeCacheBytes: { share: "records", at: [14, 128, 192, 260, 5956] },
   orderBytes: { share: "order", at: [4, 32, 48, 64, 512] },
   /** All connections of the HTTP doors, and all inbound ones of the peer port. */
   httpBytesMax: { share: "connections", at: [12, 48, 96, 160, 160] },
@@ -49,8 +49,8 @@ const TABLE = {
   unflushedBytesMax: { share: "writes", at: [2, 16, 32, 64, 64], least: 32 },
   /** Answered writes that wait for further owners. Above it hints are stored at once. */
   hintWaitsBytesMax: { share: "writes", at: [1, 4, 8, 16, 16] },
-  /** Changes on their way to streams. Further ones wait in their outboxes. */
-  streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32] },
+  /** Changes on their way to one shard of a stream. Further ones wait in their outboxes. */
+  streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
   /** Replaced writes, idempotency keys, receipts that registers have dropped, and results too long for a receipt. */
   operationsBytesMax: { share: "retries", at: [2.5, 20, 40, 40, 40] },
   idempotencyBytesMax: { share: "retries", at: [1, 4, 16, 16, 16] },
@@ -64,7 +64,7 @@ const TABLE = {
   watchReadsBytesMax: { share: "watches", at: [1, 4, 8, 16, 16] },
   /** The heap of a worker process, and the values that wait for one. */
   workerHeapBytes: { share: "workers", at: [6, 128, 256, 512, 512], least: 96 },
-  workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 128, 128], least: 64 },
+  workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 96, 96], least: 64 },
 } as const satisfies Record<string, Row>;
 
 /** In bytes. */

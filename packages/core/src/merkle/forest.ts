@@ -61,6 +61,10 @@ export class Forest {
   /** `partitionBits`: the number of partitions is 2 to this power. */
   constructor(readonly partitionBits: number) {}
 
+  get memoryBytes(): number {
+    return [...this.#trees.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+  }
+
   /** Whether the partition has a tree that can be relied on. */
   has(partition: number): boolean {
     return this.#trees.has(partition);

@@ -62,6 +62,10 @@ export class HashTree {
     return this.level < LEVEL_MAX && this.#keys - this.#keysBelow > CROWDED_KEYS * (1 << this.#leafBits);
   }
 
+  get memoryBytes(): number {
+    return [...this.#subtrees.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, this.#leaves.byteLength);
+  }
+
   get hasSubtrees(): boolean {
     return this.#subtrees.size > 0;
   }

@@ -419,6 +419,19 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#intake.count;
   }
 
+  /** The bytes that the core holds of each share of memory, and in hash trees. */
+  memoryUse(): Record<"reads" | "writes" | "retries" | "watches" | "hashTrees", number> {
+    const { heldPages, repairWaits, storage, hints, streams, replica, registers, trees } = this.#parts;
+    const { operations, recent } = replica;
+    return {
+      reads: heldPages.bytes + repairWaits.bytes,
+      writes: this.#intake.writeBytes + storage.pendingBytes + hints.waits.bytes + streams.memoryBytes,
+      retries: operations.memoryBytes + recent.memoryBytes + registers.retryBytes + this.#coordinator.retryBytes,
+      watches: this.#watch.memoryBytes(),
+      hashTrees: trees.forest.memoryBytes,
+    };
+  }
+
   stats(): api.NodeStats {
     const { siblingWarnings, retiredActors } = this.#coordinator;
     return nodeStats(this.#parts, {

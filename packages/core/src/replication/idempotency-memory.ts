@@ -5,6 +5,9 @@
  */
 import { assert } from "../base/assert.js";
 
+/** About what one id takes in memory. */
+export const USE_BYTES = 160;
+
 interface Use {
   readonly check: bigint;
   readonly atMs: number;

@@ -9,6 +9,7 @@
 import { stampMs, type Stamp } from "../base/hlc.js";
 import { partitionOfHigh } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
+import { ampleMemory } from "../base/memory-shares.js";
 import type { KeyState } from "./key-state.js";
 import { decodePast, endOfPast, PAST_BYTES_MAX, type PastOperation } from "./past-operation.js";
 
@@ -17,6 +18,11 @@ const LENGTH_AT = 8;
 const BYTES_AT = 9;
 const SLOT_BYTES = BYTES_AT + PAST_BYTES_MAX;
 const SLOTS_FIRST = 1024;
+
+/** How many operations fit into this memory. Each has two words in the index. */
+export function operationSlotsIn(bytes: number): number {
+  return Math.max(SLOTS_FIRST, 2 ** (31 - Math.clz32(bytes / (SLOT_BYTES + 8))));
+}
 
 export class OperationMemory {
   #slots = new Uint8Array(SLOTS_FIRST * SLOT_BYTES);
@@ -31,7 +37,11 @@ export class OperationMemory {
   #last = 0;
 
   /** `slotsMax`: a power of two, at least 1,024. */
-  constructor(readonly slotsMax: number = limits.operationsRememberedMax) {}
+  constructor(readonly slotsMax: number = operationSlotsIn(ampleMemory.operationsBytesMax)) {}
+
+  get memoryBytes(): number {
+    return this.#slots.length + this.#heads.byteLength + this.#next.byteLength;
+  }
 
   /** From now on the node sees the versions of its keys come and go. A new stamp marks the moment also if its own clock is behind. */
   markComplete(now: Stamp): void {

@@ -21,6 +21,7 @@ import type {
   RiskView,
   StayView,
 } from "@kvorum/core";
+import type { OwnResources } from "../observability/memory-report.js";
 import { problemError } from "./exit.js";
 import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
@@ -179,7 +180,7 @@ export class KvorumApi {
     expect(await this.http.send({ method: "DELETE", path: `/v1/buckets/${bucketSegment(bucket)}` }), 204);
   }
 
-  cluster(): Promise<ClusterView> {
+  cluster(): Promise<ClusterView & OwnResources> {
     return this.json("/v1/cluster");
   }
 

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { formatAddress, type Address } from "../config/address.js";
+import { availableMemory, defaultMemory } from "../config/memory.js";
 import type { ResolvedConfig } from "../config/resolve-config.js";
 import type { NodeConfig } from "../config/node-config.js";
 import { environmentName, settingNames, type SettingName } from "../config/settings.js";
@@ -56,6 +57,7 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
       ...shared,
       ...own,
       zone,
+      memory: shared["memory"] ?? String(defaultMemory(availableMemory(), members.length)),
       seeds: config.seeds.length > 0 ? shared["seeds"] : seedsAmong(peers, place, isFounded).join(","),
       "join-token": tokens[index] ?? tokens[0],
       "new-admin-token": place === 0 ? shared["new-admin-token"] : undefined,

@@ -33,6 +33,7 @@ type Begin = () => void;
 export interface ConnectionLimits {
   readonly httpBytesMax: number;
   readonly httpShareBytesMax: number;
+  readonly httpOverdraftBytesMax: number;
   readonly httpConnectionsMax: number;
   readonly httpHeaderBytesMax: number;
   readonly httpPipelinedMax: number;
@@ -58,7 +59,8 @@ export class Connections {
   constructor(limits: ConnectionLimits, clock: Clock) {
     this.#limits = limits;
     this.#clock = clock;
-    this.#budget = new MemoryBudget(limits.httpBytesMax, limits.httpShareBytesMax);
+    const overdraft = { connections: 1, bytesMax: limits.httpOverdraftBytesMax };
+    this.#budget = new MemoryBudget(limits.httpBytesMax, limits.httpShareBytesMax, overdraft);
   }
 
   /** True when the node is stopping. New requests are then refused. */

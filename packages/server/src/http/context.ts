@@ -1,14 +1,14 @@
 /** What the requests of all doors over HTTP share. */
-import type { Clock, Faults, Log, limits } from "@kvorum/core";
+import type { Clock, Faults, Log } from "@kvorum/core";
 import type { NodeMetrics } from "../observability/metrics/node-metrics.js";
 import type { Connections } from "./connections.js";
 import type { Origins } from "./origins.js";
 import type { ReadRoom } from "./reading.js";
 import type { RequestGroups } from "./request-groups.js";
 import type { Room } from "./room.js";
+import type { HttpLimits } from "./limits.js";
 
-/** The limits of the core's base/limits.ts. A node may have other values. */
-export type HttpLimits = { readonly [Name in keyof typeof limits]: number };
+export type { HttpLimits };
 
 export interface HttpContext {
   readonly clock: Clock;

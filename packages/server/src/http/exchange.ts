@@ -28,13 +28,13 @@ const ANSWER_BYTES_FREE = 32 * 1024;
 
 const NO_ROOM: HttpProblem = {
   code: "overloaded",
-  detail: "too many bytes of answers wait to be read here; try again, or another node",
+  detail: "too many bytes of answers wait to be read here for this node's --memory; try again, or another node",
   effect: "none",
 };
 
 const NO_TURN: HttpProblem = {
   code: "overloaded",
-  detail: "this node works on too many large requests; try again shortly, or ask another node",
+  detail: "this node works on too many large requests for its --memory; try again shortly, or ask another node",
   effect: "none",
 };
 
@@ -167,7 +167,8 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
   /** Counts received bytes of the body as used memory, until the request is answered. */
   received(bytes: number): void {
     if (!this.connection.received(bytes)) {
-      const detail = "too many bytes of requests and answers are in flight here; try again, or another node";
+      const detail =
+        "too many bytes of requests and answers are in flight here for this node's --memory; try again, or another node";
       throw new Refusal("overloaded", detail);
     }
     this.#heldBytes += bytes;

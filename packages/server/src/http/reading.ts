@@ -141,6 +141,6 @@ export class Reading implements Applicant {
 
 export const NO_ROOM_TO_READ = {
   code: "overloaded",
-  detail: "this node holds too many bytes of large reads; try again shortly, or ask another node",
+  detail: "this node holds too many bytes of large reads for its --memory; try again shortly, or ask another node",
   effect: "none",
 } as const;

@@ -5,10 +5,11 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { Faults, limits as defaultLimits, type Clock, type Log } from "@kvorum/core";
+import { Faults, type Clock, type Log } from "@kvorum/core";
 import { answerBrokenRequest } from "./broken-request.js";
 import { Connections } from "./connections.js";
 import type { HttpContext, HttpLimits } from "./context.js";
+import { httpLimits } from "./limits.js";
 import { Origins, type OriginOptions } from "./origins.js";
 import { ReadRoom } from "./reading.js";
 import type { Answer, HttpProblem } from "./refusal.js";
@@ -53,7 +54,7 @@ export class HttpServer {
 
   constructor(options: HttpServerOptions) {
     const { clock, metrics, log = () => {}, faults = new Faults(log, clock, "http"), logsRequests = false } = options;
-    const limits = { ...defaultLimits, ...options.limits };
+    const limits = { ...httpLimits(), ...options.limits };
     const connections = new Connections(limits, clock);
     const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
     const groups = new RequestGroups();
@@ -61,6 +62,11 @@ export class HttpServer {
     const bodies = new Room(limits.httpBodiesBytesMax, clock, options.isWorking);
     this.context = { clock, metrics, limits, connections, reads, bodies, groups, origins, log, faults, logsRequests };
     this.#secure = options.secure;
+  }
+
+  /** The bytes that it holds of each share of memory. Bodies count with their connections. */
+  memoryUse(): Record<"connections" | "reads", number> {
+    return { connections: this.context.connections.bytes, reads: this.context.reads.bytes };
   }
 
   /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */

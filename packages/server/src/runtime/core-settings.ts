@@ -1,17 +1,19 @@
 /** Turns a node's configuration into the settings that the core takes. */
-import { limits, Starter } from "@kvorum/core";
+import { limits, Starter, type MemoryLimits } from "@kvorum/core";
 import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
-export function settingsOf(config: RunConfig): ConstructorParameters<typeof Starter>[0]["settings"] {
+export function settingsOf(
+  config: RunConfig,
+  memory: MemoryLimits,
+): ConstructorParameters<typeof Starter>[0]["settings"] {
   return {
+    ...memory,
     zone: config.zone,
     changesZone: config.changesZone === true,
     weight: 1,
     fastPath: true,
-    watchBufferBytes: limits.watchBufferBytes,
     receiptsMax: limits.receiptsMax,
-    archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
     seeds: config.seeds.map(formatAddress),
     gossipIntervalMs: config.gossipIntervalMs,
     siblingsMax: config.siblingsMax,

@@ -14,6 +14,7 @@ import {
   Starter,
   type Access,
   type Log,
+  type MemoryPlan,
   type Node,
   type Primitives,
   type StartOptions,
@@ -23,6 +24,7 @@ import { ConfigError } from "../config/config-error.js";
 import { formatAddress, type Address } from "../config/address.js";
 import { isExposed } from "../config/exposure.js";
 import { availableMemory, checkMemory, defaultMemory } from "../config/memory.js";
+import { formatSize } from "../config/size.js";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { goneText, watchFolder } from "../data-folder/gone.js";
@@ -33,9 +35,12 @@ import { BulkItems } from "../doors/dynamodb/bulk-items.js";
 import { createDynamoDoor, servedOf } from "../doors/dynamodb/door.js";
 import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
 import type { Tables } from "../doors/rest/exchange.js";
+import { httpLimits } from "../http/limits.js";
 import { HttpServer, type HttpDoor } from "../http/server.js";
+import { memoryOfStore, memoryReport, storeReport, type MemoryReport } from "../observability/memory-report.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../observability/metrics/disk-metrics.js";
+import { addMemoryMetrics } from "../observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../observability/metrics/node-metrics.js";
 import { addPeerMetrics } from "../observability/metrics/peer-metrics.js";
 import { RequestMeter } from "../observability/metrics/request-meter.js";
@@ -55,6 +60,7 @@ import { Certificates } from "../tls/certificates.js";
 import { Obstacles } from "../transport/obstacles.js";
 import { secureServer } from "../tls/secure-server.js";
 import { TcpNetwork } from "../transport/tcp-network.js";
+import { transportMemory } from "../transport/tcp-options.js";
 import { version } from "../version.js";
 import { hasPacedWork } from "../pacing.js";
 import { workerProgram } from "../workers/program.js";
@@ -95,7 +101,8 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
     const primitives = { ...(await createPrimitives()), mergeText };
     const { storage, stats, snapshot } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path) : undefined;
-    return await startOn(config, folder, primitives, { storage, stats, snapshot, snapshots, certificates }, log);
+    const parts = { storage, stats, snapshot, snapshots, certificates, memory, availableBytes: available.bytes };
+    return await startOn(config, folder, primitives, parts, log);
   } catch (error) {
     await folder.release();
     throw error;
@@ -107,6 +114,8 @@ function asStorageError(error: unknown): never {
 }
 
 interface Opened extends OpenedStorage {
+  readonly memory: MemoryPlan;
+  readonly availableBytes: number;
   readonly snapshots: FolderSnapshots | undefined;
   readonly certificates: Certificates | undefined;
 }
@@ -115,7 +124,7 @@ async function startOn(
   config: RunConfig,
   folder: DataFolder,
   plainPrimitives: Primitives,
-  { storage, stats, snapshot, snapshots, certificates }: Opened,
+  { storage, stats, snapshot, snapshots, certificates, memory, availableBytes }: Opened,
   plainLog: Log,
 ): Promise<NodeInProcess> {
   const slowRequests = new SlowRequests(systemClock);
@@ -125,6 +134,7 @@ async function startOn(
     void faults.report("request-failed", "request failed", { op, why: error instanceof Error ? error.stack : error });
   const workers = createWorkers({
     program: workerProgram,
+    memory: memory.limits,
     primitives: { ...plainPrimitives, onMistake },
     clock: systemClock,
     log,
@@ -140,7 +150,10 @@ async function startOn(
     clusterId: () => starter.clusterId(),
     httpAddress: () => httpAddress,
     ...{ log, faults },
-    limits: { clientFrameBytesMax: Math.max(limits.clientFrameBytesMax, 2 * config.valueBytesMax) },
+    limits: {
+      ...transportMemory(memory.limits),
+      clientFrameBytesMax: Math.max(limits.clientFrameBytesMax, 2 * config.valueBytesMax),
+    },
     handler: {
       admit: (hello, certified, own) => starter.admit(hello, certified, own),
       doubt: (hello, own) => starter.doubt(hello, own),
@@ -154,7 +167,7 @@ async function startOn(
   });
   const metrics = new NodeMetrics(() => (node as Node).stats(), true, stats);
   addDiskMetrics(metrics.registry, folder.path);
-  if (config.listen !== undefined) addPeerMetrics(metrics.registry, () => tcp.stats);
+  if (config.listen !== undefined) addPeerMetrics(metrics.registry, () => tcp.stats, memory.limits.peerBytesMax);
   if (certificates !== undefined) addCertificateMetrics(metrics.registry, () => certificates.report.endsAt);
   const meter = new RequestMeter(metrics, primitives.text, systemClock);
   const network = config.listen === undefined ? noNetwork : tcp;
@@ -165,7 +178,7 @@ async function startOn(
     fatal.send(new StorageError(detail));
   };
   const folderWatch = watchFolder(folder, onGone);
-  const usage = watchUsage(folder.path, stats && (() => stats().diskBytes));
+  const usage = watchUsage(folder.path, stats && (() => storeReport(stats()).diskBytes));
   const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
   const catalogue = new Catalogue();
   const { dynamodbProvided: provided = [] } = config;
@@ -184,7 +197,7 @@ async function startOn(
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,
     replicas: config.replicas,
-    settings: settingsOf(config),
+    settings: settingsOf(config, memory.limits),
     access: {
       ...{ isWanted: config.auth, joinToken: config.joinToken, memberKey },
       keepMemberKey: (key, done) => {
@@ -219,7 +232,11 @@ async function startOn(
       corsOrigins: config.corsOrigins,
       isCertified: (host) => certificates?.isFor(host) === true,
     },
-    limits: { valueBytesMax: config.valueBytesMax, requestTimeoutMs: config.requestTimeoutMs },
+    limits: {
+      ...httpLimits(memory.limits),
+      valueBytesMax: config.valueBytesMax,
+      requestTimeoutMs: config.requestTimeoutMs,
+    },
   });
   let rest: RestDoor | undefined;
   let node: Node | undefined;
@@ -268,8 +285,17 @@ async function startOn(
     const served = servedOf({ ...doors, catalogue, registry, provided }, systemClock, config.dynamodbAccount);
     const stated = { provided, account: config.dynamodb && served.account };
     const tables: Tables = { catalogue, stated, open: (...asked) => new BulkItems(served, ...asked) };
+    const memoryNow = (): MemoryReport =>
+      memoryReport(memory, availableBytes, [
+        first.node.memoryUse(),
+        server.memoryUse(),
+        stats === undefined ? {} : memoryOfStore(stats()),
+        { connections: tcp.memoryBytes, workers: workers.memoryBytes() },
+      ]);
+    addMemoryMetrics(metrics.registry, memoryNow);
     rest = createRestDoor(server.context, {
       ...{ ...doors, metrics, tables, snapshots, slowRequests, usage: usage.now },
+      resources: () => ({ memory: memoryNow(), store: stats && storeReport(stats()) }),
       certificate: certificates && (() => certificates.report),
     });
     const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
@@ -291,7 +317,7 @@ async function startOn(
     const refused = await Promise.race([believed(first.node), fatal.received]);
     if (refused instanceof Error) throw refused;
     isStarted = true;
-    log("info", "started", { version, ...whereabouts, data: folder.path });
+    log("info", "started", { version, ...whereabouts, data: folder.path, memory: formatSize(memory.budgetBytes) });
     return {
       ...{ httpAddress: addressText(http), peerAddress: addressText(peer), api: meter.api(node), access, primitives },
       dynamodbAddress: dynamodb && formatAddress(dynamodb),

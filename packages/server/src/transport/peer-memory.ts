@@ -7,13 +7,18 @@ import { MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
 
 /** The memory of an open connection on which nothing waits. */
 const CONNECTION_BYTES = 16 * 1024;
+/** What one address may hold while others need memory. */
+const ADDRESS_SHARE = 3 / 4;
+/** A frame cannot be refused alone: its connection closes, with all requests on it. So several may exceed a small limit. */
+const OVERDRAWN_MAX = 16;
 
 export class PeerMemory {
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;
 
-  constructor(bytesMax: number, shareBytesMax: number, clock: Clock) {
-    this.#budget = new MemoryBudget(bytesMax, shareBytesMax);
+  constructor(bytesMax: number, overdraftBytesMax: number, clock: Clock) {
+    const overdraft = { connections: OVERDRAWN_MAX, bytesMax: overdraftBytesMax };
+    this.#budget = new MemoryBudget(bytesMax, bytesMax * ADDRESS_SHARE, overdraft);
     this.#clock = clock;
   }
 

@@ -26,6 +26,7 @@ import {
 import {
   allMessages,
   Faults,
+  ampleMemory,
   limits as defaultLimits,
   Session,
   ThrottledLog,
@@ -80,9 +81,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   constructor(options: TcpNetworkOptions) {
     this.#options = options;
-    this.#limits = { ...defaultLimits, ...options.limits };
+    this.#limits = { ...defaultLimits, ...ampleMemory, ...options.limits };
     this.#clock = options.clock ?? systemClock;
-    this.#memory = new PeerMemory(this.#limits.peerBytesMax, this.#limits.peerShareBytesMax, this.#clock);
+    this.#memory = new PeerMemory(this.#limits.peerBytesMax, this.#limits.peerOverdraftBytesMax ?? 0, this.#clock);
     const { log = () => {} } = options;
     this.#log = new ThrottledLog(log, () => this.#clock.monotonicMs());
     this.#faults = options.faults ?? new Faults(log, this.#clock, "peer");
@@ -166,6 +167,13 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   obstacleAt(address: Address): string | undefined {
     return this.#obstacles.at(address);
+  }
+
+  /** What inbound connections hold, and what waits to be sent to members. */
+  get memoryBytes(): number {
+    let bytes = this.#memory.bytes;
+    for (const { pipe } of this.#sessions.keys()) if (pipe.memory === undefined) bytes += pipe.queuedBytes;
+    return bytes;
   }
 
   get stats(): TcpStats {

@@ -1,6 +1,7 @@
 /** The options and statistics of the TCP network. */
 import type { SecureContext } from "node:tls";
-import type { Address, Clock, Faults, Hello, limits, Log, NetworkHandler, TextCodec } from "@kvorum/core";
+import { ampleMemory, limits } from "@kvorum/core";
+import type { Address, Clock, Faults, Hello, Log, MemoryLimits, NetworkHandler, TextCodec } from "@kvorum/core";
 import type { TlsForServer } from "../tls/secure-server.js";
 
 export type TransportLimits = Pick<
@@ -11,8 +12,6 @@ export type TransportLimits = Pick<
   | "clientFrameBytesMax"
   | "replyQueueBytesPause"
   | "replyQueueBytesMax"
-  | "peerBytesMax"
-  | "peerShareBytesMax"
   | "peerConnectionsMax"
   | "dialTimeoutMs"
   | "helloTimeoutMs"
@@ -21,7 +20,17 @@ export type TransportLimits = Pick<
   | "lingerMs"
   | "redialMinMs"
   | "redialMaxMs"
->;
+> & {
+  /** What all inbound connections may hold, and what while large frames exceed that. */
+  readonly peerBytesMax: number;
+  readonly peerOverdraftBytesMax?: number;
+};
+
+/** The limits that follow from a node's budget of memory. */
+export function transportMemory({ peerBytesMax, peerQueueBytesMax }: MemoryLimits): Partial<TransportLimits> {
+  const replyQueueBytesPause = Math.min(limits.replyQueueBytesPause, peerBytesMax / 4);
+  return { peerBytesMax, peerQueueBytesMax, replyQueueBytesPause, peerOverdraftBytesMax: ampleMemory.peerBytesMax };
+}
 
 /** The certificates of this node, and of the authority that it trusts. */
 export interface PeerTls extends TlsForServer {

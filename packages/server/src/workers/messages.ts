@@ -12,5 +12,5 @@ export interface Order {
 /** The first message has the release, which is another one than the node's if its package was replaced meanwhile. */
 export type Report =
   | { readonly version: string }
-  | { readonly outcome: Outcome<unknown> }
+  | { readonly outcome: Outcome<unknown>; readonly residentBytes: number }
   | { readonly name: string; readonly mistake: unknown };

@@ -3,11 +3,13 @@
  * one over many large items would otherwise begin its work again and again, and never end.
  */
 import { createHash, randomInt } from "node:crypto";
+import { getHeapStatistics } from "node:v8";
 import type { APPLY_WRITE } from "../dynamodb/items/write-function.js";
 
 type Applying = typeof APPLY_WRITE;
 
-const KEPT_BYTES_MAX = 128 * 1024 * 1024;
+/** Of the heap that the node has given this process. */
+const KEPT_SHARE = 1 / 4;
 /** A few transactions. */
 const KEPT_MAX = 256;
 
@@ -27,8 +29,9 @@ export function rememberingRepeats(applying: Applying): Applying {
       ? (outcome.value.bytes?.length ?? 0) + outcome.value.result.length
       : 2 * outcome.failure.detail.length;
     kept.push({ digest, bytes, outcome });
+    const bytesMax = getHeapStatistics().heap_size_limit * KEPT_SHARE;
     // Attempts come in the same order, so dropping the oldest would always drop the one that is needed next.
-    while (kept.length > KEPT_MAX || kept.reduce((sum, each) => sum + each.bytes, 0) > KEPT_BYTES_MAX)
+    while (kept.length > KEPT_MAX || kept.reduce((sum, each) => sum + each.bytes, 0) > bytesMax)
       kept.splice(randomInt(kept.length), 1);
     return outcome;
   };

@@ -23,7 +23,8 @@ void createPrimitives().then((plain) => {
   const primitives = { ...plain, mergeText, onMistake: (name: string, mistake: unknown) => report({ name, mistake }) };
   process.on("message", ({ name, input }: Order) => {
     const computation = computations.find((each) => each.name === name) as Computation<unknown, unknown>;
-    report({ outcome: computedHere(primitives, computation, revived(input)) });
+    const outcome = computedHere(primitives, computation, revived(input));
+    report({ outcome, residentBytes: process.memoryUsage.rss() });
   });
   report({ version });
 });

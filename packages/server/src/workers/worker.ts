@@ -4,8 +4,8 @@
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
-import { computedHere, fail, limits, NOT_COMPUTED } from "@kvorum/core";
-import type { Clock, Computation, Log, Offload, Outcome, Primitives } from "@kvorum/core";
+import { ampleMemory, computedHere, fail, limits, NOT_COMPUTED } from "@kvorum/core";
+import type { Clock, Computation, Log, MemoryLimits, Offload, Outcome, Primitives } from "@kvorum/core";
 import { paced } from "../pacing.js";
 import { version } from "../version.js";
 import { writeComputations } from "./computations.js";
@@ -16,6 +16,7 @@ export interface WorkerOptions {
   readonly primitives: Primitives;
   readonly clock: Clock;
   readonly log: Log;
+  readonly memory: Pick<MemoryLimits, "workerHeapBytes" | "workerQueueBytesMax">;
 }
 
 interface Task {
@@ -30,20 +31,38 @@ interface Task {
 const GRACE_MS = 1_000;
 /** Many siblings weigh far more than their memory. */
 const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
-const HEAP_MB = limits.workerHeapBytes / 2 ** 20;
 const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 
-/** Patches and updates of items have a worker of their own: their keys wait for them, and must not wait for a long view of a conflict. */
-export function createWorkers(options: WorkerOptions): { readonly offload: Offload; close(): void } {
-  const [patches, others] = [new Worker(options), new Worker(options)];
+export interface Workers {
+  readonly offload: Offload;
+  /** The resident memory of the processes after their last work, and the values that wait. */
+  memoryBytes(): number;
+  close(): void;
+}
+
+/**
+ * Keys wait for their patches and updates, so these never wait for other work, such as a long view of a conflict. The
+ * second process starts only when both kinds of work meet.
+ */
+export function createWorkers(options: WorkerOptions): Workers {
+  const both = [new Worker(options), new Worker(options)] as const;
   return {
-    offload: (computation, input, done) =>
-      (writeComputations.includes(computation) ? patches : others).run(computation, input, done as Task["done"]),
-    close: () => [patches, others].forEach((each) => each.close()),
+    offload: (computation, input, done) => {
+      const kind = kindOf(computation);
+      const worker = both.find((each) => each.busyWith === kind) ?? both[both[0].busyWith === undefined ? 0 : 1];
+      return worker.run(computation, input, done as Task["done"]);
+    },
+    memoryBytes: () => both[0].memoryBytes + both[1].memoryBytes,
+    close: () => both.forEach((each) => each.close()),
   };
 }
 
+function kindOf(computation: Task["computation"]): "writes" | "others" {
+  return writeComputations.includes(computation) ? "writes" : "others";
+}
+
 class Worker {
+  #residentBytes = 0;
   readonly #waiting = new Set<Task>();
   #waitingWeight = 0;
   #running: Task | undefined;
@@ -56,9 +75,22 @@ class Worker {
 
   constructor(private readonly options: WorkerOptions) {}
 
+  get busyWith(): ReturnType<typeof kindOf> | undefined {
+    const [task = this.#running] = this.#waiting;
+    return task && kindOf(task.computation);
+  }
+
+  get memoryBytes(): number {
+    return this.#residentBytes + this.#waitingWeight;
+  }
+
+  get #heapMiB(): number {
+    return Math.floor(this.options.memory.workerHeapBytes / 2 ** 20);
+  }
+
   run(computation: Task["computation"], input: unknown, done: Task["done"]): () => void {
     const task = { computation, input, done, weight: Math.min(computation.weightOf(input), TASK_WEIGHT_MAX) };
-    if (this.#isClosed || this.#waitingWeight > limits.workerQueueBytesMax) answer(task, GIVEN_UP);
+    if (this.#isClosed || this.#waitingWeight > this.options.memory.workerQueueBytesMax) answer(task, GIVEN_UP);
     else {
       this.#waiting.add(task);
       this.#waitingWeight += task.weight;
@@ -105,7 +137,7 @@ class Worker {
       if (!existsSync(program)) throw new Error(`${program.href} is missing`);
       // Without the flags and the environment of the program, it neither loads the modules that these name nor gets tokens.
       const child = fork(program, [WORKER_ARGUMENT], {
-        execArgv: [`--max-old-space-size=${HEAP_MB}`],
+        execArgv: [`--max-old-space-size=${this.#heapMiB}`],
         env: { LD_LIBRARY_PATH: process.env["LD_LIBRARY_PATH"] },
         serialization: "advanced",
         stdio: ["ignore", "ignore", "ignore", "ipc"],
@@ -124,7 +156,10 @@ class Worker {
   }
 
   #take(report: Report): void {
-    if ("outcome" in report) return this.#finish(report.outcome);
+    if ("outcome" in report) {
+      this.#residentBytes = report.residentBytes;
+      return this.#finish(report.outcome);
+    }
     if ("mistake" in report) return this.options.primitives.onMistake?.(report.name, report.mistake);
     if (report.version !== version) return this.#lost(`its file is of release ${report.version}`);
     this.#isReady = true;
@@ -138,8 +173,10 @@ class Worker {
       log("warn", "no worker process starts, so large patches and merges delay other requests", { why });
       this.#startsFromMs = clock.monotonicMs() + limits.workerIdleMs;
     }
+    const isSmall = this.options.memory.workerHeapBytes < ampleMemory.workerHeapBytes;
+    const heap = isSmall ? `the ${this.#heapMiB} MB that this node's --memory allows` : `${this.#heapMiB} MB`;
     // V8 ends a process with one of these when its heap is full.
-    this.#end(why === "SIGABRT" || why === "SIGTRAP" ? this.#tooLarge(`${HEAP_MB} MB`) : GIVEN_UP);
+    this.#end(why === "SIGABRT" || why === "SIGTRAP" ? this.#tooLarge(heap) : GIVEN_UP);
   }
 
   #tooLarge(limit: string): Outcome<never> {
@@ -152,6 +189,7 @@ class Worker {
     if (this.#child?.pid !== undefined) this.#child.kill("SIGKILL");
     this.#child = undefined;
     this.#isReady = false;
+    this.#residentBytes = 0;
     this.#finish(outcome);
   }
 

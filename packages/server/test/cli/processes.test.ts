@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { availableMemory, defaultMemory } from "../../src/config/memory.js";
 import { CliProcess } from "./run-cli.js";
 
 const TOKENS = ["a", "b"].map((letter) => `kvorum_${letter.repeat(52)}`);
@@ -78,6 +79,7 @@ test("each member has its own name, folder, ports and token, and all have one zo
   const [first, second] = [told("a-1"), told("a-2")];
   expect(first.settings).toEqual({
     KVORUM_NAME: "a-1",
+    KVORUM_MEMORY: String(defaultMemory(availableMemory(), 2)),
     KVORUM_DATA: join(home, "data", "a-1"),
     KVORUM_HTTP: "127.0.0.1:7400",
     KVORUM_LISTEN: "127.0.0.1:7401",

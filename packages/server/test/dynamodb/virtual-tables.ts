@@ -1,5 +1,5 @@
 /** Tables on whole nodes in virtual time. */
-import { limits, tableBucket, type Clock, type Outcome } from "@kvorum/core";
+import { ampleMemory, tableBucket, type Clock, type Outcome } from "@kvorum/core";
 import { TestCluster } from "../../../core/test/node/cluster.js";
 import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import type { Table } from "../../src/dynamodb/table.js";
@@ -41,7 +41,7 @@ export class VirtualTables {
       wallMs: () => 1_700_000_000_000 + timeline.nowMs,
       after: (delayMs, run) => timeline.after(delayMs, run),
     };
-    this.reads = new ReadRoom(limits.httpReadsBytesMax, this.clock);
+    this.reads = new ReadRoom(ampleMemory.httpReadsBytesMax, this.clock);
   }
 
   /** Gives a member's door, streams and indexes a catalogue of its own, until it is restarted. */

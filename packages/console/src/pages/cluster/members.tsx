@@ -14,6 +14,8 @@ interface Usage {
   readonly disk: { readonly size: number; readonly free: number } | null;
   /** 1 is one whole core. */
   readonly processor: number | null;
+  /** Members of 0.2.0 do not tell. */
+  readonly memory?: { readonly residentBytes: number };
 }
 
 export interface UsageDocument {
@@ -43,6 +45,7 @@ export function Members({ of: { members }, usage, traffic }: Props) {
             <th>Disk</th>
             <th class="num">Requests/s</th>
             <th class="num">Processor</th>
+            <th class="num">Memory</th>
             <th class="num">Kept for others</th>
             <th class="num">Uptime</th>
             <th>Version</th>
@@ -84,6 +87,7 @@ function Row(props: {
       <td>{usage?.disk ? <Disk name={name} {...usage.disk} /> : "–"}</td>
       <td class="num">{known(reads, (rate) => figure(rate + (traffic?.writes.at(-1) ?? 0)))}</td>
       <td class="num">{known(usage?.processor, (share) => `${Math.round(100 * share)} %`)}</td>
+      <td class="num">{known(usage?.memory?.residentBytes, bytes)}</td>
       <td class="num">{status === "down" ? "–" : number(hints)}</td>
       <td class="num">{known(usage?.upMs, duration)}</td>
       <td>{version ?? "–"}</td>

@@ -1,5 +1,6 @@
 /** The settings of a node, in the units that the core uses. */
 import { limits } from "../../base/limits.js";
+import { ampleMemory, type MemoryLimits } from "../../base/memory-shares.js";
 
 /** The addresses (`host:port`) at which others reach a node. They may differ from those on which it listens. */
 export interface AdvertisedAddresses {
@@ -12,7 +13,7 @@ export interface AdvertisedAddresses {
   readonly version?: string;
 }
 
-export interface NodeSettings {
+export interface NodeSettings extends MemoryLimits {
   readonly zone: string;
   /** Move this member to `zone` if it has joined in another. */
   readonly changesZone?: boolean;
@@ -48,16 +49,14 @@ export interface NodeSettings {
   readonly lwwHistoryMs: number;
   /** The memory for the sorted keys of collections. */
   readonly orderCacheBytesMax: number;
-  /** How many receipts a register's state has, and how many bytes of dropped ones the node remembers. Only tests lower them. */
+  /** How many receipts a register's state has. Only tests lower it. */
   readonly receiptsMax: number;
-  readonly archivedReceiptBytesMax: number;
-  /** The memory for changes of watched buckets. Only tests lower it. */
-  readonly watchBufferBytes: number;
   /** Off only in tests, which show that both paths give the same results (decision 36). */
   readonly fastPath: boolean;
 }
 
 export const defaultSettings: NodeSettings = {
+  ...ampleMemory,
   zone: "default",
   weight: 1,
   seeds: [],
@@ -78,7 +77,5 @@ export const defaultSettings: NodeSettings = {
   lwwHistoryMs: limits.lwwHistoryMs,
   orderCacheBytesMax: limits.orderCacheBytesMax,
   receiptsMax: limits.receiptsMax,
-  archivedReceiptBytesMax: limits.archivedReceiptBytesMax,
-  watchBufferBytes: limits.watchBufferBytes,
   fastPath: true,
 };

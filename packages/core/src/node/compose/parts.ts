@@ -3,6 +3,7 @@ import { hasFastPath } from "../api/injected-bugs.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import { Forest } from "../../merkle/forest.js";
+import { OperationMemory, operationSlotsIn } from "../../versions/operation-memory.js";
 import type { Network } from "../../ports/network.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -54,6 +55,7 @@ import { Replica } from "../replica/replica.js";
 import { States } from "../replica/states.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import { ReadRepair } from "../requests/read-repair.js";
+import { RepairWaits } from "../rpc/repair-waits.js";
 import { Budget } from "../rpc/budget.js";
 import { Calls } from "../rpc/calls.js";
 import { Deadlines } from "../rpc/deadlines.js";
@@ -147,6 +149,9 @@ export class NodeParts {
   readonly rebalancing: Rebalancing;
   readonly departure: Departure;
   readonly readRepair: ReadRepair;
+  readonly repairWaits: RepairWaits;
+  /** The memory of all pages that are being collected. */
+  readonly heldPages = { bytes: 0 };
   readonly #onFatal: NodeOptions["onFatal"];
   /** Whether a flush has failed. The store then accepts no more writes. */
   failed = false;
@@ -220,7 +225,8 @@ export class NodeParts {
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
-    this.states = new States(primitives, identity.secret);
+    const operations = new OperationMemory(operationSlotsIn(settings.operationsBytesMax));
+    this.states = new States(primitives, identity.secret, operations);
     this.deleted = new DeletedBuckets(this.states, buckets);
     this.stats = new PartitionStats(primitives, this.deleted.unswept);
     this.trees = new TreeKeeper({
@@ -237,6 +243,7 @@ export class NodeParts {
     const entries = new EntryWriter(states, builds, injectedBugs);
     this.replica = new Replica({
       hasFastPath: hasFastPath(environment),
+      recentStatesBytesMax: settings.recentStatesBytesMax,
       primitives,
       storage,
       states,
@@ -385,6 +392,7 @@ export class NodeParts {
     });
 
     // requests
+    this.repairWaits = new RepairWaits(settings.readRepairBytesMax);
     this.readRepair = new ReadRepair({ self, peers, placements, replica, states, notes: notes.copies });
   }
 

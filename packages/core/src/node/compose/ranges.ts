@@ -67,7 +67,7 @@ export function composeRanges(
     intake,
     coordinator,
     readAlone,
-    held: { bytes: 0 },
+    held: parts.heldPages,
     service,
     own,
     indexesOf,

@@ -1,13 +1,11 @@
 /** Creates the parts of a node that serve clients, and gives each what requests/collaborators.ts lists for it. */
 import type { Outcome } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
 import type { PutParts, ReadParts } from "../requests/collaborators.js";
 import { Coordinator } from "../requests/coordinator.js";
 import { Intake } from "../requests/intake.js";
 import { KeyLister } from "../requests/key-lister.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
-import { RepairWaits } from "../rpc/repair-waits.js";
 import { OwnersAtRest } from "../fast-path/owners-at-rest.js";
 import { FastWrites } from "../fast-path/fast-writes.js";
 import { sharedStores } from "../fast-path/shared-stores.js";
@@ -142,8 +140,7 @@ function driversOf(
 ): { readonly reading: ReadParts; readonly putting: PutParts } {
   const { self, identity, settings, clock, injectedBugs } = parts.environment;
   const { deadlines, epochs, peers, membership, placements, fence, buckets } = parts;
-  const { replica, states, hints, readRepair } = parts;
-  const repairWaits = new RepairWaits(limits.readRepairBytesMax);
+  const { replica, states, hints, readRepair, repairWaits } = parts;
   const calling = { clock, peers, placements, fence };
   return {
     reading: {

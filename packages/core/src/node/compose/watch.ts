@@ -13,6 +13,7 @@ import type { RequestParts } from "./requests.js";
 export interface WatchParts {
   readonly watches: Watches;
   readonly stats: () => WatchStats;
+  readonly memoryBytes: () => number;
 }
 
 export function composeWatch(parts: NodeParts, requests: RequestParts): WatchParts {
@@ -20,7 +21,7 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
   const { changes, catchUp } = parts;
   const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
   const moments = new Moments();
-  const memory = new LogMemory(2 * environment.settings.watchBufferBytes);
+  const memory = new LogMemory(environment.settings.watchMirrorBytes);
   const reading = { environment, peers, membership, placements, buckets, states, deleted, registers, ...requests };
   const reads = new SharedReads({ environment, moments, stats, reader: new KeyReader(reading) });
   const ask: MirrorOptions["ask"] = (member, question, done) => {
@@ -46,6 +47,7 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
   });
   return {
     watches,
+    memoryBytes: () => memory.bytes + changes.memory.bytes + reads.memoryBytes,
     stats: () => ({ ...stats, watchers: watches.waiting, bufferBytes: memory.bytes + changes.memory.bytes }),
   };
 }

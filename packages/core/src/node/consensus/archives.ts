@@ -49,6 +49,10 @@ export class Archives {
     this.#options = options;
   }
 
+  get memoryBytes(): number {
+    return this.#bytes;
+  }
+
   /** The key's archive, if it leads to this state. */
   of({ hash }: KeyId, register: Register): Archive | undefined {
     if (register.dropped === undefined) return undefined;

@@ -3,7 +3,6 @@
  * the newest in memory. So a retry gets its first attempt's result, also when the proposer has died (decision 76).
  */
 import type { KeyId } from "../../base/key-id.js";
-import { limits } from "../../base/limits.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { LongResult, AskResult, ResultSaid } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
@@ -27,17 +26,23 @@ export class LongResults {
   #newer = new Map<string, Uint8Array>();
   #older = new Map<string, Uint8Array>();
   #newerBytes = 0;
+  #olderBytes = 0;
 
   constructor(options: LongResultsOptions) {
     this.#options = options;
+  }
+
+  get memoryBytes(): number {
+    return this.#newerBytes + this.#olderBytes;
   }
 
   /** The proposal need not be chosen: a ballot names one operation, and only a chosen receipt leads to it. */
   keep(key: KeyId, results: readonly LongResult[]): void {
     for (const { ballot, result } of results) {
       this.#newerBytes += ENTRY_BYTES + result.length;
-      if (this.#newerBytes > limits.longResultBytesMax / 2) {
+      if (this.#newerBytes > this.#options.environment.settings.longResultBytesMax / 2) {
         [this.#older, this.#newer] = [this.#newer, new Map()];
+        this.#olderBytes = this.#newerBytes - ENTRY_BYTES - result.length;
         this.#newerBytes = ENTRY_BYTES + result.length;
       }
       this.#newer.set(nameOf(key, ballot), new Uint8Array(result));

@@ -117,6 +117,11 @@ export class Registers implements RegisterAccess {
     for (const each of clientFunctions) this.define(each);
   }
 
+  /** The memory of receipts and results that are kept for retries. */
+  get retryBytes(): number {
+    return this.#archives.memoryBytes + this.longResults.memoryBytes;
+  }
+
   define<Argument>(registerFunction: RegisterFunction<Argument>): void {
     this.#parts.forwarding.define(registerFunction);
   }

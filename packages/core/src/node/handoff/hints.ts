@@ -40,7 +40,7 @@ export class Hints {
    * Limits the memory of writes that are answered but still wait for owners, to store hints for those that do not
    * reply.
    */
-  readonly waits = new RepairWaits(limits.hintWaitsBytesMax);
+  readonly waits: RepairWaits;
   /** How many hints were refused because there was no space for them. */
   refused = 0;
   readonly #options: HintsOptions;
@@ -54,6 +54,7 @@ export class Hints {
 
   constructor(options: HintsOptions) {
     this.#options = options;
+    this.waits = new RepairWaits(options.environment.settings.hintWaitsBytesMax);
     this.queue = new HintQueue({ hintsMax: limits.hintsMax, bytesMax: limits.hintBytesMax }, options.epochs);
     this.queue.restore(options.found);
     this.#startedAtMs = options.environment.clock.monotonicMs();

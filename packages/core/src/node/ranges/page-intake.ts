@@ -29,7 +29,7 @@ type Query = PageQuery & { readonly segment?: Segment | undefined };
 
 const TOO_MANY_PAGES = fail(
   "overloaded",
-  "this node holds too many bytes of pages; try again shortly, or ask another node",
+  "this node holds too many bytes of pages for its --memory; try again shortly, or ask another node",
   "none",
   { retryAfterMs: limits.writeRetryMs },
 );
@@ -47,7 +47,7 @@ export function takePage(
   // A node that has just started knows the bucket's kind only when the intake lets the request pass.
   intake.takeTimed(timeoutMs, reply, (leftMs, answer) => {
     const refuse = (detail: string): void => answer(fail("bad-parameter", detail));
-    if (held.bytes > limits.pagesBytesMax) return answer(TOO_MANY_PAGES);
+    if (held.bytes > environment.settings.pagesBytesMax) return answer(TOO_MANY_PAGES);
     const kind = buckets.kindOf(query.bucket);
     const wrongR = isConsistentKind(kind) ? quorumProblem("r", query.r) : undefined;
     if (wrongR !== undefined) return refuse(wrongR);

@@ -152,7 +152,12 @@ export class PageRead {
     const isEnd = isEmpty(this.span);
     const isLate = this.#hasAdvanced && this.leftMs < order.timeoutMs / 2;
     if (order.hangup?.hasHappened === true) this.answer(CLIENT_GONE);
-    else if (isEnd || isLate || this.#isFull || (this.#hasAdvanced && parts.held.bytes > limits.pagesBytesMax))
+    else if (
+      isEnd ||
+      isLate ||
+      this.#isFull ||
+      (this.#hasAdvanced && parts.held.bytes > parts.environment.settings.pagesBytesMax)
+    )
       this.answer(ok({ items: this.#items, cursor: isEnd ? null : cursorOf(this.span, order.head) }));
     return this.#isOver;
   }

@@ -4,6 +4,7 @@
  */
 import { low32 } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
+import { ampleMemory } from "../../base/memory-shares.js";
 import { stateLayout } from "../../versions/state-codec.js";
 
 /** An entry has its key's tag, its state's length and the place of the slot's entry before it, and then the state. */
@@ -24,11 +25,17 @@ export class RecentStates {
   #newest = new Float64Array();
   #end = 1;
 
+  constructor(readonly bytesMax = ampleMemory.recentStatesBytesMax) {}
+
+  get memoryBytes(): number {
+    return this.#ring.length;
+  }
+
   /** Keys whose writes have no records cost one comparison. */
   replaced(hash: bigint, before: Uint8Array, after: Uint8Array): void {
     if (after[0] !== stateLayout.FORMAT.EXTENDED || before.length > limits.recordedReadBytesMax) return;
     const place = this.#take(HEADER_BYTES + before.length);
-    const at = place % limits.recentStatesBytesMax;
+    const at = place % this.bytesMax;
     const tag = low32(hash);
     this.#view.setUint32(at + TAG_AT, tag);
     this.#view.setUint32(at + LENGTH_AT, before.length);
@@ -43,9 +50,9 @@ export class RecentStates {
    */
   *of(hash: bigint): Iterable<Uint8Array> {
     const tag = low32(hash);
-    const oldest = Math.max(1, this.#end - limits.recentStatesBytesMax);
+    const oldest = Math.max(1, this.#end - this.bytesMax);
     for (let place = this.#newest[tag % SLOTS] ?? 0; place >= oldest;) {
-      const at = place % limits.recentStatesBytesMax;
+      const at = place % this.bytesMax;
       const from = at + HEADER_BYTES;
       if (this.#view.getUint32(at + TAG_AT) === tag)
         yield this.#ring.subarray(from, from + this.#view.getUint32(at + LENGTH_AT));
@@ -55,7 +62,7 @@ export class RecentStates {
 
   /** The place for an entry. None goes round the ring's end, and the ring has its full size only when that is needed. */
   #take(bytes: number): number {
-    const size = limits.recentStatesBytesMax;
+    const size = this.bytesMax;
     const left = size - (this.#end % size);
     const place = bytes > left ? this.#end + left : this.#end;
     this.#end = place + bytes;

@@ -39,6 +39,7 @@ export interface ReplicaOptions extends RecordWriterOptions {
   /** Whether states may be merged without decoding them (fast-merge.ts). */
   readonly hasFastPath: boolean;
   readonly epochs: InFlightEpochs;
+  readonly recentStatesBytesMax: number;
   /** `isSyncing`: this node owns the partition and has not merged it from every other owner yet. */
   readonly placements: { isOwner(partition: number): boolean; isSyncing(partition: number): boolean };
   /** Raises this node's promise to the term of a register's state, and returns what must be stored with that state. */
@@ -69,12 +70,13 @@ export class Replica {
   /** What this replica remembers of writes whose versions were replaced. */
   readonly operations: OperationMemory;
   readonly unheld = new UnheldOperations();
-  readonly recent = new RecentStates();
+  readonly recent: RecentStates;
   damagedRecords = 0;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
     this.operations = options.states.operations;
+    this.recent = new RecentStates(options.recentStatesBytesMax);
     this.#writer = new RecordWriter(options, this.recent, this.#damaged);
     this.writer = this.#writer;
     this.#fast = new FastMerge(options.actors, this.operations, options.injectedBugs);

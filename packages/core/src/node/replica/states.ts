@@ -72,8 +72,6 @@ export class States {
   readonly #plain = new PlainState();
   readonly #copies = new CopyPool();
   readonly #sealed = new SealedContexts();
-  /** The replica fills this. Every join consults it, so that a read shows no duplicate that a repair would remove. */
-  readonly operations = new OperationMemory();
   /** Merges that found two different values with the same dot (I5): a sign of damage, or of an encoder with a bug. */
   divergent = 0;
   readonly #writer: Writer;
@@ -81,6 +79,8 @@ export class States {
   constructor(
     readonly primitives: Primitives,
     readonly secret: Uint8Array,
+    /** The replica fills this. Every join consults it, so that a read shows no duplicate that a repair would remove. */
+    readonly operations = new OperationMemory(),
   ) {
     this.#writer = new Writer(primitives.text, 4096);
   }

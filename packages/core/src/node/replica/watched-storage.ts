@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.js";
 import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { ampleMemory } from "../../base/memory-shares.js";
 import type { Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
@@ -23,7 +24,7 @@ import type {
 
 export const DISK_BACKLOGGED = fail(
   "overloaded",
-  "too many bytes wait for this node's disk; try again shortly, or ask another node",
+  "too many bytes wait for this node's disk to fit its --memory; try again shortly, or ask another node",
   "none",
   { retryAfterMs: limits.writeRetryMs },
 );
@@ -49,7 +50,12 @@ export class WatchedStorage implements Storage {
   /** Called each time the disk becomes full. */
   onFull: () => void = () => {};
 
-  constructor(inner: Storage, clock: Clock, faults: Faults) {
+  constructor(
+    inner: Storage,
+    clock: Clock,
+    faults: Faults,
+    readonly pendingBytesMax = ampleMemory.unflushedBytesMax,
+  ) {
     this.#inner = inner;
     this.#clock = clock;
     this.#faults = faults;
@@ -68,9 +74,13 @@ export class WatchedStorage implements Storage {
     return this.#isFull;
   }
 
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
   /** So much waits for the disk that the node must take no further writes: behind a disk that hangs, they would fill its memory (I198). */
   get isBacklogged(): boolean {
-    return this.#pendingBytes >= limits.unflushedBytesMax;
+    return this.#pendingBytes >= this.pendingBytesMax;
   }
 
   apply(batch: Batch, done: (error: StorageError | undefined) => void): void {

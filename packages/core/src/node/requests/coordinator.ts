@@ -8,7 +8,7 @@ import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 import { decodeRegister } from "../../consensus/register.js";
-import { IdempotencyMemory } from "../../replication/idempotency-memory.js";
+import { IdempotencyMemory, USE_BYTES } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
@@ -46,9 +46,11 @@ export class Coordinator {
   readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
   readonly #registers: RegisterRequests;
-  readonly #memory = new IdempotencyMemory(limits.operationMemoryMs, limits.idempotencyMemoryMax);
+  readonly #memory: IdempotencyMemory;
 
   constructor(readonly node: CoordinatorParts) {
+    const usesMax = node.reading.settings.idempotencyBytesMax / USE_BYTES;
+    this.#memory = new IdempotencyMemory(limits.operationMemoryMs, usesMax);
     this.#forwarding = new Forwarding(node.forwarding);
     this.#registers = new RegisterRequests(node.consistent);
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
@@ -61,6 +63,11 @@ export class Coordinator {
 
   get siblingWarnings(): number {
     return this.#writes.siblingWarnings;
+  }
+
+  /** The memory of idempotency keys. */
+  get retryBytes(): number {
+    return this.#memory.size * USE_BYTES;
   }
 
   get retiredActors(): number {

@@ -42,7 +42,7 @@ const PAGE_TOO_LATE = fail("overloaded", "other lists took all of this one's tim
 });
 const TOO_MANY_BYTES = fail(
   "overloaded",
-  "this node works on too many bytes of writes; try again shortly, or ask another node",
+  "this node works on too many bytes of writes for its --memory; try again shortly, or ask another node",
   "none",
   { retryAfterMs: limits.writeRetryMs },
 );
@@ -64,6 +64,10 @@ export class Intake {
     this.#options = options;
     this.#inFlight = new InFlight(options.settings.requestsInFlightMax, options.clock);
     this.#onOver = (request) => options.requestLog.over(request);
+  }
+
+  get writeBytes(): number {
+    return this.#writeBytes;
   }
 
   /** Requests that have not been answered yet. */
@@ -145,7 +149,9 @@ export class Intake {
 
   #writeRefusal(bytes: number): Outcome<never> | undefined {
     if (this.#options.storage.isBacklogged) return DISK_BACKLOGGED;
-    return this.#writeBytes + bytes > limits.peerWritesBytesMax ? TOO_MANY_BYTES : undefined;
+    // A write that is larger than the limit runs alone.
+    const fits = this.#writeBytes === 0 || this.#writeBytes + bytes <= this.#options.settings.peerWritesBytesMax;
+    return fits ? undefined : TOO_MANY_BYTES;
   }
 
   /** Counts the bytes until the returned function answers their request. */

@@ -62,7 +62,11 @@ export class Starter implements NetworkHandler {
     const { log, clock, name } = options;
     const faults = options.faults ?? new Faults(log, clock, name);
     this.#credentials = new OwnCredentials(options.primitives, options.access);
-    this.#options = { ...options, faults, storage: new WatchedStorage(options.storage, clock, faults) };
+    this.#options = {
+      ...options,
+      faults,
+      storage: new WatchedStorage(options.storage, clock, faults, options.settings.unflushedBytesMax),
+    };
     this.#process = 1 + Math.floor(options.rng.fork("process").float() * (2 ** 48 - 1));
   }
 

@@ -30,7 +30,6 @@ interface Queued extends Entry {
 
 /** For so long a length serves as a floor. An older one could be beyond what the appender remembers. */
 const FLOOR_FRESH_MS = 2_000;
-const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 /** What a change takes in the queue beside its record. */
 const QUEUED_BYTES = 256;
 
@@ -57,15 +56,20 @@ export class Publisher {
     return this.#nowMs - this.#known.atMs < FLOOR_FRESH_MS ? this.#known.length : undefined;
   }
 
+  get memoryBytes(): number {
+    return this.#queueBytes;
+  }
+
   get isIdle(): boolean {
     return !this.#isSending && this.floor === undefined && this.#waiting.size === 0;
   }
 
   /** `changes`: all of this shard in an outbox that is chosen. */
   offer({ id, hash }: KeyId, changes: readonly Change[]): void {
+    const { streamQueueBytesMax } = this.#options.pages.parts.environment.settings;
     for (const { version, floor, record } of changes) {
       if (floor === undefined) this.#floorless.set(hash, id);
-      if (floor === undefined || this.#queueBytes > QUEUE_BYTES_MAX) break;
+      if (floor === undefined || this.#queueBytes > streamQueueBytesMax) break;
       const name = nameOf({ hash, version });
       if (this.#queue.has(name) || this.#published.has(name)) continue;
       this.#queue.set(name, { name, id, hash, version, floor, record });

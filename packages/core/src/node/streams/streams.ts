@@ -81,6 +81,10 @@ export class Streams implements Outboxes, StreamAccess {
     seekInShard(new ShardPages(this.#options, shard), atMs, reply);
   }
 
+  get memoryBytes(): number {
+    return [...this.#publishers.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+  }
+
   /** Forgets the shards that are not written any more. */
   tick(): void {
     for (const shards of [this.#publishers, this.#appenders])

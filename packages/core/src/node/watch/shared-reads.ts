@@ -39,7 +39,7 @@ export interface SharedReadsOptions {
 }
 
 const READS_AT_ONCE = 32;
-const KEPT = { ms: 10_000, keysMax: 4_096, bytesMax: 16 * 1024 * 1024 };
+const KEPT = { ms: 10_000, keysMax: 4_096 };
 /** Far longer than it takes to notice a dead owner, after which reads no longer wait for it. */
 const UNREADABLE_AFTER_MS = 10_000;
 const FAILURE_KEPT_MS = 60_000;
@@ -57,6 +57,10 @@ export class SharedReads {
   #isStarting = false;
 
   constructor(readonly options: SharedReadsOptions) {}
+
+  get memoryBytes(): number {
+    return this.#keptBytes;
+  }
 
   /**
    * Answers with a read that is as new as the notices, which are of one key. `since`: the moment at which the watcher came
@@ -82,10 +86,11 @@ export class SharedReads {
 
   forgetOld(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
+    const bytesMax = this.options.environment.settings.watchReadsBytesMax;
     const oldMs = nowMs - KEPT.ms;
     for (const [name, { lastMs }] of this.#failing) if (lastMs < nowMs - FAILURE_KEPT_MS) this.#failing.delete(name);
     for (const [name, read] of this.#kept) {
-      if (read.endedAtMs > oldMs && this.#kept.size <= KEPT.keysMax && this.#keptBytes <= KEPT.bytesMax) return;
+      if (read.endedAtMs > oldMs && this.#kept.size <= KEPT.keysMax && this.#keptBytes <= bytesMax) return;
       this.#forget(name);
     }
   }

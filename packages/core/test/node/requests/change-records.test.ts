@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
+import { ampleMemory } from "../../../src/base/memory-shares.js";
 import { recordChanges } from "../../../src/merging/recording.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
 import { RecentStates } from "../../../src/node/replica/recent-states.js";
@@ -180,8 +181,8 @@ test("the memory for replaced states is bounded, and only keys with records use 
   expect([...recent.of(1n)]).toEqual([]);
   for (let write = 0; write < 200; write++) recent.replaced(1n, state, withRecord);
   const bytes = [...recent.of(1n)].length * state.length;
-  expect(bytes).toBeGreaterThan(limits.recentStatesBytesMax / 2);
-  expect(bytes).toBeLessThan(limits.recentStatesBytesMax + 2 * state.length);
+  expect(bytes).toBeGreaterThan(ampleMemory.recentStatesBytesMax / 2);
+  expect(bytes).toBeLessThan(ampleMemory.recentStatesBytesMax + 2 * state.length);
 });
 
 test("replaced states come back whole, the newest first, also after their memory has been used several times", () => {

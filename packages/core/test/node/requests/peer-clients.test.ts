@@ -1,6 +1,6 @@
 /** Clients of the peer port that send invalid requests, leave, or write more than the disks take (I154, I198). */
 import { describe, expect, it } from "vitest";
-import { limits } from "../../../src/base/limits.js";
+import { ampleMemory } from "../../../src/base/memory-shares.js";
 import { Hangup } from "../../../src/ports/hangup.js";
 import type { MemoryEndpoint } from "../../../src/ports/memory-network.js";
 import type { Message } from "../../../src/wire/messages.js";
@@ -62,7 +62,7 @@ it("writes in progress are limited by their bytes, and taken again when they hav
   const cluster = TestCluster.of(1);
   cluster.member("n1").storage.flushMs = 1_500;
   const client = new Client(cluster);
-  client.writeMebibytes(limits.peerWritesBytesMax / MIB + 1);
+  client.writeMebibytes(ampleMemory.peerWritesBytesMax / MIB + 1);
   expect(client.answers).toMatchObject([{ kind: "failed", failure: { code: "overloaded", effect: "none" } }]);
   cluster.timeline.run(3_000);
   client.writeMebibytes(1);
@@ -74,7 +74,7 @@ it("a member whose disk hangs holds a limited amount of writes, and gets the oth
   const cluster = TestCluster.of(3, 1, { handoffIntervalMs: 200 });
   const { storage } = cluster.member("n3");
   const held = (): number => [...storage.disk.partitions.values()].flat().length;
-  const most = limits.unflushedBytesMax / MIB;
+  const most = ampleMemory.unflushedBytesMax / MIB;
   storage.flushMs = 1_500;
   const client = new Client(cluster);
   client.writeMebibytes(most + 3);

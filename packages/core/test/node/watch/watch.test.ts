@@ -224,7 +224,7 @@ describe("I426: broken cursors", () => {
 
 test("I427: a watcher that does not read takes bounded memory, and is reset when the buffers have overflowed", () => {
   const watchBufferBytes = 20_000;
-  const { cluster } = clusterWith({}, 3, { watchBufferBytes });
+  const { cluster } = clusterWith({}, 3, { watchBufferBytes, watchMirrorBytes: 2 * watchBufferBytes });
   const slow = new Follower(cluster, "n1");
   const quiet = new Follower(cluster, "n1", { bucket: "quiet" });
   valueOf(cluster.put("n1", "", "kept", { id: cluster.id("quiet", "k") }));
@@ -238,7 +238,7 @@ test("I427: a watcher that does not read takes bounded memory, and is reset when
 });
 
 test("a hot key takes one entry, so it overflows no buffer", () => {
-  const { cluster, put } = clusterWith({}, 3, { watchBufferBytes: 5_000 });
+  const { cluster, put } = clusterWith({}, 3, { watchBufferBytes: 5_000, watchMirrorBytes: 10_000 });
   const slow = new Follower(cluster, "n1");
   for (let each = 1; each <= 100; each++) put("k", String(each));
   expect(slow.drain()).toEqual(["k=100"]);

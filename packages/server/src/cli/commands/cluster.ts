@@ -6,6 +6,7 @@ import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOpt
 import { usageError } from "../exit.js";
 import { rememberMembers } from "../known-members.js";
 import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
+import { resourcesText } from "../own-resources.js";
 import { columns } from "../table.js";
 import { refuseTable } from "../table-names.js";
 
@@ -20,6 +21,7 @@ export function addClusterCommands(program: Command, cli: Cli): void {
       await cli.print(
         `${summary(cluster)}\n\n${memberTable(cluster, cli.colours)}${transferTable(cluster, cli.colours)}`,
       );
+      await cli.print(resourcesText(cluster.node, cluster, cli.colours));
     }),
   );
 

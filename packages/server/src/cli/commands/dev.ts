@@ -6,7 +6,9 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatAddress, parseAddress, type Address } from "../../config/address.js";
+import { availableMemory, checkMemory, defaultMemory } from "../../config/memory.js";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
+import { parseSize } from "../../config/size.js";
 import { refuseWindows } from "../../data-folder/refuse-windows.js";
 import { quoted } from "@kvorum/core/checks";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
@@ -38,6 +40,7 @@ interface DevOptions {
 /** The flags of `dev`, before the number of nodes is decided. */
 interface DevFlags extends Omit<DevOptions, "nodes"> {
   readonly nodes?: number;
+  readonly memory?: string;
   readonly processes?: number | "auto";
 }
 
@@ -97,6 +100,10 @@ export function addDevCommand(program: Command, cli: Cli): void {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     checkPorts(options);
+    // The nodes refuse a malformed size, but each of them knows only its own budget.
+    const memoryBytes = parseSize(given.memory ?? cli.io.env["KVORUM_MEMORY"] ?? "");
+    const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), options.nodes);
+    if (shortage !== undefined) cli.say(shortage);
     const args = handedOnArgs(dev);
     if (options.insecure === true) args.push("--insecure");
     if (!args.includes("--dynamodb-provided") && !cli.io.env[environmentName("dynamodb-provided")]) {
@@ -169,7 +176,7 @@ async function runDev(cli: Cli, options: DevOptions, args: readonly string[]): P
   if (temporary !== undefined) cli.say(`data in ${temporary}, removed at the end; keep it with --data DIR`);
   mkdirSync(data, { recursive: true });
   const nodes: ChildNode[] = [];
-  const command = startCommand(cli, args);
+  const command = startCommand(cli, args, options.nodes);
   try {
     for (const plan of plansOf(options, data, args)) {
       // With --log-format json a line names its node itself, and programs read it.
@@ -216,11 +223,12 @@ export function plansOf(
  * Removes environment variables that are meant for a single node, such as KVORUM_NAME: all nodes would use the same
  * value.
  */
-function startCommand(cli: Cli, handed: readonly string[]): ChildNodeProcess {
+function startCommand(cli: Cli, handed: readonly string[], nodes: number): ChildNodeProcess {
   const env = Object.fromEntries(Object.entries(cli.io.env).filter(([name]) => !ownVariables.includes(name)));
   delete env["KVORUM_CONFIG"];
   // People get warnings and errors only, unless they ask for more. A program that asks for a format gets the whole log.
   if (!handed.includes("--log-format") && !env["KVORUM_LOG_FORMAT"]) env["KVORUM_LOG_LEVEL"] ||= "warn";
+  if (!env["KVORUM_MEMORY"]?.trim()) env["KVORUM_MEMORY"] = String(defaultMemory(availableMemory(), nodes));
   // Used only if the cluster asks for tokens, and only when it is founded.
   env["KVORUM_JOIN_TOKEN"] = `kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}`;
   const [command, ...args] = cli.services.startCommand;

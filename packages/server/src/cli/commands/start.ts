@@ -3,9 +3,11 @@ import { availableParallelism } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@kvorum/core";
 import { Option, type Command } from "commander";
+import { availableMemory, checkMemory, defaultMemory } from "../../config/memory.js";
 import type { ResolvedConfig } from "../../config/resolve-config.js";
 import type { NodeConfig } from "../../config/node-config.js";
 import { settingNames, settingOf, settings, type SettingName } from "../../config/settings.js";
+import { formatSize } from "../../config/size.js";
 import { typedPath } from "../../config/typed-text.js";
 import { addCommand, type Cli } from "../cli.js";
 import { exitCodes, type ExitCode } from "../exit.js";
@@ -31,7 +33,10 @@ export function addNodeCommands(program: Command, cli: Cli): void {
     .option("--config <file>", "TOML or JSON with the flags' names as keys (KVORUM_CONFIG)")
     .option("--json", "one JSON document on stdout");
   config.action(async () => {
-    const { raw } = await configOf(cli, config);
+    const raw = new Map((await configOf(cli, config)).raw);
+    // With several processes, the default is known only with their number.
+    if (!raw.has("memory") && !raw.has("processes"))
+      raw.set("memory", { value: formatSize(defaultMemory(availableMemory())), origin: "default" });
     const shown = [...raw].map(
       ([name, found]) => [name, settingOf(name).secret === true ? { ...found, value: "(not shown)" } : found] as const,
     );
@@ -114,6 +119,9 @@ async function serveInProcesses(cli: Cli, found: ResolvedConfig, stop: StopReque
   if (plans.length > 1 && found.raw.get("zone")?.origin !== "default") {
     log("info", "two replicas of a key can be on this machine unless there are as many zones as replicas", { zone });
   }
+  const { memoryBytes } = found.config;
+  const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), plans.length);
+  if (shortage !== undefined) log("warn", shortage);
   const options = { plans, foundedFile: foundedFile(data, name), log, isJson: logFormat === "json", stop };
   return await new Supervisor(cli, options).run();
 }

@@ -51,6 +51,7 @@ export interface RestDoorOptions {
   readonly certificate?: (() => CertificateReport) | undefined;
   /** What this node takes of its machine. */
   readonly usage?: () => Usage;
+  readonly resources?: DoorContext["resources"];
 }
 
 export interface RestDoor extends HttpDoor {
@@ -92,7 +93,8 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
     const { certificate, usage, tables } = options;
     if (topic === STATED_TOPIC) return tables && JSON.stringify(tables.stated);
     if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());
-    if (topic === USAGE_TOPIC) return usage && JSON.stringify({ ...usage(), keys: node.stats().liveKeys });
+    if (topic === USAGE_TOPIC)
+      return usage && JSON.stringify({ ...usage(), ...options.resources?.(), keys: node.stats().liveKeys });
     return traffic.report(topic);
   };
   traffic.start();
@@ -113,6 +115,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
     watching: new Set(),
     snapshots,
     tables: options.tables,
+    resources: options.resources,
   };
   return {
     serve: (request, response) => serve(door, request, response),

@@ -6,6 +6,7 @@ import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
 import { withPauses } from "../../pacing.js";
+import type { OwnResources } from "../../observability/memory-report.js";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
 import type { Catalogue } from "../../tables/catalogue.js";
 import type { Stated } from "../../tables/unprovided.js";
@@ -40,6 +41,7 @@ export interface DoorContext extends HttpContext {
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;
   readonly tables?: Tables | undefined;
+  readonly resources?: (() => OwnResources) | undefined;
 }
 
 /** `POST /v1/batch` takes one too, but reports a missed quorum in the result of each operation. */
@@ -76,13 +78,13 @@ export class Exchange extends HttpExchange<DoorContext> {
     pieces: Pieces,
     headers: OutgoingHttpHeaders = { "Content-Type": "application/json", "Cache-Control": "no-store" },
   ): void {
-    const { httpBytesMax } = this.door.limits;
+    const bytesMax = Math.max(this.door.limits.httpBytesMax, this.door.limits.httpOverdraftBytesMax);
     const end = (body: Uint8Array | undefined): void => {
       if (body !== undefined) return this.send(status, headers, body);
-      const detail = `the answer is above ${httpBytesMax} bytes as JSON; read a key with siblings=newest, or with the client`;
+      const detail = `the answer is above ${bytesMax} bytes as JSON; read a key with siblings=newest, or with the client`;
       this.fail({ code: "too-large", detail, effect: "unknown" });
     };
-    const steps = joining(pieces, httpBytesMax);
+    const steps = joining(pieces, bytesMax);
     const first = steps.next();
     if (first.done === true) return end(first.value);
     if (pausingAnswers === PAUSING_ANSWERS_MAX) return end(withoutPause(steps));

@@ -1,5 +1,4 @@
 /** Metrics of the peer protocol: its connections with members and clients, and what is sent over them. */
-import { limits } from "@kvorum/core";
 import type { Registry } from "prom-client";
 import { addDoorMetrics } from "./door-metrics.js";
 import { addCounters } from "./readings.js";
@@ -17,7 +16,7 @@ export interface PeerTraffic {
   readonly cut: number;
 }
 
-export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic): void {
+export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic, bytesMax: number): void {
   addDoorMetrics(
     registry,
     "peer",
@@ -32,7 +31,7 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic): vo
         return stats().cut;
       },
     },
-    limits.peerBytesMax,
+    bytesMax,
   );
   addCounters(registry, stats, [
     ["kvorum_peer_sent_bytes_total", "Bytes sent to members and clients", (now) => now.bytesSent],

@@ -1,5 +1,5 @@
 /** A cluster in virtual time in which each member serves tables as a real one does, with a catalogue of its own. */
-import { limits, type Clock, type InjectedBug, type Log, type Node, type Rng } from "@kvorum/core";
+import { ampleMemory, limits, type Clock, type InjectedBug, type Log, type Node, type Rng } from "@kvorum/core";
 import { TestCluster } from "../../../../core/test/node/cluster.js";
 import { testPrimitives as primitives } from "../../../../core/test/primitives.js";
 import { Expirer } from "../../../src/doors/dynamodb/items/expirer.js";
@@ -93,7 +93,10 @@ export class Doors {
     catalogue.follow(node.tableBuckets, log);
     const options = { node, primitives, catalogue, log, clock, timeoutMs: limits.requestTimeoutMs };
     const registry = new Registry(options);
-    const [sizes, reads] = [new TableSizes(node, clock, primitives), new ReadRoom(limits.httpReadsBytesMax, clock)];
+    const [sizes, reads] = [
+      new TableSizes(node, clock, primitives),
+      new ReadRoom(ampleMemory.httpReadsBytesMax, clock),
+    ];
     this.#doors.set(node.self, { node, clock, catalogue, registry, sizes, reads });
     this.#resets.set(node.self, new Set());
     new Expirer(options).start();

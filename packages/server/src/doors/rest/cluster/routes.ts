@@ -45,7 +45,7 @@ function cluster(exchange: Exchange, { query }: Target): void {
   const view = exchange.door.node.cluster();
   const { oldest } = view.tombstones;
   const shown = oldest && withKeyHidden(oldest, (bucket) => exchange.caller.may("list", bucket));
-  exchange.json(200, { ...view, tombstones: { ...view.tombstones, oldest: shown } });
+  exchange.json(200, { ...view, tombstones: { ...view.tombstones, oldest: shown }, ...exchange.door.resources?.() });
 }
 
 /** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */

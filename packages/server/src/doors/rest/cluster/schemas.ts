@@ -14,6 +14,7 @@ import type {
 } from "@kvorum/core";
 import { z } from "zod";
 import { count, dot, name, status, timestamp } from "../openapi/schema-parts.js";
+import { ownResources } from "./resource-schemas.js";
 
 const waitingFor = z
   .array(name)
@@ -66,6 +67,7 @@ export const cluster = z.object({
       .nullable()
       .meta({ description: "Of those that it is to reap, with what it waits for" }),
   }),
+  ...ownResources,
 }) satisfies z.ZodType<ClusterView>;
 
 export const ring = z.object({

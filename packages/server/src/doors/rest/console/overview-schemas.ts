@@ -2,6 +2,7 @@
 import { contentKinds, limits } from "@kvorum/core";
 import { z } from "zod";
 import type { Usage } from "../../../observability/metrics/usage.js";
+import { ownResources } from "../cluster/resource-schemas.js";
 import { count, timestamp } from "../openapi/schema-parts.js";
 
 const usage = z.object({
@@ -16,7 +17,10 @@ const usage = z.object({
 
 export const USAGE_TOPIC = "usage";
 /** What each member reports on that topic. */
-export const memberUsage = usage.extend({ keys: count.meta({ description: "Live keys that it holds as an owner" }) });
+export const memberUsage = usage.extend({
+  ...ownResources,
+  keys: count.meta({ description: "Live keys that it holds as an owner" }),
+});
 
 export const clusterUsage = z.object({
   members: z.array(memberUsage.extend({ node: z.string() })),

@@ -31,7 +31,7 @@ function watch(exchange: Exchange, target: Target): void {
   if (door.watching.size >= door.limits.httpWatchersMax)
     throw new ProblemError(
       "overloaded",
-      `${door.watching.size} watchers are connected to this node already; ask another one`,
+      `${door.watching.size} watchers are connected to this node already; ask another one, or raise a small --memory`,
     );
   door.watching.add(exchange);
   exchange.response.once("close", () => door.watching.delete(exchange));

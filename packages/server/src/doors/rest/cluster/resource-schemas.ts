@@ -1,0 +1,28 @@
+/** What a node says of its own memory and disk, in its status and in the usage of all members. */
+import { z } from "zod";
+import { count } from "../openapi/schema-parts.js";
+
+export const ownResources = {
+  memory: z
+    .object({
+      budgetBytes: count.meta({ description: "For all caches and buffers: `--memory`" }),
+      shares: z.record(z.string(), z.object({ usedBytes: count, limitBytes: count })),
+      keyIndexBytes: count.meta({ description: "Comes on top of the budget" }),
+      hashTreeBytes: count.meta({ description: "Comes on top of the budget" }),
+      residentBytes: count.meta({ description: "Of the node's process, without its workers" }),
+      availableBytes: count.meta({ description: "The container's limit, or the machine's memory" }),
+    })
+    .optional()
+    .meta({ description: "Where this node's memory goes" }),
+  store: z
+    .object({
+      diskBytes: count.meta({ description: "The log and the order together" }),
+      order: z.object({
+        runs: count,
+        diskBytes: count,
+        losses: count.meta({ description: "How often since the start it had to be built again" }),
+      }),
+    })
+    .optional()
+    .meta({ description: "This node's store, unless its engine is lmdb" }),
+};

@@ -1,0 +1,51 @@
+/** Tells where a node's memory goes, for its status and its metrics (I583). */
+import { memoryShares, type MemoryPlan, type MemoryShare } from "@kvorum/core";
+import type { LogStats } from "@kvorum/store";
+
+export interface MemoryReport {
+  readonly budgetBytes: number;
+  readonly shares: Readonly<Record<MemoryShare, { readonly usedBytes: number; readonly limitBytes: number }>>;
+  /** These two grow with the keys, and come on top of the budget. */
+  readonly keyIndexBytes: number;
+  readonly hashTreeBytes: number;
+  /** Of the node's process, without its workers. */
+  readonly residentBytes: number;
+  readonly availableBytes: number;
+}
+
+export interface StoreReport {
+  /** The log and the order together. */
+  readonly diskBytes: number;
+  readonly order: { readonly runs: number; readonly diskBytes: number; readonly losses: number };
+}
+
+/** What the status says of the node that answers. Nodes of 0.2.0 send neither, and LMDB has no `store`. */
+export interface OwnResources {
+  readonly memory?: MemoryReport | undefined;
+  readonly store?: StoreReport | undefined;
+}
+
+/** The bytes that one part of the node holds now. */
+export type MemoryUse = Partial<Record<MemoryShare | "keyIndex" | "hashTrees", number>>;
+
+export function memoryReport(plan: MemoryPlan, availableBytes: number, parts: readonly MemoryUse[]): MemoryReport {
+  const used = (name: keyof MemoryUse): number => Math.round(parts.reduce((sum, part) => sum + (part[name] ?? 0), 0));
+  const names = Object.keys(memoryShares) as MemoryShare[];
+  const shares = names.map((name) => [name, { usedBytes: used(name), limitBytes: plan.shares[name] }]);
+  return {
+    budgetBytes: plan.budgetBytes,
+    shares: Object.fromEntries(shares) as MemoryReport["shares"],
+    keyIndexBytes: used("keyIndex"),
+    hashTreeBytes: used("hashTrees"),
+    residentBytes: process.memoryUsage.rss(),
+    availableBytes,
+  };
+}
+
+export function memoryOfStore({ cacheBytes, order, indexBytes }: LogStats): MemoryUse {
+  return { records: cacheBytes, order: order.memoryBytes, keyIndex: indexBytes };
+}
+
+export function storeReport({ diskBytes: logBytes, order: { runs, diskBytes, losses } }: LogStats): StoreReport {
+  return { diskBytes: logBytes + diskBytes, order: { runs, diskBytes, losses } };
+}

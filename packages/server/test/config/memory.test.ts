@@ -1,0 +1,55 @@
+/** `--memory`: how it is written, its default, and its checks (I581). */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { availableMemory, checkMemory, defaultMemory } from "../../src/config/memory.js";
+import { openConfigOf } from "../../src/config/open-options.js";
+
+const MIB = 1024 * 1024;
+const container = (mib: number) => ({ bytes: mib * MIB, of: "container" }) as const;
+const machine = { bytes: 65_536 * MIB, of: "machine" } as const;
+const read = (memory: string | number) => openConfigOf({ data: "unused", memory }).memoryBytes;
+
+it("reads sizes as people type them", () => {
+  for (const size of ["512mb", "512MB", "512M", "512Mi", "0.5gb", " 512 MiB\r", "536870912", 512 * MIB + 0.3])
+    expect(read(size), String(size)).toBe(512 * MIB);
+  for (const size of [512, "512", "63mb", "1,5gb", "50%", "lots", -1, Number.NaN])
+    expect(() => read(size), String(size)).toThrow(/^memory is .*its unit, such as 512mb.*from 64MiB/);
+});
+
+it.each([
+  ["version 2", "0::/", { "memory.max": 512 * MIB }, container(512)],
+  ["a limit further up", "0::/a/b", { "a/b/memory.max": "max", "a/memory.max": 512 * MIB }, container(512)],
+  ["MemoryHigh", "0::/a", { "a/memory.max": 900 * MIB, "a/memory.high": 512 * MIB }, container(512)],
+  ["version 1", "5:cpu:/x\n4:memory:/docker/a\n0::/", { "memory/memory.limit_in_bytes": 512 * MIB }, container(512)],
+  ["no limit", "4:memory:/", { "memory/memory.limit_in_bytes": "9223372036854771712" }, machine],
+  ["no cgroups", "", {}, machine],
+])("finds the available memory: %s", (_, groups, files, expected) => {
+  const root = mkdtempSync(join(tmpdir(), "kvorum-cgroup-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, `${text}\n`);
+  };
+  write(join(root, "proc/self/cgroup"), groups);
+  for (const [name, limit] of Object.entries(files)) write(join(root, "sys/fs/cgroup", name), String(limit));
+  expect(availableMemory(root, machine.bytes)).toEqual(expected);
+});
+
+it("the default leaves room, and nodes on one machine divide it", () => {
+  const limits = [128, 256, 512, 2048, 6144, 16_384];
+  expect(limits.map((mib) => defaultMemory(container(mib)) / MIB)).toEqual([64, 64, 256, 1024, 2048, 4096]);
+  expect(defaultMemory(machine)).toBe(2048 * MIB);
+  expect(defaultMemory(container(3072), 3)).toBe(512 * MIB);
+});
+
+it("refuses a budget above the limit, and warns of one that leaves no room", () => {
+  expect(checkMemory(512 * MIB, container(1024))).toBeUndefined();
+  expect(checkMemory(1024 * MIB, container(1024))).toMatch(/leaves too little.*leave it out for 512MiB/);
+  expect(checkMemory(512 * MIB, container(1024), 3)).toContain("each of 3 nodes");
+  expect(checkMemory(64 * MIB, container(128))).toContain("give the container more memory");
+  expect(() => checkMemory(2048 * MIB, container(1024))).toThrow(
+    "--memory 2GiB is more than the 1GiB of this container",
+  );
+});
