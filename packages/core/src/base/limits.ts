@@ -352,6 +352,8 @@ export const limits = /* @__PURE__ */ (() =>
     scrubBytesAtOnce: 256 * 1024,
     scrubPauseMs: 25,
     scrubIntervalMs: 24 * 60 * 60_000,
+    /** For how long after a start the scrub leaves the disk to the first requests. */
+    scrubDelayMs: 30_000,
 
     /** How many partitions one member moves to other owners at once. While a partition moves, its writes go to two sets of owners. */
     partitionsChangingMax: 256,

@@ -16,3 +16,9 @@ export function repeat(step: (again: () => void) => void): void {
   };
   again();
 }
+
+/** Works on one item after the other. */
+export function inSeries<T>(items: readonly T[], work: (item: T, next: () => void) => void, done: () => void): void {
+  let at = 0;
+  repeat((again) => (at < items.length ? work(items[at++] as T, again) : done()));
+}

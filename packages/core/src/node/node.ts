@@ -122,6 +122,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     settleOwnZone(this.#parts);
     this.#parts.order.start();
     keyCount.start(identity.partitions);
+    this.#parts.entryCount.start();
     overwritten.start();
     this.#parts.buckets.start();
     this.#parts.bucketSweeper.start();
@@ -383,8 +384,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   knowsBucket(bucket: string): boolean {
-    const { buckets, stats, clock } = this.#parts;
-    return buckets.configured().includes(bucket) || stats.liveByBucket(() => true, clock.wallMs()).has(bucket);
+    const { buckets, stats } = this.#parts;
+    return buckets.configured().includes(bucket) || stats.liveByBucket(() => true).has(bucket);
   }
 
   isCaughtUp(): boolean {

@@ -38,3 +38,8 @@ export function idInBucketEntry(entry: Uint8Array, gap = 0): Uint8Array {
 export function without(entries: readonly Uint8Array[], others: readonly Uint8Array[]): readonly Uint8Array[] {
   return others.length === 0 ? entries : entries.filter((entry) => !others.some((other) => equalBytes(entry, other)));
 }
+
+/** An entry as the key of a map. It is not UTF-8, so decoding would give different entries the same text. */
+export function entryText(entry: Uint8Array): string {
+  return entry.join();
+}

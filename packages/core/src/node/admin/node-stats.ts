@@ -55,7 +55,6 @@ export type RequestStats = Pick<
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {
   const { placements, stats, antiEntropy, recordRepair } = parts;
-  const nowMs = parts.clock.wallMs();
   const tombstones = parts.reaper.view();
   const isOwner = (partition: number): boolean => placements.isOwner(partition);
   return {
@@ -76,8 +75,8 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
     damagedRecords: parts.replica.damagedRecords,
     scrubbedRecords: parts.scrub.records,
     divergentStates: parts.states.divergent,
-    conflicts: stats.conflictCount(isOwner, nowMs),
-    liveKeys: stats.liveKeys(isOwner, nowMs),
+    conflicts: stats.conflictCount(isOwner),
+    liveKeys: stats.liveKeys(isOwner),
     transferKeys: parts.rebalancing.transfers.keysReceived,
     diskStalledMs: parts.storage.stalledMs,
     faults: parts.environment.faults.counts,

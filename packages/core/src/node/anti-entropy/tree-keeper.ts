@@ -8,7 +8,7 @@ import { hashesUnder, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { Clock } from "../../ports/clock.js";
 import type { IndexEntry, Storage } from "../../ports/storage.js";
 import type { Log } from "../environment.js";
-import { scanIndexInSteps } from "../replica/index-steps.js";
+import { INDEX_PACE, PacedScan, type HashWalk } from "../replica/paced-scan.js";
 import type { TreesToKeep } from "../replica/trees-to-keep.js";
 
 /** The log line for a tree that did not match its store. The simulator reports a violation when a node writes it. */
@@ -16,9 +16,8 @@ export const WRONG_TREE = "a hash tree did not match the store; it was built aga
 
 /** A wrong tree is built anew after this delay, together with others that are wrong by then. */
 const REBUILD_DELAY_MS = 100;
-/** After this many keys or trees, other work gets its turn. */
-const KEYS_AT_ONCE = 5_000;
-const TREES_AT_ONCE = 64;
+/** Up to this size, a doubt about one node has the whole tree checked. */
+const SMALL_TREE_KEYS = 5_000;
 
 export interface TreeKeeperOptions {
   readonly clock: Clock;
@@ -42,12 +41,13 @@ export class TreeKeeper implements TreesToKeep {
   readonly #options: TreeKeeperOptions;
   #running = false;
   #building: number | undefined;
-  #stopped = false;
+  readonly #paced: PacedScan;
   /** The number of trees that were found to differ from the index. */
   mismatches = 0;
 
   constructor(options: TreeKeeperOptions) {
     this.#options = options;
+    this.#paced = new PacedScan(options.clock, INDEX_PACE);
   }
 
   get forest(): Forest {
@@ -105,13 +105,13 @@ export class TreeKeeper implements TreesToKeep {
 
   /** Like {@link check}, but in a large partition only for one node: writes make some node look wrong in each exchange. */
   checkNode(partition: number, node: Prefix): void {
-    if (this.#options.forest.keysOf(partition) <= KEYS_AT_ONCE) return this.check(partition);
+    if (this.#options.forest.keysOf(partition) <= SMALL_TREE_KEYS) return this.check(partition);
     this.#doubted.set(partition, node);
     this.#deepen(partition);
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#paced.stop();
   }
 
   #drop(partition: number): void {
@@ -120,9 +120,9 @@ export class TreeKeeper implements TreesToKeep {
   }
 
   #run(delayMs: number): void {
-    if (this.#running || this.#stopped || this.#due.size + this.#deepening.size === 0) return;
+    if (this.#running || this.#due.size + this.#deepening.size === 0) return;
     this.#running = true;
-    this.#options.clock.after(delayMs, () => this.#next(0, 0));
+    this.#paced.after(delayMs, () => this.#next());
   }
 
   #deepen(partition: number): void {
@@ -130,17 +130,11 @@ export class TreeKeeper implements TreesToKeep {
     this.#run(0);
   }
 
-  #next(keys: number, trees: number): void {
-    const job = this.#stopped ? undefined : this.#takeJob();
+  #next(): void {
+    const job = this.#takeJob();
     this.#running = job !== undefined;
-    if (job === undefined) return;
-    this.#building = job.partition;
-    this.#build(job, (found) => {
-      this.#building = undefined;
-      const isEnough = keys + found >= KEYS_AT_ONCE || trees + 1 >= TREES_AT_ONCE;
-      if (isEnough) this.#options.clock.after(0, () => this.#next(0, 0));
-      else this.#next(keys + found, trees + 1);
-    });
+    this.#building = job?.partition;
+    if (job !== undefined) this.#build(job);
   }
 
   #takeJob(): Job | undefined {
@@ -161,26 +155,26 @@ export class TreeKeeper implements TreesToKeep {
     return undefined;
   }
 
-  #build(job: Job, done: (found: number) => void): void {
-    const { forest } = this.#options;
+  #build(job: Job): void {
+    const { forest, storage } = this.#options;
     const { partition, node } = job;
-    let found = 0;
-    // Otherwise the tree was dropped in the meantime: it will be built again, or another member owns the partition now.
-    const goesOn = (): boolean => forest.isBuilding(partition) && !this.#stopped;
-    const visit = ({ hash, digest }: IndexEntry): boolean => {
-      if (goesOn()) forest.found(partition, hash, digest);
-      found++;
-      return goesOn();
-    };
-    const pause = (next: bigint): boolean => {
-      if (goesOn()) forest.pause(partition, next);
-      return goesOn();
+    const { from, to } = hashesUnder(node ?? ROOT);
+    let damaged = 0;
+    const walk: HashWalk<IndexEntry> = {
+      from,
+      scan: (first, visit, done) => storage.scanIndex(partition, first, to, visit, done),
+      visit: ({ hash, digest }) => forest.isBuilding(partition) && forest.found(partition, hash, digest),
+      onStep: (goOn, { next, damage }) => {
+        // The tree was dropped in the meantime: it will be built again, or another member owns the partition now.
+        if (!forest.isBuilding(partition)) return goOn(false);
+        damaged += damage.damaged;
+        if (next === undefined) this.#finish(job, damaged);
+        else forest.pause(partition, next);
+        goOn();
+      },
     };
     forest.begin(partition, node);
-    scanIndexInSteps(this.#options, { partition, ...hashesUnder(node ?? ROOT), visit, pause }, ({ damaged }) => {
-      if (goesOn()) this.#finish(job, damaged);
-      done(found);
-    });
+    this.#paced.byHash(walk, () => this.#next());
   }
 
   /**

@@ -97,7 +97,7 @@ export function composeAdmin(
     buckets,
     doorReports,
     collections: new Collections({ environment, placements, stats, replica, states }),
-    strays: new Strays({ environment, buckets, stats, replica, states }),
+    strays: new Strays(parts),
     rebalancing,
     environment,
     peers,

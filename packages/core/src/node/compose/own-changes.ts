@@ -3,12 +3,13 @@ import type { Upkeep } from "../consensus/upkeep.js";
 import { Expiries, type ExpiriesOptions } from "../watch/expiries.js";
 import { OwnChanges, type OwnChangesOptions } from "../watch/own-changes.js";
 
-type Parts = Omit<ExpiriesOptions, "deleteExpired"> & Pick<OwnChangesOptions, "storage"> & { readonly upkeep: Upkeep };
+type Parts = Omit<ExpiriesOptions, "deleteExpired"> &
+  Pick<OwnChangesOptions, "storage" | "states"> & { readonly upkeep: Upkeep };
 
 export function composeOwnChanges(parts: Parts, boot: number): OwnChanges {
-  const { environment, storage, buckets, stats, replica, states } = parts;
+  const { environment, storage, states, order, entries } = parts;
   const deleteExpired = (id: Uint8Array): void => parts.upkeep.visit(id);
-  const expiring = { environment, buckets, stats, replica, states, deleteExpired };
+  const expiring = { environment, order, entries, deleteExpired };
   const expiriesOf: OwnChangesOptions["expiriesOf"] = (bucket, onExpired) => new Expiries(expiring, bucket, onExpired);
   return new OwnChanges({ environment, storage, states, boot, expiriesOf });
 }

@@ -21,6 +21,8 @@ import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
 import type { RecorderOf } from "../api/streams.js";
+import { EntryCheck } from "../due/entry-check.js";
+import { EntryCount } from "../due/entry-count.js";
 import type { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
@@ -136,6 +138,9 @@ export class NodeParts {
   readonly order: OwnOrder;
   readonly changes: OwnChanges;
   readonly keyCount: KeyCount;
+  readonly entries: EntryWriter;
+  readonly entryCount: EntryCount;
+  readonly entryCheck: EntryCheck;
   readonly boot: Boot;
   readonly hints: Hints;
   readonly handoff: Handoff;
@@ -263,10 +268,25 @@ export class NodeParts {
       onChange: (key, before, body, digest, done) => this.changes.noting(key, before, body, digest, done),
       onDamage: (key) => this.#foundDamage(key),
       onDoubtful: (key) => this.recordRepair.found(key),
-      onFull: (partition) => this.keyCount.recount(partition),
+      onFull: (partition) => {
+        this.keyCount.recount(partition);
+        this.entryCount.recount();
+      },
     });
     const { replica } = this;
     this.order = new OwnOrder({ environment, deadlines, storage, replica, stats, tags, builds, entries });
+    this.entries = entries;
+    const { order } = this;
+    this.entryCount = new EntryCount({
+      environment,
+      order,
+      entries,
+      stats,
+      onExpired: (id) => this.upkeep.expired(id),
+    });
+    const onMended = (): void => this.entryCount.recount();
+    this.entryCheck = new EntryCheck({ environment, storage, replica, deleted, order, entries, onMended });
+    const { entryCheck } = this;
     this.changes = composeOwnChanges(this, boot);
     const onUnreadable = (partition: number): void => this.#foundUnreadable(partition);
     this.keyCount = new KeyCount({ clock, storage, replica, states, stats, tags, onUnreadable });
@@ -305,7 +325,7 @@ export class NodeParts {
     const reaping = composeReaping({
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
-      ...{ notes, boot, modeOf, hints: hints.queue, stateFormat: this.stateFormat },
+      ...{ notes, boot, modeOf, entryCheck, hints: hints.queue, stateFormat: this.stateFormat },
       sweep: (partition) => this.rebalancing.sweep(partition),
     });
     this.reapService = reaping.service;
@@ -322,10 +342,10 @@ export class NodeParts {
       registers: this.registers,
       recorderOf: options.recorderOf,
     });
-    this.upkeep = new Upkeep({ environment, membership, placements, stats, registers: this.registers });
+    this.upkeep = new Upkeep(this);
 
     const { overwritten } = this;
-    this.bucketSweeper = new BucketSweeper({ environment, storage, replica, stats, tags, deleted, overwritten });
+    this.bucketSweeper = new BucketSweeper({ environment, storage, replica, order, stats, tags, deleted, overwritten });
     buckets.load();
 
     // anti-entropy
@@ -355,7 +375,7 @@ export class NodeParts {
       onTooMany: (partition) => this.rebalancing.transfers.resync(partition),
     });
     const onMismatch = (partition: number): void => trees.doubt(partition);
-    this.scrub = new Scrub({ environment, storage, replica, onMismatch, onUnreadable });
+    this.scrub = new Scrub({ environment, storage, replica, entryCheck, onMismatch, onUnreadable });
 
     // rebalancing
     this.rebalancing = new Rebalancing({
@@ -431,6 +451,7 @@ export class NodeParts {
     this.departure.stop();
     this.order.stop();
     this.keyCount.stop();
+    this.entryCount.stop();
     this.overwritten.stop();
     this.scrub.stop();
     this.trees.stop();
@@ -476,10 +497,9 @@ export class NodeParts {
 
   /** A clock that was ahead is right again. Keys that were counted as expired may be live. */
   #timeWentBack(): void {
-    const { log, identity } = this.environment;
-    log("warn", "the time went back, because a clock was ahead; keys are counted again");
+    this.environment.log("warn", "the time went back, because a clock was ahead; keys are counted again");
     this.changes.invalidate();
-    for (let partition = 0; partition < identity.partitions; partition++) this.keyCount.recount(partition);
+    this.entryCount.recount();
   }
 
   /**

@@ -29,6 +29,8 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const replicaService = new ReplicaService({
     storage,
     suffrage: parts.suffrage,
+    order: parts.order,
+    entryCheck: parts.entryCheck,
     buckets: parts.buckets,
     settings,
     clock,

@@ -3,26 +3,35 @@
  * intents that stay, so that their transactions are finished, and has the proposer publish outboxes that stay.
  */
 import { limits } from "../../base/limits.js";
+import { inSeries } from "../../base/repeat.js";
 import { READ } from "../../consensus/functions.js";
 import type { Seen } from "../../consensus/operation.js";
+import { isRecordId } from "../../consensus/transactions/record-id.js";
+import { openIn, openKinds, openSpan } from "../../ordering/open-entries.js";
+import { entryText, spaces } from "../../ordering/spaces.js";
+import type { Storage } from "../../ports/storage.js";
+import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { PartitionStats } from "../replica/partition-stats.js";
+import type { EntryWriter } from "../order/entry-writer.js";
+import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { RegisterAccess } from "./api.js";
 
 export interface UpkeepOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
-  readonly stats: Pick<PartitionStats, "claimed">;
+  readonly storage: Pick<Storage, "range">;
+  readonly entries: Pick<EntryWriter, "listeners">;
+  readonly entryCheck: EntryCheck;
   readonly registers: Pick<RegisterAccess, "run">;
 }
 
 const LOOK_MS = 2_000;
 /** An owner leaves an intent to each live one before it for so many looks. It may be the only one that has it. */
 const LOOKS_FOR_EACH_OWNER = 5;
-const READS_AT_ONCE = 16;
+const READS_AT_ONCE = 64;
 /** Further registers are found again later. */
 const WAITING_MAX = 65_536;
 
@@ -30,25 +39,29 @@ export class Upkeep {
   readonly #options: UpkeepOptions;
   /** The ids of the registers to read, by hash. */
   readonly #waiting = new Map<bigint, Uint8Array>();
-  /** For how many looks in a row each intent was there, by the id that the counts have made for it. */
-  #looks = new Map<Uint8Array, number>();
+  /** For how many looks in a row each intent or outbox was there, by its entry. */
+  readonly #looks = new Map<string, number>();
+  readonly #paced: PacedScan;
   #reading = 0;
-  #cancel: (() => void) | undefined;
   #isStopped = false;
   /** Gets a register that has an intent, again and again while it has. */
   onIntent: (id: Uint8Array, seen: Seen) => void = () => {};
 
   constructor(options: UpkeepOptions) {
     this.#options = options;
+    this.#paced = new PacedScan(options.environment.clock);
+    options.entries.listeners.add((entry, isAdded) => {
+      if (!isAdded && entry[0] === spaces.open && this.#looks.size > 0) this.#looks.delete(entryText(entry));
+    });
   }
 
   start(): void {
-    if (!this.#isStopped) this.#cancel = this.#options.environment.clock.after(LOOK_MS, () => this.#look());
+    this.#paced.after(LOOK_MS, () => this.#look());
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#paced.stop();
   }
 
   /** Reads the register soon. That deletes a value which has expired, by a round like any other delete (I365). */
@@ -58,22 +71,44 @@ export class Upkeep {
     if (this.#waiting.size === 1) this.#options.environment.clock.after(0, () => this.#readOn());
   }
 
+  /** The register's value has just expired. If the first live owner fails to delete it now, the reaper finds it. */
+  expired(id: Uint8Array): void {
+    const { environment, placements } = this.#options;
+    if (this.#placeIn(placements.keyOf(id).partition) === 0 && !isRecordId(environment.primitives, id)) this.visit(id);
+  }
+
+  /** Among the live owners; -1 if this node is none. */
+  #placeIn(partition: number): number {
+    const { environment, membership, placements } = this.#options;
+    const { all } = placements.of(partition);
+    return all.filter((name) => name === environment.self || membership.seemsAlive(name)).indexOf(environment.self);
+  }
+
   #look(): void {
-    const { environment, membership, placements, stats } = this.#options;
-    const before = this.#looks;
-    this.#looks = new Map();
-    for (const [partition, ids] of stats.claimed()) {
-      const { all } = placements.of(partition);
-      const place = all
-        .filter((name) => name === environment.self || membership.seemsAlive(name))
-        .indexOf(environment.self);
-      for (const id of place < 0 ? [] : ids) {
-        const looks = before.get(id) ?? 0;
-        this.#looks.set(id, looks + 1);
-        if (looks > place * LOOKS_FOR_EACH_OWNER) this.visit(id);
-      }
-    }
-    this.start();
+    const { storage, placements, entryCheck } = this.#options;
+    const seen = new Set<string>();
+    const take = (entry: Uint8Array, next: () => void): void => {
+      const { id, partition } = openIn(entry);
+      const place = this.#placeIn(partition);
+      if (place < 0) return next();
+      const text = entryText(entry);
+      const looks = this.#looks.get(text) ?? 0;
+      seen.add(text);
+      this.#looks.set(text, looks + 1);
+      if (looks <= place * LOOKS_FOR_EACH_OWNER) return next();
+      this.visit(id);
+      if (looks % LOOKS_FOR_EACH_OWNER === 0) entryCheck.suspect(placements.keyOf(id), entry, next);
+      else next();
+    };
+    const walk: EntryWalk = {
+      span: openSpan(openKinds.unfinished),
+      range: (span, limit, done) => storage.range(span, limit, done),
+      onStep: (goOn, entries) => inSeries(entries, take, () => goOn(seen.size < WAITING_MAX)),
+    };
+    this.#paced.inOrder(walk, () => {
+      for (const text of this.#looks.keys()) if (!seen.has(text)) this.#looks.delete(text);
+      this.start();
+    });
   }
 
   #readOn(): void {

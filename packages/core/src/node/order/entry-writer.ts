@@ -1,7 +1,7 @@
 /** Computes what a write changes in the order. Repair, transfers and reaping write records like any request, so they know nothing of it. */
 import { equalBytes } from "../../base/bytes.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
-import { without } from "../../ordering/spaces.js";
+import { spaces, without } from "../../ordering/spaces.js";
 import type { EntryChanges } from "../../ports/storage.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
 import type { EnteredRecord, EntriesToKeep } from "../replica/entries-to-keep.js";
@@ -20,6 +20,8 @@ export interface BuildWindow {
 export class EntryWriter implements EntriesToKeep {
   readonly #names: BucketNames;
   window: BuildWindow | undefined;
+  /** They hear of each change in `due` and `open`, just before it is applied. */
+  readonly listeners = new Set<(entry: Uint8Array, isAdded: boolean) => void>();
 
   constructor(
     readonly states: States,
@@ -56,6 +58,8 @@ export class EntryWriter implements EntriesToKeep {
         if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
     }
     const [removed, added] = [without(old, now), isWhole ? now : without(now, old)];
+    this.#tell(removed, false);
+    this.#tell(isWhole ? without(now, old) : added, true);
     return removed.length + added.length === 0 ? undefined : { removed, added };
   }
 
@@ -67,6 +71,11 @@ export class EntryWriter implements EntriesToKeep {
     );
     const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body));
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
+  }
+
+  #tell(entries: readonly Uint8Array[], isAdded: boolean): void {
+    for (const entry of entries)
+      if (entry[0] === spaces.due || entry[0] === spaces.open) for (const hear of this.listeners) hear(entry, isAdded);
   }
 
   #keptFor({ id }: KeyId, { counted, kept }: BucketIndexes): BucketIndexes["kept"] {

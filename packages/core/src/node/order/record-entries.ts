@@ -3,7 +3,10 @@ import type { KeyId } from "../../base/key-id.js";
 import type { EnteredRecord } from "../replica/entries-to-keep.js";
 import type { States } from "../replica/states.js";
 import { listingEntries } from "./listing-entries.js";
+import { addPendingEntries } from "./pending-entries.js";
 
 export function entriesOf(states: States, key: KeyId, record: EnteredRecord): Uint8Array[] {
-  return listingEntries(states, key, record);
+  const entries = listingEntries(states, key, record);
+  addPendingEntries(states, key, record.body, entries);
+  return entries;
 }

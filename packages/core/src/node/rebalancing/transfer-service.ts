@@ -8,6 +8,7 @@ import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
+import { scanStep, type Scan } from "../replica/paced-scan.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import { weighPartitions } from "./weights.js";
@@ -55,25 +56,18 @@ export class TransferService {
   #index({ partition, fromHash, limit }: MessageOf<"index">, answer: Answer): void {
     const { environment, storage, stats, replica } = this.#options;
     const entries: { hash: bigint; digest: bigint }[] = [];
-    let more = false;
-    const take = ({ hash, digest }: IndexEntry): boolean => {
-      // Keys with the same hash stay on one page, because the next page begins after that hash.
-      if (entries.length >= limit && entries.at(-1)?.hash !== hash) {
-        more = true;
-        return false;
-      }
-      entries.push({ hash, digest });
-      return true;
-    };
-    storage.scanIndex(partition, fromHash, HASH_MAX, take, () => {
-      const total = Math.max(entries.length, stats.recordsIn(partition, environment.clock.wallMs()));
+    const scan: Scan<IndexEntry> = (visit, done) => storage.scanIndex(partition, fromHash, HASH_MAX, visit, done);
+    const end = (next: bigint | undefined): void => {
+      const more = next !== undefined;
+      const total = Math.max(entries.length, stats.recordsIn(partition));
       const { partitions } = environment.identity;
       const isLast = !more && total > 0 && !environment.injectedBugs.has("operations-stay-behind");
       const remembered = isLast
         ? replica.operations.ofPartition(partition, partitions, limits.operationsTransferredMax)
         : [];
       answer({ kind: "indexed", entries, more, total, remembered });
-    });
+    };
+    scanStep(scan, ({ hash, digest }) => entries.push({ hash, digest }), end, { records: limit, bytes: Infinity });
   }
 
   /**

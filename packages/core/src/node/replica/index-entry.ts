@@ -10,8 +10,8 @@ export function treeDigest(record: LocalRecord): bigint {
 }
 
 /**
- * The number of values, for the index; MARK_MAX when some expire, one raced a delete or a register needs upkeep, so that the
- * record must be read to know.
+ * The number of values, for the index; MARK_MAX when some expire, one raced a delete or a register needs upkeep.
+ * Counts only ask whether it is 0.
  */
 export function markOf({ valued, expiries, versions, needsUpkeep }: StateSummary): number {
   return expiries.length > 0 || needsUpkeep === true || versions.length > valued

@@ -7,7 +7,7 @@
 import { high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { HASH_MAX, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
+import { HASH_MAX, type IndexEntry, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { OverwrittenList, type OverwrittenEntry } from "../../replication/overwritten-list.js";
 import { bodyIn, decodeRecord, RecordEncoder, type LocalRecord } from "../../replication/record.js";
 import { holdsDot, live, type ConflictMode } from "../../versions/key-state.js";
@@ -16,6 +16,7 @@ import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
+import { PacedScan, type HashWalk } from "./paced-scan.js";
 import { checkOf, type PastOf } from "./past-question.js";
 import type { States } from "./states.js";
 
@@ -52,11 +53,12 @@ export class OverwrittenValues {
   readonly #partition: number;
   /** False before {@link start} has read which values are on disk, and if none are kept. */
   #isOpen = false;
-  #cancel: (() => void) | undefined;
+  readonly #paced: PacedScan;
 
   constructor(options: OverwrittenOptions) {
     const { primitives, identity } = options.environment;
     this.#options = options;
+    this.#paced = new PacedScan(options.environment.clock);
     this.#writer = new Writer(primitives.text, 4 * KIB);
     this.#encoder = new RecordEncoder(primitives);
     this.#partition = identity.partitions;
@@ -67,21 +69,11 @@ export class OverwrittenValues {
     if (this.#partition > PARTITIONS_MAX) return;
     if (environment.settings.lwwHistoryMs === 0) return storage.apply({ drops: [this.#partition] }, () => {});
     const found: OverwrittenEntry[] = [];
-    const take = ({
-      hash,
-      digest,
-      mark,
-      tag,
-    }: {
-      hash: bigint;
-      digest: bigint;
-      mark: number;
-      tag: number;
-    }): boolean => {
-      found.push({ hash, at: Number(digest), slot: mark, sizeKiB: tag });
-      return true;
+    const walk: HashWalk<IndexEntry> = {
+      scan: (from, visit, done) => storage.scanIndex(this.#partition, from, HASH_MAX, visit, done),
+      visit: ({ hash, digest, mark, tag }) => found.push({ hash, at: Number(digest), slot: mark, sizeKiB: tag }),
     };
-    storage.scanIndex(this.#partition, 0n, HASH_MAX, take, () => {
+    this.#paced.byHash(walk, () => {
       this.#list.load(found);
       this.#isOpen = true;
       this.#removeOld();
@@ -90,7 +82,7 @@ export class OverwrittenValues {
 
   stop(): void {
     this.#isOpen = false;
-    this.#cancel?.();
+    this.#paced.stop();
   }
 
   /**
@@ -187,11 +179,11 @@ export class OverwrittenValues {
     if (!this.#isOpen) return done(false);
     const found: { readonly hash: bigint; readonly slot: number }[] = [];
     const { lastAt } = this.#list;
-    const take = (stored: StoredRecord): boolean => {
-      if (this.#isDeleted(stored)) found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 });
-      return true;
+    const walk: HashWalk<StoredRecord> = {
+      scan: (from, visit, scanned) => storage.scan(this.#partition, from, HASH_MAX, visit, scanned),
+      visit: (stored) => this.#isDeleted(stored) && found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 }),
     };
-    storage.scan(this.#partition, 0n, HASH_MAX, take, () => {
+    this.#paced.byHash(walk, () => {
       const gone = found.filter(({ hash, slot }) => this.#list.drop(hash, slot, lastAt));
       const records = gone.map(({ hash, slot }) => this.#removal(hash, slot));
       storage.apply({ records }, (error) => done(error === undefined));
@@ -226,7 +218,7 @@ export class OverwrittenValues {
     this.#list.removeBefore(untilMs, REMOVE_AT_ONCE, (hash, slot) => records.push(this.#removal(hash, slot)));
     if (records.length > 0) storage.apply({ records }, () => {});
     const pauseMs = records.length < REMOVE_AT_ONCE ? REMOVE_EVERY_MS : 1_000;
-    this.#cancel = clock.after(pauseMs, () => this.#removeOld());
+    this.#paced.after(pauseMs, () => this.#removeOld());
   }
 }
 

@@ -174,18 +174,6 @@ export class Replica {
     turn();
   }
 
-  /** Removes the versions of a deleted bucket from the key's record. */
-  removeDeleted(key: KeyId, done: (isKept: boolean) => void): void {
-    const decide = (held: Held): Decided => {
-      const isUnreadable = held.kind === "unknown" && held.damaged && held.record === undefined;
-      if (!isUnreadable) return recordOf(held) ?? { remove: true };
-      // It may have contained later writes, so it waits for its repair.
-      done(false);
-      return undefined;
-    };
-    this.modify(key, decide, (status) => done(status === "durable"));
-  }
-
   #withoutDeleted(key: KeyId, decided: Decided): Decided {
     if (decided === undefined || "remove" in decided) return decided;
     const body = this.#options.deleted.remainsOf(key.id, decided.body);

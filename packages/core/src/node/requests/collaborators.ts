@@ -3,7 +3,9 @@ import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Message } from "../../wire/messages.js";
 import type { Settle } from "../../wire/replica-messages.js";
 import type { Registers } from "../consensus/registers.js";
+import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
+import type { OwnOrder } from "../order/own-order.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
@@ -176,6 +178,8 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly suffrage: Suffrage;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly stats: PartitionStats;
+  readonly order: OwnOrder;
+  readonly entryCheck: EntryCheck;
   readonly hints: Hints;
   readonly overwritten: Pick<OverwrittenValues, "read">;
 }

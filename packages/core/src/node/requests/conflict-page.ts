@@ -1,19 +1,20 @@
-/**
- * Answers another member's request for a page of the keys in conflict on this node. They come from an index in memory
- * that every write updates.
- */
+/** Answers another member's request for a page of the keys in conflict on this node. It reads the records of that page only. */
 import { compareBytes } from "../../base/bytes.js";
-import { namesOf } from "../../base/key-id.js";
+import { fail } from "../../base/failure.js";
+import { BucketNames, hashOfId, idOf, namesOf } from "../../base/key-id.js";
+import { conflictAt, isConflict, openIn, openKinds, openSpan } from "../../ordering/open-entries.js";
+import { restOf } from "../../ordering/span.js";
 import { conflictStory, contentKindOf } from "../../versions/reading/conflict.js";
 import type { ConflictEntry, ListedConflicts, Message, MessageOf } from "../../wire/messages.js";
 import { recordOf } from "../replica/held.js";
-import type { Conflict, ConflictFacts, SeveralVersions } from "../replica/partition-stats.js";
+import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { ServiceParts } from "./collaborators.js";
 
 type Request = MessageOf<"conflicts">;
 type Place = Pick<ConflictEntry, "sinceMs" | "id">;
 
 const WRITERS_MAX = 4;
+const UNBUILT = fail("overloaded", "this member is still building its order of keys; ask again later").failure;
 
 /** Orders keys by the time at which the conflict began, and by name where the times are equal. */
 export function placesInOrder(order: Request["order"]): (a: Place, b: Place) => number {
@@ -23,92 +24,103 @@ export function placesInOrder(order: Request["order"]): (a: Place, b: Place) => 
 }
 
 export function listConflicts(node: ServiceParts, request: Request, answer: (message: Message) => void): void {
-  const { page, more, counts } = select(node, request);
-  let waiting = page.length;
-  const conflicts: (ConflictEntry | undefined)[] = [];
-  const end = (): void => answer({ kind: "conflicts-listed", more, counts, conflicts: conflicts.filter(isThere) });
-  if (waiting === 0) return end();
-  for (const [at, { key, live, deleted, sinceMs }] of page.entries()) {
-    factsOf(node, key, (facts) => {
-      // `facts` is undefined if the conflict was resolved after the page was selected: then the list leaves the key
-      // out.
-      conflicts[at] = facts && { id: key.id, siblings: live, deleted, sinceMs, ...facts };
-      if (--waiting === 0) end();
-    });
-  }
-}
-
-interface Selected extends Pick<ListedConflicts, "more" | "counts"> {
-  readonly page: readonly Conflict[];
-}
-
-/** Looks at each conflict once. Only those that may be on the page are sorted. */
-function select(node: ServiceParts, request: Request): Selected {
-  const { stats, clock } = node;
-  const { order, limit, afterId, afterMs, deletes } = request;
-  const compare = placesInOrder(order);
-  const after = afterId.length === 0 ? undefined : { id: afterId, sinceMs: afterMs };
-  const isListed = filterOf(node, request);
-  const counts = new Map<number, number>();
-  let page: (Conflict & Place)[] = [];
-  let more = false;
-  let last: Place | undefined;
-  const cut = (): void => {
-    page.sort(compare);
-    more ||= page.length > limit;
-    page = page.slice(0, limit);
-    if (page.length === limit) last = page.at(-1);
-  };
-  const owned = (partition: number): boolean => node.placements.isOwner(partition);
-  for (const conflict of stats.conflicts(owned, clock.wallMs(), deletes)) {
-    if (!isListed(conflict)) continue;
-    const { partition, key, live, deleted, sinceMs } = conflict;
-    counts.set(partition, (counts.get(partition) ?? 0) + 1);
-    const place = { partition, key, live, deleted, sinceMs, id: key.id };
-    if (after !== undefined && compare(place, after) <= 0) continue;
-    if (last !== undefined && compare(place, last) > 0) {
-      more = true;
-      continue;
+  select(node, request, (selected) => {
+    if (selected === undefined) return answer({ kind: "failed", failure: UNBUILT });
+    const { page, more, counts } = selected;
+    const conflicts: (ConflictEntry | undefined)[] = [];
+    let waiting = page.length + 1;
+    const one = (): void => {
+      if (--waiting > 0) return;
+      answer({ kind: "conflicts-listed", more, counts, conflicts: conflicts.filter((each) => each !== undefined) });
+    };
+    for (const [at, candidate] of page.entries()) {
+      describe(node, candidate, (conflict) => {
+        conflicts[at] = conflict;
+        one();
+      });
     }
-    page.push(place);
-    if (page.length >= 2 * limit) cut();
-  }
-  cut();
-  return { page, more, counts: [...counts].map(([partition, count]) => ({ partition, count })) };
-}
-
-function filterOf({ primitives }: ServiceParts, request: Request): (conflict: Conflict) => boolean {
-  const { bucket, untilMs, scope } = request;
-  const prefix = new Uint8Array(bucket.length * 3 + 1);
-  const size = bucket === "" ? 0 : primitives.text.encodeInto(`${bucket}/`, prefix, 0);
-  const hashes = new Set(request.hashes);
-  return ({ key, sinceMs }) => {
-    if (sinceMs > untilMs) return false;
-    if (scope !== "all" && hashes.has(key.hash) !== (scope === "only")) return false;
-    for (let i = 0; i < size; i++) if (key.id[i] !== prefix[i]) return false;
-    return true;
-  };
-}
-
-/**
- * Reads what the list shows of a key's versions. The result is cached until the key changes, so that repeated lists do
- * not read its record again.
- */
-function factsOf(node: ServiceParts, key: SeveralVersions, done: (facts: ConflictFacts | undefined) => void): void {
-  if (key.facts !== undefined) return done(key.facts);
-  node.replica.read(node.placements.keyOf(key.id), (held) => {
-    const record = recordOf(held);
-    if (record === undefined) return done(undefined);
-    const { bucket } = namesOf(node.primitives, key.id);
-    const { versions, reason } = conflictStory(bucket, node.states.decode(record.body), node.clock.wallMs());
-    const names = new Set(versions.flatMap(({ origin }) => origin.writer ?? []));
-    const content = contentKindOf(versions, node.primitives.text);
-    const facts = { content, reason, writers: [...names].slice(0, WRITERS_MAX) };
-    if (key.versions.every(({ expiresAtMs }) => expiresAtMs === Infinity)) key.facts = facts;
-    done(facts);
+    one();
   });
 }
 
-function isThere<T>(entry: T | undefined): entry is T {
-  return entry !== undefined;
+interface Candidate extends Place {
+  readonly partition: number;
+  readonly entry: Uint8Array;
+}
+
+interface Selected extends Pick<ListedConflicts, "more" | "counts"> {
+  readonly page: readonly Candidate[];
+}
+
+/**
+ * The entries lie in the order of keys, and the counts know their total. For another order, or with a filter, this looks at
+ * each entry of the bucket once. Only those that may be on the page are sorted.
+ */
+function select(node: ServiceParts, request: Request, done: (selected: Selected | undefined) => void): void {
+  const { primitives, stats, clock, order, placements } = node;
+  const { bucket, limit, afterId, afterMs, deletes, scope, hashes, untilMs } = request;
+  const isFiltered = scope === "only" || hashes.length > 0 || untilMs < Number.MAX_SAFE_INTEGER;
+  const isDirect = request.order === "key" && !isFiltered && stats.ofEntries.isWhole();
+  const compare = placesInOrder(request.order);
+  const after = afterId.length === 0 ? undefined : { id: afterId, sinceMs: afterMs };
+  const candidateOf = filterOf(node, request);
+  const counts = new Map<number, number>();
+  // One more than the page, which tells that there are more.
+  let page: Candidate[] = [];
+  const all = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
+  const walk: EntryWalk = {
+    span: isDirect ? restOf(all, openSpan(openKinds.conflict, afterId).from) : all,
+    range: (span, most, read) => order.read(order.base, span, most, read),
+    onStep: (goOn, entries) => {
+      const last = page[limit];
+      for (const each of entries.map(candidateOf)) {
+        if (each === undefined) continue;
+        counts.set(each.partition, (counts.get(each.partition) ?? 0) + 1);
+        if ((!after || compare(each, after) > 0) && (!last || compare(each, last) < 0)) page.push(each);
+      }
+      page = page.sort(compare).slice(0, limit + 1);
+      goOn(!isDirect || page.length <= limit);
+    },
+  };
+  new PacedScan(clock).inOrder(walk, (isRead) => {
+    if (!isRead) return done(undefined);
+    const more = page.length > limit;
+    const hasSeenAll = !isDirect || (after === undefined && !more);
+    const totals = hasSeenAll ? counts : stats.conflicts((each) => placements.isOwner(each), deletes, bucket);
+    done({ page: page.slice(0, limit), more, counts: [...totals].map(([partition, count]) => ({ partition, count })) });
+  });
+}
+
+function filterOf(node: ServiceParts, request: Request): (entry: Uint8Array) => Candidate | undefined {
+  const { primitives, placements, stats } = node;
+  const { untilMs, scope, deletes } = request;
+  const [names, hashes, nowMs] = [new BucketNames(primitives), new Set(request.hashes), node.clock.wallMs()];
+  return (entry) => {
+    const { id, partition, versions } = openIn(entry);
+    const conflict = conflictAt(versions, nowMs);
+    if (!isConflict(conflict, deletes) || conflict.sinceMs > untilMs) return undefined;
+    if (!placements.isOwner(partition) || !stats.showsConflicts(names.of(id))) return undefined;
+    const isNamed = hashes.size > 0 && hashes.has(hashOfId(primitives, id));
+    if (scope !== "all" && isNamed !== (scope === "only")) return undefined;
+    return { id, sinceMs: conflict.sinceMs, partition, entry };
+  };
+}
+
+/** Reads what the list shows of a key. Gives undefined if its conflict has been resolved. */
+function describe(node: ServiceParts, candidate: Candidate, done: (conflict: ConflictEntry | undefined) => void): void {
+  const { primitives, placements, replica, states, clock, entryCheck } = node;
+  const { id, sinceMs, entry } = candidate;
+  const key = placements.keyOf(id);
+  replica.read(key, (held) => {
+    const state = states.stateOf(recordOf(held));
+    const { versions, reason } = conflictStory(namesOf(primitives, id).bucket, state, clock.wallMs());
+    if (versions.length < 2) {
+      entryCheck.suspect(key, entry);
+      return done(undefined);
+    }
+    const siblings = versions.filter(({ deleted }) => !deleted).length;
+    const writers = [...new Set(versions.flatMap(({ origin }) => origin.writer ?? []))].slice(0, WRITERS_MAX);
+    const content = contentKindOf(versions, primitives.text);
+    done({ id, siblings, deleted: siblings < versions.length, sinceMs, content, reason, writers });
+  });
 }

@@ -138,8 +138,8 @@ export class ReplicaService {
   }
 
   #inventory(): MessageOf<"inventoried"> {
-    const { stats, clock, buckets, placements } = this.node;
-    const totals = stats.liveByBucket((partition) => placements.isOwner(partition), clock.wallMs());
+    const { stats, buckets, placements } = this.node;
+    const totals = stats.liveByBucket((partition) => placements.isOwner(partition));
     for (const [bucket, kind] of buckets.kinds) totals.set(bucket, totals.get(countedAs(bucket, kind)) ?? 0);
     const named = [...totals].filter(([name, keys]) => keys > 0 && bucketProblem(name) === undefined);
     return {

@@ -3,31 +3,32 @@
  * members. They need no tombstones: the deletion itself keeps old copies out (replica/deleted-buckets.ts).
  */
 import { stampMs } from "../../base/hlc.js";
-import { allCountedAs, isRegister, namesOf, type KeyId } from "../../base/key-id.js";
+import { allCountedAs, isRegister, keyIdOfBytes, keyKinds, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
-import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
+import { inSeries, repeat } from "../../base/repeat.js";
+import type { Storage } from "../../ports/storage.js";
 import { valued } from "../../versions/key-state.js";
 import type { PutCommand } from "../../wire/messages.js";
-import type { Environment } from "../environment.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
+import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
-import type { PartitionStats } from "../replica/partition-stats.js";
-import type { Replica } from "../replica/replica.js";
+import { PacedScan } from "../replica/paced-scan.js";
+import { walkBucket, type BucketKeysParts, type BucketWalk } from "./bucket-keys.js";
+import { loadSwept, sweptMark } from "./swept-marks.js";
 
-export interface BucketSweeperOptions {
-  readonly environment: Environment;
+export interface BucketSweeperOptions extends BucketKeysParts {
   readonly storage: Storage;
-  readonly replica: Replica;
-  readonly stats: PartitionStats;
   readonly tags: BucketTags;
   readonly deleted: DeletedBuckets;
   readonly overwritten: OverwrittenValues;
 }
 
 /** So many removals share one flush. Requests are served between two such steps. */
-const KEYS_AT_ONCE = 512;
+const PACE = { records: 512, bytes: Infinity };
+/** Values may be large, and only their reads tell. */
+const READS_AT_ONCE = 16;
 /** After a disk has refused a removal. */
 const RETRY_MS = 5_000;
 
@@ -36,22 +37,30 @@ export class BucketSweeper {
   /** The deleted buckets that wait for the next pass. */
   #due = new Set<string>();
   #isRunning = true;
-  #isStopped = false;
+  readonly #paced: PacedScan;
   #hasFailed = false;
+  /** Whether the pass has left out a damaged record. Then the next start repeats it. */
+  #hasDoubts = false;
   /** Carries out a DELETE as a client's. The node sets this when it is composed. */
   deleteVersions: (command: PutCommand, done: () => void) => void = (_, done) => done();
 
   constructor(options: BucketSweeperOptions) {
     this.#options = options;
+    this.#paced = new PacedScan(options.environment.clock, PACE);
   }
 
-  /** A node does not record which deletions it has carried out, so it repeats those that it knows at its start. */
   start(): void {
-    this.#pass();
+    loadSwept(this.#options.storage, this.#options.deleted, (buckets) => {
+      for (const bucket of buckets) {
+        this.#due.delete(bucket);
+        this.#finish(bucket);
+      }
+      this.#pass();
+    });
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#paced.stop();
   }
 
   add(bucket: string): void {
@@ -66,64 +75,49 @@ export class BucketSweeper {
 
   #passAfter(delayMs: number): void {
     this.#isRunning = true;
-    this.#options.environment.clock.after(delayMs, () => this.#pass());
+    this.#paced.after(delayMs, () => this.#pass());
   }
 
   #pass(): void {
-    const { deleted, overwritten } = this.#options;
-    const buckets = this.#due;
-    this.#isRunning = buckets.size > 0;
-    if (buckets.size === 0) return;
+    const { storage, replica, deleted, overwritten } = this.#options;
+    const buckets = [...this.#due];
+    this.#isRunning = buckets.length > 0;
+    if (buckets.length === 0) return;
     this.#due = new Set();
-    this.#hasFailed = false;
+    this.#hasFailed = this.#hasDoubts = false;
+    const marks = buckets.map((bucket) => sweptMark(deleted, bucket));
+    const { setbacks } = replica.writer;
     const end = (isKept: boolean): void => {
-      const isDone = isKept && !this.#hasFailed;
+      // A write that was undone may have put an old record back behind the walk.
+      const isDone = isKept && !this.#hasFailed && setbacks === replica.writer.setbacks;
+      if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
       for (const bucket of buckets) {
         if (!isDone) this.#due.add(bucket);
-        if (this.#due.has(bucket)) continue;
-        deleted.unswept.delete(bucket);
-        for (const name of allCountedAs(bucket)) this.#releaseTag(name);
+        if (!this.#due.has(bucket)) this.#finish(bucket);
       }
       this.#passAfter(isDone ? 0 : RETRY_MS);
     };
-    const names = new Set([...[...buckets].flatMap(allCountedAs), SYSTEM_BUCKET]);
-    this.#sweepFrom(0, 0n, names, () => overwritten.removeDeleted(end));
+    const walks = buckets.flatMap((bucket) => keyKinds.map((kind) => ({ bucket, kind })));
+    walks.push({ bucket: SYSTEM_BUCKET, kind: "plain" });
+    const flush = (isKept: boolean): void => storage.apply({}, (error) => end(isKept && error === undefined));
+    inSeries(
+      walks,
+      (walk, next) => this.#sweep(walk, next),
+      () => overwritten.removeDeleted(flush),
+    );
   }
 
-  #sweepFrom(first: number, fromHash: bigint, buckets: ReadonlySet<string>, done: () => void): void {
-    const { environment, storage, stats, tags, deleted, replica } = this.#options;
-    const { identity, clock, primitives } = environment;
-    if (this.#isStopped) return;
-    let partition = first;
-    while (partition < identity.partitions && !stats.mayHave(partition, buckets)) partition++;
-    if (partition === identity.partitions) return done();
-    const found: KeyId[] = [];
-    const deletes: PutCommand[] = [];
-    let seen = 0;
-    let nextHash: bigint | undefined;
-    let lastHash: bigint | undefined;
-    const take = (stored: StoredRecord): boolean => {
-      const { hash, key: id } = stored;
-      if (++seen > KEYS_AT_ONCE && hash !== lastHash) {
-        nextHash = hash;
-        return false;
-      }
-      lastHash = hash;
-      const { bucket } = namesOf(primitives, id);
-      const body = buckets.has(bucket) ? replica.decode(stored)?.body : undefined;
-      if (body === undefined) return true;
-      const key = { partition, hash, id: id.slice() };
-      const left = deleted.remainsOf(id, body);
-      if (left !== body) found.push(key);
-      if (left !== undefined && !isRegister(id)) deletes.push(...this.#deleteIfAhead(bucket, key, left));
-      return true;
-    };
-    const next = (): void => {
-      if (nextHash === undefined) this.#sweepFrom(partition + 1, 0n, buckets, done);
-      else this.#sweepFrom(partition, nextHash, buckets, done);
-    };
-    const scanned = (): void => this.#remove(found, deletes, () => void clock.after(0, next));
-    storage.scan(partition, partition === first ? fromHash : 0n, HASH_MAX, take, scanned, tags.filterOf(buckets));
+  #finish(bucket: string): void {
+    this.#options.deleted.unswept.delete(bucket);
+    for (const name of allCountedAs(bucket)) this.#releaseTag(name);
+  }
+
+  #sweep({ bucket, kind }: Pick<BucketWalk, "bucket" | "kind">, done: () => void): void {
+    const onStep: BucketWalk["onStep"] = (ids, goOn) => this.#remove(bucket, [...ids], goOn);
+    walkBucket(this.#options, { paced: this.#paced, bucket, kind, onStep }, (hasDoubts) => {
+      this.#hasDoubts ||= hasDoubts;
+      done();
+    });
   }
 
   /**
@@ -143,15 +137,39 @@ export class BucketSweeper {
     return [{ kind: "put", id: key.id, value: undefined, contentType: "", context, ...manner }];
   }
 
-  #remove(keys: readonly KeyId[], deletes: readonly PutCommand[], done: () => void): void {
-    let waiting = keys.length + deletes.length + 1;
-    const one = (isKept: boolean): void => {
-      this.#hasFailed ||= !isKept;
+  #remove(bucket: string, ids: Uint8Array[], done: () => void): void {
+    let waiting = ids.length;
+    if (waiting === 0) return done();
+    const one = (): void => {
       if (--waiting === 0) done();
     };
-    for (const key of keys) this.#options.replica.removeDeleted(key, one);
-    for (const command of deletes) this.deleteVersions(command, () => one(true));
-    one(true);
+    for (let reader = 0; reader < READS_AT_ONCE; reader++) {
+      repeat((again) => {
+        const id = ids.shift();
+        if (id !== undefined) this.#removeOne(bucket, id, again, one);
+      });
+    }
+  }
+
+  /** The replica shows a record without its deleted versions, so storing what it shows removes them. */
+  #removeOne(bucket: string, id: Uint8Array, onRead: () => void, done: () => void): void {
+    const { environment, replica } = this.#options;
+    const key = keyIdOfBytes(environment.primitives, environment.identity.partitions, id);
+    let deletes: PutCommand[] = [];
+    const decide = (held: Held): Decided => {
+      onRead();
+      const left = recordOf(held);
+      if (left !== undefined && !isRegister(id)) deletes = this.#deleteIfAhead(bucket, key, left.body);
+      if (left !== undefined || held.kind !== "unknown" || !held.damaged) return left ?? { remove: true };
+      // It may have contained later writes. Its repair stores no deleted version.
+      this.#hasDoubts = true;
+      done();
+      return undefined;
+    };
+    replica.modify(key, decide, (status) => {
+      this.#hasFailed ||= status !== "durable";
+      inSeries(deletes, this.deleteVersions, done);
+    });
   }
 
   #releaseTag(bucket: string): void {

@@ -37,13 +37,15 @@ export const reasons = {
     `${names.map((name) => `${name} ${skipped?.get(name) ?? "is away"}`).join(", ")}: ${ofHolders[reason]}`,
 };
 
-interface Waiting {
-  readonly record: DeadRecord;
+interface Waiting<Record = Pick<DeadRecord, "id" | "sinceMs">> {
+  readonly record: Record;
   readonly why: string;
 }
 
 export class ReapReport {
-  readonly #oldest = new Map<number, Waiting>();
+  readonly #oldest = new Map<number, Waiting<DeadRecord>>();
+  /** One of those that wait only for their time. */
+  notYet: Waiting | undefined;
 
   /** A new check of the partition begins: the tombstone that was reported may be gone. */
   begin(partition: number): void {
@@ -66,7 +68,7 @@ export class ReapReport {
   }
 
   oldest(primitives: Primitives): OldestTombstone | null {
-    let oldest: Waiting | undefined;
+    let oldest = this.notYet;
     for (const waiting of this.#oldest.values()) {
       if (oldest === undefined || waiting.record.sinceMs < oldest.record.sinceMs) oldest = waiting;
     }

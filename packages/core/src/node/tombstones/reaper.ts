@@ -5,7 +5,7 @@
  * owner had nothing, the first step is repeated after the second. A record waits while a member is away that may hold
  * an older state. The rules are in replication/reaping.ts.
  *
- * There is no queue. Dead records are found in the store's index, and the marks are in the records, so the work
+ * There is no queue. Dead records are found in the order, and the marks are in the records, so the work
  * continues after a restart. The first owner of a partition removes the records that it has. Later owners check less
  * often, for records that the first one lacks.
  */
@@ -22,21 +22,21 @@ import type { Placements } from "../membership/placements.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 
 import type { Peers } from "../rpc/peers.js";
+import { DueRecords, type DueRecordsOptions } from "./due-records.js";
 import type { NoteReview } from "./note-review.js";
 import type { Notes } from "./notes.js";
 import type { Quiescence } from "./quiescence.js";
 import { ReapReport, reasons } from "./reap-report.js";
 import type { ReapService } from "./reap-service.js";
-import { TombstoneScan, type TombstoneScanOptions } from "./tombstone-scan.js";
 
-/** While an earlier owner of a partition seems alive, a later one checks the tombstones only once in this many rounds. */
+/** While an earlier owner of a partition seems alive, a later one checks the tombstones only once in this many passes. */
 const LATER_EVERY = 6;
-/** Partitions without dead records need no pause. But after this many in a row, other work gets its turn. */
-const LOOKS_AT_ONCE = 64;
-/** The pause before the next round, if this one did not reach the end of a partition. */
+/** While an owner is away, nothing of its partitions can go. So many records of each are read, for the report. */
+const BLOCKED_READS = 16;
+/** The pause before the next round, if this one did not reach the end of the pass. */
 const AGAIN_MS = 100;
 
-export interface ReaperOptions extends TombstoneScanOptions {
+export interface ReaperOptions extends DueRecordsOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
@@ -50,17 +50,17 @@ export interface ReaperOptions extends TombstoneScanOptions {
 
 export class Reaper {
   readonly #options: ReaperOptions;
-  readonly #scan: TombstoneScan;
+  readonly #due: DueRecords;
   readonly #report = new ReapReport();
-  #round = 0;
-  /** Whether a partition has more dead records than one check can handle. */
+  #passes = 0;
+  /** Whether there are more dead records than one check can handle. */
   #hasMore = false;
   #cancel: (() => void) | undefined;
   #stopped = false;
 
   constructor(options: ReaperOptions) {
     this.#options = options;
-    this.#scan = new TombstoneScan(options);
+    this.#due = new DueRecords(options);
   }
 
   start(): void {
@@ -72,50 +72,58 @@ export class Reaper {
   stop(): void {
     this.#stopped = true;
     this.#cancel?.();
+    this.#due.stop();
     this.#options.review.stop();
     this.#options.quiescence.stop();
   }
 
   view(): TombstonesView {
     const { environment, placements, stats, service } = this.#options;
-    const { primitives, clock } = environment;
-    const nowMs = clock.wallMs();
-    const count = placements.owned.reduce((sum, partition) => sum + stats.deadIn(partition, nowMs), 0);
+    const { primitives } = environment;
+    const count = placements.owned.reduce((sum, partition) => sum + stats.deadIn(partition), 0);
     return { count, reaped: service.removed, oldest: count === 0 ? null : this.#report.oldest(primitives) };
   }
 
   // ── Which records ──
 
   #begin(): void {
-    this.#round++;
+    const { time, placements, stats } = this.#options;
+    const { owned } = placements;
+    const isNewPass = !this.#due.isInPass;
+    if (isNewPass) this.#passes++;
     this.#hasMore = false;
-    this.#options.time.look();
-    const batches: ReapBatch[] = [];
-    const { owned } = this.#options.placements;
+    time.look();
     this.#report.keepOnly(owned);
-    this.#collect(owned, 0, batches, () => this.#step("ask", batches, () => this.#prove(batches)));
-  }
-
-  /** Checks the partitions from this place on. In most of them this node has nothing to remove, so a loop skips them. */
-  #collect(owned: readonly number[], from: number, batches: ReapBatch[], done: () => void): void {
-    for (let at = from; at < owned.length; at++) {
-      const partition = owned[at] as number;
-      const next = (): void => this.#collect(owned, at + 1, batches, done);
-      const goOn = isPause(at) ? (): void => this.#later(0, next) : next;
-      if (this.#hasWork(partition)) return this.#lookAt(partition, batches, goOn);
-      if (isPause(at)) return goOn();
+    const quotas = new Map<number, number>();
+    let hasDead = false;
+    for (const partition of owned) {
+      const isEmpty = stats.isCounted(partition) && stats.deadIn(partition) === 0;
+      const quota = isEmpty ? 0 : this.#quotaOf(partition);
+      hasDead ||= !isEmpty;
+      if (quota > 0) quotas.set(partition, quota);
+      if (isEmpty || (quota > 0 && isNewPass)) this.#report.begin(partition);
     }
-    done();
+    if (!hasDead) {
+      this.#report.notYet = undefined;
+      return this.#end();
+    }
+    this.#due.find(quotas, ({ due, notYet }) => {
+      this.#report.notYet = notYet && { record: notYet, why: this.#whyNotYet(notYet.dueMs) };
+      const batches = [...due].flatMap(([partition, records]) => this.#batchesOf(partition, records));
+      // Continue soon only if some of the records can be removed now.
+      this.#hasMore = this.#due.isInPass && batches.length > 0;
+      this.#step("ask", batches, () => this.#prove(batches));
+    });
   }
 
-  #hasWork(partition: number): boolean {
-    const { environment, placements, stats } = this.#options;
-    const { all } = placements.of(partition);
+  /** How many of the partition's records this round may read. */
+  #quotaOf(partition: number): number {
+    const { environment, placements, membership } = this.#options;
+    const { all, phase } = placements.of(partition);
     const place = all.indexOf(environment.self);
-    const isEmpty = place < 0 || stats.deadIn(partition, environment.clock.wallMs()) === 0;
-    const isMine = !isEmpty && this.#isMine(all, place);
-    if (isMine || isEmpty) this.#report.begin(partition);
-    return isMine;
+    if (place < 0 || !this.#isMine(all, place)) return 0;
+    const isBlocked = phase !== 3 || all.some((owner, at) => at !== place && !membership.seemsAlive(owner));
+    return isBlocked ? BLOCKED_READS : Infinity;
   }
 
   /**
@@ -123,25 +131,24 @@ export class Reaper {
    * they must wait.
    */
   #isMine(owners: readonly string[], place: number): boolean {
-    if (place > 0 && this.#round % LATER_EVERY === 0) return true;
+    if (place > 0 && this.#passes % LATER_EVERY === 0) return true;
     return owners.slice(0, place).every((owner) => !this.#options.membership.seemsAlive(owner));
   }
 
-  #lookAt(partition: number, batches: ReapBatch[], done: () => void): void {
+  #batchesOf(partition: number, records: DeadRecord[]): ReapBatch[] {
     const { environment, placements, notes } = this.#options;
     const { all, epoch, phase } = placements.of(partition);
     const place = all.indexOf(environment.self);
-    this.#scan.find(partition, ({ due, notYet, more }) => {
-      if (notYet !== undefined) this.#report.waits(partition, notYet.record, this.#whyNotYet(notYet.dueMs));
-      const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), due);
+    const batches: ReapBatch[] = [];
+    if (place < 0) return batches;
+    while (records.length > 0) {
+      const some = records.splice(0, limits.reapBatchMax);
+      const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), some);
       this.#withoutAwaited(batch, notes.copies.of(partition));
       if (phase !== 3) this.#stop(batch, reasons.changing);
-      // Continue soon only if some of the records can be removed now. Otherwise the next round continues after them at
-      // its usual time.
-      this.#hasMore ||= more && batch.records.length > 0;
       if (batch.records.length > 0) batches.push(batch);
-      done();
-    });
+    }
+    return batches;
   }
 
   // ── The steps ──
@@ -191,8 +198,9 @@ export class Reaper {
     const batches = asked.filter(({ records }) => records.length > 0);
     const remove = (): void => this.#step("mark", batches, () => this.#step("remove", batches, () => this.#end()));
     if (batches.length === 0 || environment.injectedBugs.has("reaped-early")) return remove();
+    const epochs = new Map(batches.map(({ partition, epoch }) => [partition, epoch]));
     quiescence.prove({
-      partitions: batches.map(({ partition, epoch }) => ({ partition, epoch })),
+      partitions: [...epochs].map(([partition, epoch]) => ({ partition, epoch })),
       members: [EVERYONE],
       onWait: (why) => {
         for (const batch of batches) this.#wait(batch, why);
@@ -256,11 +264,6 @@ export class Reaper {
   #later(delayMs: number, run: () => void): void {
     if (!this.#stopped) this.#cancel = this.#options.environment.clock.after(delayMs, run);
   }
-}
-
-/** Whether other work gets its turn after the partition at this place. */
-function isPause(at: number): boolean {
-  return at % LOOKS_AT_ONCE === LOOKS_AT_ONCE - 1;
 }
 
 function allGone(records: readonly DeadRecord[]): readonly ReapAnswer[] {

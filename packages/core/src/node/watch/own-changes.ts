@@ -23,7 +23,7 @@ export interface OwnChangesOptions {
   readonly states: Pick<States, "outline">;
   /** The number of this start. */
   readonly boot: number;
-  /** Begins to look for the values of a bucket that expire. `onExpired` gets those of available buckets. */
+  /** Creates what looks for the values of a bucket that expire. `onExpired` gets those of available buckets. */
   readonly expiriesOf: (bucket: string, onExpired: (id: Uint8Array, atMs: number) => void) => Expiries;
 }
 
@@ -76,7 +76,7 @@ export class OwnChanges {
     return (status) => {
       if (status === "durable") {
         if (notice !== undefined) this.#note(watched, notice);
-        watched.expiries.set(ownId, expiries);
+        watched.expiries.stored(ownId, expiries);
       }
       done(status);
     };
@@ -163,6 +163,7 @@ export class OwnChanges {
     );
     const watched: Watched = { log, expiries, waiting: new Set(), isGathering: false, askedAtMs: 0, deletedAt: 0 };
     this.#watched.set(bucket, watched);
+    expiries.restart();
     this.#cancelLook ??= this.#options.environment.clock.after(LOOK_MS, () => this.#look());
     return watched;
   }

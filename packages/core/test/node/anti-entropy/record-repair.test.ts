@@ -25,7 +25,7 @@ describe("a damaged record", () => {
     const cluster = TestCluster.of(3, 1, ALONE);
     for (let i = 0; i < 300; i++) cluster.put("n1", `k${i}`, "v");
     for (let i = 0; i < 300; i += 10) cluster.member("n1").storage.damage(cluster.place(`k${i}`));
-    // The scrub begins a round when a node starts; the next one would follow a week later.
+    // The scrub begins a round soon after a start; the next one would follow a day later.
     cluster.stop("n1");
     cluster.restart("n1");
     cluster.settle();
@@ -55,7 +55,7 @@ describe("a damaged record", () => {
     storage.damage(place);
     cluster.restart("n1");
     cluster.settle();
-    cluster.timeline.until(() => slowScans > 0, 10_000, "a scan meets the record", 100);
+    cluster.timeline.until(() => slowScans > 0, 60_000, "a scan meets the record", 100);
     cluster.get("n1", "k", { local: true });
     cluster.timeline.run(120_000);
     expect(stats(cluster, "n1")).toMatchObject({ damagedRecords: 1, healedRecords: 1, lostRecords: 0 });
@@ -199,7 +199,8 @@ describe("an index entry that differs from its record", () => {
       if (round % 20 === 19) {
         cluster.stop("n1");
         cluster.restart("n1");
-        cluster.timeline.until(() => cluster.member("n1").node?.ready() === true, 10_000, "n1 is back");
+        const hasBegun = (): boolean => (cluster.member("n1").node?.stats().scrubbedRecords ?? 0) > 0;
+        cluster.timeline.until(hasBegun, 60_000, "the scrub begins", 20);
       }
     }
     cluster.timeline.run(5_000);

@@ -1,5 +1,6 @@
 /** A node never creates the same dot twice (I5): if it may have forgotten some, it continues under a new actor. */
 import { describe, expect, it } from "vitest";
+import { limits } from "../../../src/base/limits.js";
 import { valued } from "../../../src/versions/key-state.js";
 import { formatActor, formatDot } from "../../../src/versions/actor.js";
 import { TestCluster } from "../cluster.js";
@@ -78,7 +79,7 @@ describe("the actor under which a node creates a key's dots", () => {
     expect(newestActor(cluster)).toBe(after);
   });
 
-  it("is replaced at the start if a record was damaged while the node was stopped, even if no request reads it", () => {
+  it("is replaced soon after the start if a record was damaged while the node was stopped, even if no request reads it", () => {
     const cluster = TestCluster.of(3);
     cluster.put("n1", "k", "v", { w: "all" });
     cluster.put("n1", "bad", "v", { w: "all" });
@@ -87,7 +88,7 @@ describe("the actor under which a node creates a key's dots", () => {
     cluster.member("n1").storage.damage(cluster.place("bad"));
     cluster.restart("n1");
     cluster.settle();
-    cluster.timeline.run(500);
+    cluster.timeline.run(limits.scrubDelayMs + 500);
     expect(cluster.node("n1").stats().damagedRecords).toBe(1);
     expect(newestActor(cluster)).not.toBe(before);
   });

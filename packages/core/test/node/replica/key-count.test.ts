@@ -1,7 +1,4 @@
-/**
- * After a start, a node counts its keys from the index and reads only keys in conflict. The scrub reads all records
- * later.
- */
+/** After a start, a node counts its keys without reading them. The scrub reads all records later. */
 import { describe, expect, it } from "vitest";
 import { keyIdOf } from "../../../src/base/key-id.js";
 import { limits } from "../../../src/base/limits.js";
@@ -21,20 +18,19 @@ function readsOfRestart(cluster: TestCluster, live: number): number {
   storage.scan = (partition, from, to, visit, done) =>
     scan(partition, from, to, (record) => (reads++, visit(record)), done);
   cluster.restart("n1");
-  // The scrub also reads records, so its number is subtracted.
   cluster.timeline.until(() => cluster.member("n1").node?.stats().liveKeys === live, 5_000, "counted");
   cluster.timeline.run(0);
   storage.scan = scan;
-  return reads - cluster.node("n1").stats().scrubbedRecords;
+  return reads;
 }
 
 describe("counting keys after a start", () => {
-  it("reads only the records of keys in conflict", () => {
+  it("reads no records", () => {
     const cluster = TestCluster.of(1);
     for (const key of named(200)) cluster.put("n1", key, "v");
     for (const key of named(3)) cluster.put("n1", key, "w");
     for (const key of named(200).slice(190)) cluster.put("n1", key, undefined);
-    expect(readsOfRestart(cluster, 190)).toBe(3);
+    expect(readsOfRestart(cluster, 190)).toBe(0);
     expect(cluster.node("n1").stats()).toMatchObject({ liveKeys: 190, conflicts: 3 });
     const buckets = cluster.wait((done) => cluster.node("n1").listBuckets(1_000, done));
     expect(buckets).toMatchObject({ ok: true, value: [{ name: "b", keys: 190 }] });
@@ -149,6 +145,9 @@ describe("the scrub", () => {
     cluster.restart("n1");
     cluster.timeline.until(() => cluster.member("n1").node !== undefined, 1_000, "n1 is a node");
     const read = (): number => cluster.node("n1").stats().scrubbedRecords;
+    cluster.timeline.run(limits.scrubDelayMs - 100);
+    expect(read()).toBe(0);
+    cluster.timeline.until(() => read() > 0, 1_000, "the scrub begins");
     expect(read()).toBeLessThanOrEqual(limits.scrubRecordsAtOnce);
     cluster.timeline.run(2 * limits.scrubPauseMs);
     expect(read()).toBeLessThanOrEqual(3 * limits.scrubRecordsAtOnce);

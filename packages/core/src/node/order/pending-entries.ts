@@ -1,0 +1,61 @@
+/** A record's entries in `due` and `open`. A key with one lasting value has none, and a record without one has at least one (I567). */
+import { stampMs } from "../../base/hlc.js";
+import type { KeyId } from "../../base/key-id.js";
+import { decodeRegister, isRegisterBody, reapableAtMs } from "../../consensus/register.js";
+import { dueEntry, lanes, reapDelayMs, traits } from "../../ordering/due-entries.js";
+import { conflictAt, isConflict, openEntry, openKinds } from "../../ordering/open-entries.js";
+import { newestStamp } from "../../versions/key-state.js";
+import { reapableFromMs } from "../../versions/reapable.js";
+import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
+import { ONE_VALUE, type States } from "../replica/states.js";
+
+export function addPendingEntries(states: States, key: KeyId, body: Uint8Array, entries: Uint8Array[]): void {
+  const outline = states.outline(body);
+  if (outline === ONE_VALUE) return;
+  if (!isRegisterBody(body)) return addOfVersions(states, key, body, entries);
+  const [atMs] = outline.expiries;
+  if (atMs !== undefined) entries.push(dueEntry(key, { lane: lanes.register, atMs, traits: traits.dead, sinceMs: 0 }));
+  if (outline.needsUpkeep === true) {
+    entries.push(openEntry(openKinds.unfinished, key, traitsAt(outline, 0), NO_VERSIONS));
+  } else if (outline.valued === 0) {
+    const register = decodeRegister(states.primitives.text, body);
+    const sinceMs = stampMs(register.stamp);
+    entries.push(dueEntry(key, { lane: lanes.dead, atMs: reapableAtMs(register), traits: 0, sinceMs }));
+  }
+}
+
+function addOfVersions(states: States, key: KeyId, body: Uint8Array, entries: Uint8Array[]): void {
+  const state = states.decode(body);
+  const summary = states.summary(key.id, body, state);
+  const { versions, expiries } = summary;
+  const reapMs = reapableFromMs(state);
+  const sinceMs = stampMs(newestStamp(state));
+  let before = traitsAt(summary, 0);
+  if (versions.length > 1) entries.push(openEntry(openKinds.conflict, key, before, versions));
+  let lane: number = lanes.kept;
+  for (const [at, atMs] of expiries.entries()) {
+    if (atMs === expiries[at + 1]) continue;
+    if (at === expiries.length - 1) lane = laneFor(reapMs - atMs);
+    const after = traitsAt(summary, atMs);
+    entries.push(dueEntry(key, { lane, atMs, traits: before ^ after, sinceMs: lane === lanes.kept ? 0 : sinceMs }));
+    before = after;
+  }
+  if (lane === lanes.kept && reapMs !== Infinity)
+    entries.push(dueEntry(key, { lane: lanes.dead, atMs: reapMs, traits: 0, sinceMs }));
+}
+
+/** `delayMs`: from the expiry of the last value until the record may be reaped. */
+function laneFor(delayMs: number): number {
+  if (delayMs <= reapDelayMs(lanes.soon)) return lanes.soon;
+  return delayMs <= reapDelayMs(lanes.late) ? lanes.late : lanes.kept;
+}
+
+function traitsAt({ valued, expiries, versions, isHidden }: StateSummary, nowMs: number): number {
+  if (valued === expiries.length && (expiries.at(-1) ?? 0) <= nowMs) return traits.dead;
+  const conflict = conflictAt(versions, nowMs);
+  return (
+    (isConflict(conflict, false) ? traits.conflict : 0) |
+    (isConflict(conflict, true) ? traits.disputed : 0) |
+    (isHidden === true ? traits.hidden : 0)
+  );
+}

@@ -1,0 +1,165 @@
+/** Finds the dead records that may be reaped, by their entries in `due`. It reads no record before its time (I570). */
+import { stampMs } from "../../base/hlc.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
+import { inSeries } from "../../base/repeat.js";
+import { expiryIn } from "../../consensus/register.js";
+import { isRecordId } from "../../consensus/transactions/record-id.js";
+import { ALL_DUE, cutInLane, dueIn, idInDue, lanes, reapDelayMs } from "../../ordering/due-entries.js";
+import { isEmpty, restOf } from "../../ordering/span.js";
+import type { Storage } from "../../ports/storage.js";
+import type { DeadRecord } from "../../replication/reaping.js";
+import type { LocalRecord } from "../../replication/record.js";
+import { newestStamp, type ConflictMode } from "../../versions/key-state.js";
+import { possibleRetries } from "../../versions/reapable.js";
+import type { EntryCheck } from "../due/entry-check.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import { recordOf } from "../replica/held.js";
+import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
+import type { Replica } from "../replica/replica.js";
+import type { States } from "../replica/states.js";
+import type { Budget } from "../rpc/budget.js";
+import type { ReapTime } from "./reap-time.js";
+
+export interface FoundDead {
+  /** By partition, the records that may be removed now, as far as this node can tell. */
+  readonly due: Map<number, DeadRecord[]>;
+  /** The oldest of the dead records that are due next, and when it is, in milliseconds since the epoch. */
+  notYet: { readonly id: Uint8Array; readonly sinceMs: number; readonly dueMs: number } | undefined;
+}
+
+export interface DueRecordsOptions {
+  readonly environment: Environment;
+  readonly membership: Pick<Membership, "ageDoubtMs">;
+  readonly placements: Placements;
+  readonly storage: Storage;
+  readonly replica: Replica;
+  readonly states: States;
+  readonly budget: Budget;
+  readonly time: ReapTime;
+  readonly entryCheck: EntryCheck;
+  readonly modeOf: (id: Uint8Array) => ConflictMode;
+  /** Gets each register whose value has expired. It must be deleted before it can be reaped. */
+  readonly onExpired: (id: Uint8Array) => void;
+}
+
+/** What reading a record costs of the background budget. Most of them are small tombstones. */
+const RECORD_BYTES = 256;
+const PACE = { records: 256, bytes: Infinity };
+/** A round keeps its records in memory. It waits for a quiescence check, so smaller rounds would fall behind the deletes. */
+const ROUND = { records: 131_072, entries: 524_288 };
+
+export class DueRecords {
+  readonly #options: DueRecordsOptions;
+  readonly #paced: PacedScan;
+  /** What is left of a *pass* over all entries, which may take several rounds. */
+  #rest = ALL_DUE;
+  /** When the pass began. It leaves later entries to the next one, so that a busy bucket cannot hold it. */
+  #untilMs = 0;
+
+  constructor(options: DueRecordsOptions) {
+    this.#options = options;
+    this.#paced = new PacedScan(options.environment.clock, PACE);
+  }
+
+  get isInPass(): boolean {
+    return this.#rest !== ALL_DUE;
+  }
+
+  stop(): void {
+    this.#paced.stop();
+  }
+
+  /** `quotas`: the partitions of which this node reaps, each with the number of records to read at most. They are used up. */
+  find(quotas: Map<number, number>, done: (found: FoundDead) => void): void {
+    const { storage, budget, time } = this.#options;
+    if (!this.isInPass) this.#untilMs = time.nowMs;
+    const found: FoundDead = { due: new Map(), notYet: undefined };
+    const left = { ...ROUND };
+    const walk: EntryWalk = {
+      span: this.#rest,
+      // Also of an order that is not built yet: on a full disk, the build waits for what the reaper frees.
+      range: (span, limit, read) => storage.range(span, limit, read),
+      skip: (last) => {
+        const { lane, atMs } = dueIn(last);
+        return atMs + reapDelayMs(lane) > this.#untilMs ? cutInLane(last, Infinity) : undefined;
+      },
+      onStep: (goOn, entries, next) => {
+        const wanted = entries.filter((entry) => this.#isWanted(entry, quotas, found));
+        this.#rest = restOf(ALL_DUE, next);
+        left.entries -= entries.length;
+        left.records -= wanted.length;
+        const end = (): void => goOn(left.entries > 0 && left.records > 0);
+        if (wanted.length === 0) return end();
+        budget.spend("reaping", wanted.length * RECORD_BYTES, () =>
+          inSeries(wanted, (entry, read) => this.#read(entry, found, read), end),
+        );
+      },
+    };
+    this.#paced.inOrder(walk, () => {
+      if (isEmpty(this.#rest)) this.#rest = ALL_DUE;
+      done(found);
+    });
+  }
+
+  #isWanted(entry: Uint8Array, quotas: Map<number, number>, found: FoundDead): boolean {
+    const { environment, membership, placements } = this.#options;
+    const { lane, atMs, partition, sinceMs } = dueIn(entry);
+    const doubtMs = membership.ageDoubtMs;
+    if (lane === lanes.kept || !placements.isOwner(partition)) return false;
+    if (lane === lanes.register) {
+      // The proposer would keep a transaction's record, and be asked again at each round.
+      const isKept = doubtMs > 0 && isRecordId(environment.primitives, idInDue(entry));
+      return atMs <= this.#untilMs && quotas.has(partition) && !isKept;
+    }
+    const isDoubted = doubtMs > 0 && atMs > 0 && isRegister(idInDue(entry));
+    const dueMs = Math.max(atMs + reapDelayMs(lane), isDoubted ? this.#untilMs + doubtMs : 0);
+    if (dueMs > this.#untilMs) {
+      const isDead = lane === lanes.dead || atMs <= environment.clock.wallMs();
+      if (isDead && sinceMs < (found.notYet?.sinceMs ?? Infinity))
+        found.notYet = { id: idInDue(entry), sinceMs, dueMs };
+      return false;
+    }
+    const quota = quotas.get(partition) ?? 0;
+    if (quota > 0) quotas.set(partition, quota - 1);
+    return quota > 0;
+  }
+
+  #read(entry: Uint8Array, found: FoundDead, done: () => void): void {
+    const { placements, replica, entryCheck } = this.#options;
+    const key = placements.keyOf(idInDue(entry));
+    replica.readRaw(key, (held) => {
+      const record = recordOf(held);
+      if (record?.incomplete === false && this.#take(key, record, found)) done();
+      else entryCheck.suspect(key, entry, done);
+    });
+  }
+
+  /** The record decides, since it may have changed. Returns false if it is not due. */
+  #take({ id, hash, partition }: KeyId, { body, digest, reaped }: LocalRecord, { due }: FoundDead): boolean {
+    const { membership, states, time, modeOf, onExpired } = this.#options;
+    const isOfRegister = isRegister(id);
+    if (isOfRegister && (expiryIn(body) ?? Infinity) <= time.nowMs) {
+      onExpired(id);
+      return true;
+    }
+    const fromMs = states.reapableFromMs(body);
+    if (fromMs > time.nowMs || (isOfRegister && fromMs > 0 && membership.ageDoubtMs > 0)) return false;
+    const state = states.decode(body);
+    const records = due.get(partition) ?? [];
+    due.set(partition, records);
+    records.push({
+      id,
+      hash,
+      digest,
+      sinceMs: stampMs(newestStamp(state)),
+      actors: isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance),
+      needsAll: modeOf(id) === "lww",
+      retries: possibleRetries(state),
+      // A record is marked only after all owners have held it. Since then, some may have removed theirs.
+      mustBeHeld: isOfRegister && reaped !== true,
+    });
+    return true;
+  }
+}
