@@ -3,9 +3,11 @@
  * item's id without its bucket. The bytes of the parts are raised by one, which UTF-8 has room for, so none is zero.
  */
 import type { TextCodec } from "../base/bytes.js";
-import { concat } from "./span.js";
 
 const MARK = 0xf8;
+const NOTHING = new Uint8Array();
+/** Each write of an indexed item makes positions, and a new array costs more than filling it. */
+const scratch = new Uint8Array(1024);
 
 /** The beginning of a part, for bounds on it. */
 export function partBytes(text: TextCodec, part: string): Uint8Array {
@@ -14,18 +16,28 @@ export function partBytes(text: TextCodec, part: string): Uint8Array {
 
 /** What the positions of all index keys with these first parts begin with. */
 export function partsBytes(text: TextCodec, parts: readonly string[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length * 3 + 1, 0));
-  let end = 0;
-  for (const part of parts) {
-    for (let left = text.encodeInto(part, bytes, end); left > 0; left--, end++) bytes[end] = (bytes[end] as number) + 1;
-    end++;
-  }
-  return bytes.subarray(0, end);
+  return indexPosition(text, parts, NOTHING).subarray(0, -1);
 }
 
-/** `name`: the id behind its slash. */
-export function indexPosition(text: TextCodec, indexKey: readonly string[], name: Uint8Array): Uint8Array {
-  return concat(concat(partsBytes(text, indexKey), Uint8Array.of(MARK)), name);
+/** `name`: the id behind its slash. With the `head` of its index, a position is an entry. */
+export function indexPosition(
+  text: TextCodec,
+  indexKey: readonly string[],
+  name: Uint8Array,
+  head: Uint8Array = NOTHING,
+): Uint8Array {
+  let most = head.length + 1 + name.length;
+  for (const part of indexKey) most += part.length * 3 + 1;
+  const bytes = most > scratch.length ? new Uint8Array(most) : scratch;
+  bytes.set(head);
+  let end = head.length;
+  for (const part of indexKey) {
+    for (let left = text.encodeInto(part, bytes, end); left > 0; left--, end++) bytes[end] = (bytes[end] as number) + 1;
+    bytes[end++] = 0;
+  }
+  bytes[end++] = MARK;
+  bytes.set(name, end);
+  return bytes.slice(0, end + name.length);
 }
 
 export function nameAt(position: Uint8Array): Uint8Array {

@@ -95,6 +95,8 @@ export interface AskCandidates extends Asked {
   readonly kind: "candidates";
   readonly bucket: string;
   readonly index: string;
+  /** Asks for a `witness` of this group of hashes. Members of protocol 2 ignore it. */
+  readonly group?: number | undefined;
 }
 
 export interface CandidatesSaid {
@@ -103,6 +105,11 @@ export interface CandidatesSaid {
   readonly covered: Uint8Array;
   readonly positions: readonly Uint8Array[];
   readonly more: boolean;
+  /**
+   * The member has a vote in the group's partition at this epoch, and the positions are those of flushed records. `sum`:
+   * that of the group in its hash tree, unless it has changed meanwhile.
+   */
+  readonly witness?: { readonly epoch: number; readonly sum: bigint | undefined } | undefined;
 }
 
 function writeAsked(writer: Writer, { from, to, reverse, limit }: Asked): void {
@@ -258,6 +265,7 @@ export const rangeMessages = {
   }),
   candidates: request<AskCandidates>({
     number: 164,
+    protocol: 3,
     size: "list",
     carries: "no-state",
     check: ({ bucket, limit }, valid) => valid.bucket(bucket) ?? valid.count(limit, "listLimitMax"),
@@ -265,22 +273,41 @@ export const rangeMessages = {
       writeAsked(writer, message);
       writer.string(message.bucket);
       writer.string(message.index);
+      writeFlags(writer, message.group !== undefined);
+      if (message.group !== undefined) writer.u16(message.group);
     },
-    read: (reader) => ({ kind: "candidates", ...readAsked(reader), bucket: reader.string(), index: reader.string() }),
+    read: (reader, protocol) => ({
+      kind: "candidates",
+      ...readAsked(reader),
+      bucket: reader.string(),
+      index: reader.string(),
+      group: protocol > 2 && readFlags(reader, 1)(0) ? reader.u16() : undefined,
+    }),
   }),
   "candidates-said": reply<CandidatesSaid>({
     number: 165,
+    protocol: 3,
     size: "list",
     write(writer, message) {
       writer.blob(message.covered);
       writeList(writer, message.positions, (position) => writer.blob(position));
       writeFlags(writer, message.more);
+      const { witness } = message;
+      writeFlags(writer, witness !== undefined);
+      if (witness === undefined) return;
+      writer.uvarint(witness.epoch);
+      writeFlags(writer, witness.sum !== undefined);
+      if (witness.sum !== undefined) writer.u64(witness.sum);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "candidates-said",
       covered: reader.blob(),
       positions: readList(reader, () => reader.blob()),
       more: readFlags(reader, 1)(0),
+      witness:
+        protocol > 2 && readFlags(reader, 1)(0)
+          ? { epoch: reader.uvarint(), sum: readFlags(reader, 1)(0) ? reader.u64() : undefined }
+          : undefined,
     }),
   }),
 };

@@ -1,5 +1,6 @@
 /** Items that expire, also while members are down, disks are full and the network is split. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Peers } from "../../../core/src/node/rpc/peers.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
 import { adding, at, N, ownersOf, S, setting, VirtualTables } from "./virtual-tables.js";
@@ -88,13 +89,13 @@ describe("I472: expiry", () => {
       const ends = N(Math.floor(world.clock.wallMs() / 1000) + 10);
       await world.wait(Promise.all(keys.map((key) => world.begin("UpdateItem", setting("due", key, "ends", ends)))));
       return {
-        ...{ world, keys },
+        ...{ world, keys, expirers },
         fill: (name: string) => void (world.cluster.member(name).storage.full = true),
         kill: (name: string) => (expirers.get(name)?.stop(), world.cluster.kill(name)),
         spared: (lost: readonly string[]) =>
           keys.filter((key) => ownersOf(world, "due", key).filter((name) => lost.includes(name)).length < 2),
-        left: async (among: readonly string[]): Promise<string[]> => {
-          await world.pass(25_000);
+        left: async (among: readonly string[], afterMs = 25_000): Promise<string[]> => {
+          await world.pass(afterMs);
           const sent = { at: [...world.cluster.members.values()].find(({ alive }) => alive)?.name ?? "" };
           const answers = await world.wait(
             Promise.all(among.map((key) => world.begin("GetItem", at("due", key), sent))),
@@ -103,18 +104,38 @@ describe("I472: expiry", () => {
         },
       };
     }
-    const attendantsOf = (world: VirtualTables): readonly string[] => ownersOf(world, "due", "ttl");
+    const threeOf = (world: VirtualTables): readonly string[] => ownersOf(world, "due", "ttl");
 
-    it("while the disk of the member that attends to the table is full", async () => {
+    it("I577: reads no record and asks no member until an item is due", async () => {
+      const { world, keys, left } = await expiring(4, 20);
+      await world.pass(2_000);
+      const storages = [...world.cluster.members.values()].map(({ storage }) => storage);
+      const reads = storages.flatMap((storage) => [vi.spyOn(storage, "get"), vi.spyOn(storage, "peek")]);
+      const asks = vi.spyOn(Peers.prototype, "ask");
+      const kinds = (): string[] => asks.mock.calls.map(([, { kind }]) => kind);
+      onTestFinished(() => asks.mockRestore());
+      await world.pass(6_000);
+      expect(reads.flatMap(({ mock }) => mock.calls)).toEqual([]);
+      expect(await left(keys, 4_500)).toEqual([]);
+      expect(kinds()).not.toContain("candidates");
+    });
+
+    it("while a member that seems alive does not delete its share", async () => {
+      const { keys, expirers, left } = await expiring(3, 20);
+      expirers.get("n2")?.stop();
+      expect(await left(keys, 16_000)).toEqual([]);
+    });
+
+    it("while a member's disk is full", async () => {
       const { world, keys, fill, left } = await expiring(3, 5);
-      fill(attendantsOf(world)[0] as string);
+      fill(threeOf(world)[0] as string);
       await world.call("UpdateItem", adding("due", "other"));
       expect(await left(keys)).toEqual([]);
     });
 
-    it("while all members that would attend to it are down", async () => {
+    it("while three of seven members are down", async () => {
       const { world, kill, spared, left } = await expiring(7, 10);
-      const down = attendantsOf(world);
+      const down = threeOf(world);
       const reached = spared(down);
       down.forEach(kill);
       expect([reached.length > 0, await left(reached)]).toEqual([true, []]);
@@ -122,7 +143,7 @@ describe("I472: expiry", () => {
 
     it("while more than a page of items can't be deleted for full disks", async () => {
       const { world, keys, fill, spared, left } = await expiring(4, 180);
-      const full = attendantsOf(world).slice(1);
+      const full = threeOf(world).slice(1);
       expect(keys.length - spared(full).length).toBeGreaterThan(64);
       full.forEach(fill);
       expect(await left(spared(full))).toEqual([]);

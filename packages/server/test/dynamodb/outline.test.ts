@@ -8,7 +8,11 @@ import { readItem } from "../../src/dynamodb/values/read.js";
 import { itemSize } from "../../src/dynamodb/values/size.js";
 
 const TEXTS = ["a", "S", "__proto__", "7", '"', "\\", '\\"', '"a":{', "}", "],", "é\n", "😀", "\ud800", "\0"];
-const SCALARS = { S: ["", ...TEXTS], N: ["0", "-0.001", "100", "12.345", "1e125"], B: ["", "AA==", "AAE=", "////"] };
+const SCALARS = {
+  S: ["", ...TEXTS, ...TEXTS.map((text) => "x".repeat(46) + text.repeat(3))],
+  N: ["0", "-0.001", "100", "12.345", "1e125"],
+  B: ["", "AA==", "AAE=", "////"],
+};
 
 function mapOf(rng: Rng, depth: number): object {
   return Object.fromEntries(Array.from({ length: rng.below(5) }, () => [rng.pick(TEXTS), valueOf(rng, depth)]));

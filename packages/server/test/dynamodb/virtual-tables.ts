@@ -1,5 +1,5 @@
 /** Tables on whole nodes in virtual time. */
-import { ampleMemory, tableBucket, type Clock, type Outcome } from "@kvorum/core";
+import { ampleMemory, tableBucket, type Clock, type NodeSettings, type Outcome } from "@kvorum/core";
 import { TestCluster } from "../../../core/test/node/cluster.js";
 import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import type { Table } from "../../src/dynamodb/table.js";
@@ -16,7 +16,7 @@ export interface Sent extends Attempt {
 }
 
 export class VirtualTables {
-  readonly cluster = new TestCluster(1);
+  readonly cluster: TestCluster;
   /** All nodes learn of a table before its creation is answered, so here they share n1's catalogue, until {@link catalogueAt}. */
   readonly catalogue = new Catalogue();
   readonly clock: Clock;
@@ -25,7 +25,8 @@ export class VirtualTables {
   readonly #catalogues = new Map<string, Catalogue>();
   #revision = 0;
 
-  constructor(members = 3) {
+  constructor(members = 3, settings: Partial<NodeSettings> = {}) {
+    this.cluster = new TestCluster(1, settings);
     const { cluster, catalogue } = this;
     const { timeline } = cluster;
     const optionsOf = (member: string) => tableOptions(() => this.#catalogues.get(member) ?? catalogue);

@@ -59,6 +59,10 @@ export interface ScanQuery extends PageQuery {
   readonly after?: ItemNames | undefined;
 }
 
+export interface IndexPlace extends ItemNames {
+  readonly indexKey: readonly string[];
+}
+
 /** Items by their index keys, and those with equal index keys by their names. The bounds apply to the part that follows `equal`. */
 export interface IndexQuery extends PageQuery, Bounds {
   /** {@link IndexDefinition.id} */
@@ -66,7 +70,14 @@ export interface IndexQuery extends PageQuery, Bounds {
   /** The first parts of the index key. Without any, the query is a scan of the index. */
   readonly equal: readonly string[];
   readonly segment?: Segment | undefined;
-  readonly after?: (ItemNames & { readonly indexKey: readonly string[] }) | undefined;
+  readonly after?: IndexPlace | undefined;
+  /** The key of all items that `equal` selects, as in a local index. Only its owners are asked then. */
+  readonly key?: string | undefined;
+  /**
+   * Takes candidates only from this node's index, for work that every member does: those of the partitions whose first
+   * live owner it is, or those of the others. Without a candidate, the query reads no record and sends nothing.
+   */
+  readonly own?: "first" | "others" | undefined;
   /** Leaves out the partitions that have too many owners down, and the items that can't be read, instead of failing. For work that is repeated anyway. */
   readonly skipsUnreached?: boolean | undefined;
 }
@@ -99,7 +110,21 @@ export interface RangeReads {
   scan(query: ScanQuery, options: RequestOptions, reply: PageReply): void;
 }
 
+/** In the order of the query. They may be too many, and may name an item twice. */
+export interface KeyCandidates {
+  readonly names: readonly ItemNames[];
+  readonly cursor: string | null;
+  /** Whether the candidate with this number comes after the place. */
+  follows(at: number, place: IndexPlace): boolean;
+}
+
 export interface IndexReads {
+  /** Candidates of one key that lack no item which a consistent read would find. Undefined if its owners can't vouch for that now. */
+  candidates(
+    query: IndexQuery & { readonly key: string },
+    options: RequestOptions,
+    reply: (outcome: Outcome<KeyCandidates | undefined>) => void,
+  ): void;
   /** Each item is read from its owners, so none is deleted, uncommitted or under a former index key. */
   query(query: IndexQuery, options: RequestOptions, reply: PageReply): void;
   /** Whether enough members have built the index to answer for the whole bucket. It does not wait for them. */

@@ -29,7 +29,7 @@ export function composeRanges(
   const tombstones = new ChosenTombstones(parts);
   const expired = new ExpiredValues(parts);
   replica.writer.onTombstone = () => tombstones.expect();
-  const own = new OwnIndexes({ environment, placements, order: parts.order });
+  const own = new OwnIndexes(parts);
   const service = new RangeService({
     environment,
     placements,

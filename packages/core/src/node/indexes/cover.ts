@@ -12,7 +12,7 @@ import type { PageRead, PageReadParts } from "../ranges/page-read.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
-import type { OwnIndexes } from "./own-indexes.js";
+import { covers, type OwnIndexes } from "./own-indexes.js";
 
 export interface CoverParts extends PageReadParts {
   readonly membership: Pick<Membership, "seemsAlive" | "memberTable">;
@@ -31,9 +31,10 @@ export class Cover {
   readonly #answers: CandidatesSaid[] = [];
   readonly #asked = new Set<string>();
   readonly #requestIds: number[] = [];
-  /** For each partition, how many more members must cover it. */
+  /** For each partition, how many more members must cover it. Those that the query does not need are holes. */
   readonly #missing: number[] = [];
   readonly #readers: (readonly string[])[] = [];
+  #only: number | undefined;
   #waiting = 0;
   #isBuilding = false;
   #timer: Deadline | undefined;
@@ -50,12 +51,14 @@ export class Cover {
     this.#done = done;
   }
 
-  start(): void {
+  /** `only`: the partition that has all items of the query, if there is one. */
+  start(only?: number): void {
     const { environment, placements, deadlines } = this.parts;
     const { read } = this;
     const neededOf = new Map<Placement, number>();
     const chosen = new Set<string>();
-    for (let partition = 0; partition < environment.identity.partitions; partition++) {
+    this.#only = only;
+    for (let partition = only ?? 0; partition <= (only ?? environment.identity.partitions - 1); partition++) {
       const placement = placements.of(partition);
       if (!neededOf.has(placement)) {
         const needed = read.skips(placement) ? ok(0) : read.neededOf(placement);
@@ -65,8 +68,8 @@ export class Cover {
         const lacking = needed.value - (placement.reads.length - others.length);
         for (const owner of others.slice(0, Math.max(0, lacking))) chosen.add(owner);
       }
-      this.#readers.push(placement.reads);
-      this.#missing.push(neededOf.get(placement) as number);
+      this.#readers[partition] = placement.reads;
+      this.#missing[partition] = neededOf.get(placement) as number;
     }
     const { patienceMs } = read;
     const after = (ms: number, step: () => void): void => {
@@ -84,7 +87,11 @@ export class Cover {
   }
 
   #askRest(): void {
-    const names = this.parts.membership.memberTable.members().map(({ name }) => name);
+    const { membership, placements } = this.parts;
+    const names =
+      this.#only !== undefined
+        ? placements.of(this.#only).reads
+        : membership.memberTable.members().map(({ name }) => name);
     this.#askAll(names.filter((name) => !this.#asked.has(name)));
   }
 
@@ -129,7 +136,7 @@ export class Cover {
 
   #giveUp(): void {
     this.#makeDo();
-    const partition = this.#missing.findIndex((missing) => missing > 0);
+    const partition = this.#missing.findIndex((missing = 0) => missing > 0);
     const detail = `too few owners of partition ${partition} answered for the index in time; try again`;
     this.#end(this.#isBuilding ? NOT_BUILT : fail("quorum-not-met", detail));
   }
@@ -141,8 +148,4 @@ export class Cover {
     for (const requestId of this.#requestIds.splice(0)) this.parts.peers.abandon(requestId);
     done?.(outcome);
   }
-}
-
-function covers({ covered }: CandidatesSaid, partition: number): number {
-  return ((covered[partition >>> 3] ?? 0) >>> (partition & 7)) & 1;
 }

@@ -1,28 +1,39 @@
 /** Queries of indexes, from any node. The members' entries are only candidates: each item is read, and its index key checked (I415). */
 import { equalBytes } from "../../base/bytes.js";
 import { fail, ok } from "../../base/failure.js";
-import { hashOfId, idOf, idPrefixOf, type KeyKind } from "../../base/key-id.js";
+import { hashOfId, idOf, idPrefixOf, kindOfId, namesOf, type KeyId, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { indexPosition, nameAt, partBytes, partsBytes } from "../../ordering/index-positions.js";
-import { positionOf, spanOfPart, isUnder } from "../../ordering/item-positions.js";
+import { groupOfHash, positionOf, spanOfPart, isUnder } from "../../ordering/item-positions.js";
 import {
   compareIn,
   concat,
   contains,
+  cursorOf,
   cutBehind,
   firstCut,
   isBeforeCut,
+  restOf,
   spanOf,
   type Span,
 } from "../../ordering/span.js";
 import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
-import type { IndexDefinition, IndexesOf, IndexQuery, IndexReads, ItemPage } from "../api/ranges.js";
+import type {
+  IndexDefinition,
+  IndexesOf,
+  IndexPlace,
+  IndexQuery,
+  IndexReads,
+  ItemPage,
+  KeyCandidates,
+} from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import { indexedValues } from "../order/indexed-values.js";
 import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.js";
 import type { PageRead, Source } from "../ranges/page-read.js";
 import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
+import { askWitnesses } from "./witnesses.js";
 
 export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
   readonly indexesOf: IndexesOf | undefined;
@@ -33,6 +44,10 @@ interface Candidate {
   readonly id: Uint8Array;
 }
 
+const NO_PAGE = ok({ items: [], cursor: null });
+/** Most of the own candidates may be the work of other members, so a page looks at no more than these. */
+const OWN_CANDIDATES = 512;
+
 export class Indexes implements IndexReads {
   constructor(readonly parts: IndexesParts) {}
 
@@ -42,12 +57,41 @@ export class Indexes implements IndexReads {
     );
   }
 
+  candidates(
+    query: IndexQuery & { readonly key: string },
+    options: RequestOptions,
+    reply: Reply<KeyCandidates | undefined>,
+  ): void {
+    const { primitives } = this.parts.environment;
+    let found: KeyCandidates | undefined;
+    const answer: Reply<ItemPage> = (outcome) => reply(outcome.ok ? ok(found) : outcome);
+    this.#take(query, options, answer, (read) => {
+      const { span, order } = read;
+      const group = groupOfHash(this.#keyOf(read, query.key).hash);
+      askWitnesses(this.parts, read, { ...askOf(query, span, query.limit), group }, (answers) => {
+        if (answers === undefined) return read.answer(NO_PAGE);
+        const { positions, cut } = this.#merge(span, answers);
+        found = {
+          names: positions.map((position) => namesOf(primitives, idAt(read, position))),
+          cursor: cut === undefined ? null : cursorOf(restOf(span, cut), order.head),
+          follows: (at, place) =>
+            compareIn(
+              span,
+              positions[at] as Uint8Array,
+              this.#positionOf(query.bucket, kindOfId(order.prefix), place),
+            ) > 0,
+        };
+        read.answer(NO_PAGE);
+      });
+    });
+  }
+
   isReady(bucket: string, index: string, timeoutMs: number, reply: Reply<boolean>): void {
     const query = { bucket, index, equal: [], limit: 1 };
     const answer: Reply<ItemPage> = (outcome) =>
       reply(outcome.ok ? ok(true) : outcome === NOT_BUILT ? ok(false) : outcome);
     this.#take(query, { door: "node", timeoutMs }, answer, (read) => {
-      const end: Reply<unknown> = (outcome) => read.answer(outcome.ok ? ok({ items: [], cursor: null }) : outcome);
+      const end: Reply<unknown> = (outcome) => read.answer(outcome.ok ? NO_PAGE : outcome);
       new Cover(this.parts, read, askOf(query, read.span, 1), () => false, end).start();
     });
   }
@@ -64,12 +108,11 @@ export class Indexes implements IndexReads {
     const plan = (kind: KeyKind) => {
       const head = partsBytes(text, query.equal);
       const bounds = boundsOf(query, (part) => partBytes(text, part));
-      const name = after && idOf(primitives, bucket, after.key, kind, after.sort).subarray(bucket.length + 1);
       return ok({
         prefix: idPrefixOf(primitives, bucket, "", kind),
         head,
         span: spanOf(head, bounds, query.reverse === true),
-        after: after && name && indexPosition(text, after.indexKey, name),
+        after: after && this.#positionOf(bucket, kind, after),
       });
     };
     takePage(this.parts, query, options, reply, {
@@ -82,29 +125,46 @@ export class Indexes implements IndexReads {
     });
   }
 
+  #positionOf(bucket: string, kind: KeyKind, { indexKey, key, sort }: IndexPlace): Uint8Array {
+    const { primitives } = this.parts.environment;
+    return indexPosition(
+      primitives.text,
+      indexKey,
+      idOf(primitives, bucket, key, kind, sort).subarray(bucket.length + 1),
+    );
+  }
+
+  #keyOf({ order }: PageRead, key: string): KeyId {
+    const { environment, placements } = this.parts;
+    return placements.keyOf(idOf(environment.primitives, order.query.bucket, key, kindOfId(order.prefix)));
+  }
+
   #definitionOf({ bucket, index }: IndexQuery): IndexDefinition | undefined {
     return this.parts.indexesOf?.(bucket).find(({ id }) => id === index);
   }
 
   #round(read: PageRead, query: IndexQuery, source: Source<Candidate>, number: number): void {
     if (read.answerIfDone()) return;
-    const { span, order } = read;
-    // Further rounds are needed where candidates are out of date or in other segments, and there may be many of those.
-    const limit = Math.min(limits.listLimitMax, read.wanted * 2 ** number);
+    const { span } = read;
+    const { key, own, segment } = query;
+    // Further rounds are needed where candidates are out of date, and there may be many of those.
+    const limit = Math.min(limits.listLimitMax, read.wanted * (segment?.total ?? 1) * 2 ** number);
     const next = (): void => {
-      if (!read.answerIfDone())
+      if (!read.answerIfDone(own !== undefined))
         this.parts.environment.clock.after(0, () => this.#round(read, query, source, number + 1));
     };
     const take: Reply<readonly CandidatesSaid[]> = (outcome) => {
-      if (!outcome.ok) return read.answer(outcome);
+      if (!outcome.ok) return read.fail(outcome);
       const { positions, cut } = this.#merge(span, outcome.value);
-      const bucket = order.prefix.subarray(0, query.bucket.length + 1);
-      const candidates = positions.map((position) => ({ position, id: concat(bucket, nameAt(position)) }));
+      const candidates = positions.map((position) => ({ position, id: idAt(read, position) }));
       read.take(candidates, cut ?? (span.reverse ? span.from : span.to), source, next);
     };
+    if (own !== undefined) return this.parts.own.handle(askOf(query, span, OWN_CANDIDATES), (said) => take(ok([said])));
     // Members answer for a deleted index as for one that they are still building.
     const waits = (): boolean => this.#definitionOf(query) !== undefined;
-    new Cover(this.parts, read, askOf(query, span, limit), waits, take).start();
+    new Cover(this.parts, read, askOf(query, span, limit), waits, take).start(
+      key === undefined ? undefined : this.#keyOf(read, key).partition,
+    );
   }
 
   /** Up to the first cut: behind it, a member has not named all its candidates. */
@@ -125,14 +185,22 @@ export class Indexes implements IndexReads {
     };
   }
 
-  #sourceOf(read: PageRead, { segment, skipsUnreached }: IndexQuery, definition: IndexDefinition): Source<Candidate> {
-    const { environment, placements } = this.parts;
-    const { primitives, injectedBugs } = environment;
+  #sourceOf(
+    read: PageRead,
+    { segment, skipsUnreached, own }: IndexQuery,
+    definition: IndexDefinition,
+  ): Source<Candidate> {
+    const { environment, placements, membership } = this.parts;
+    const { self, primitives, injectedBugs } = environment;
     const part = segment && spanOfPart(segment.index, segment.total);
     const isInSegment = (id: Uint8Array): boolean =>
       part === undefined || contains(part, positionOf(hashOfId(primitives, id), id));
-    const isSkipped = (id: Uint8Array): boolean =>
-      skipsUnreached === true && read.skips(placements.of(placements.keyOf(id).partition));
+    const isSkipped = (id: Uint8Array): boolean => {
+      if (skipsUnreached !== true && own === undefined) return false;
+      const placement = placements.of(placements.keyOf(id).partition);
+      const isFirst = placement.reads.find((name) => name === self || membership.seemsAlive(name)) === self;
+      return read.skips(placement) || own === (isFirst ? "others" : "first");
+    };
     return {
       idOf: ({ id }) => id,
       known: ({ id }) => (isUnder(id, read.order.prefix) && isInSegment(id) && !isSkipped(id) ? undefined : null),
@@ -147,6 +215,10 @@ export class Indexes implements IndexReads {
       },
     };
   }
+}
+
+function idAt({ order }: PageRead, position: Uint8Array): Uint8Array {
+  return concat(order.prefix.subarray(0, order.query.bucket.length + 1), nameAt(position));
 }
 
 function askOf({ bucket, index }: IndexQuery, { from, to, reverse }: Span, limit: number): AskCandidates {

@@ -1,34 +1,71 @@
 /** Names candidates from this node's indexes of its own records, which are a part of its order on disk (decision 73). */
 import { partitionOf } from "../../base/key-id.js";
+import { BITS_PER_LEVEL } from "../../merkle/prefix.js";
+import { Sum } from "../../merkle/sum.js";
+import { partitionOfGroup } from "../../ordering/item-positions.js";
 import { concat } from "../../ordering/span.js";
+import type { Storage } from "../../ports/storage.js";
 import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
-import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
+import type { Suffrage } from "../consensus/api.js";
 import type { Build } from "../order/builds.js";
-import type { OwnOrder } from "../order/own-order.js";
+import type { Replica } from "../replica/replica.js";
+import { EntryAudit, type EntryAuditParts } from "./entry-audit.js";
 
-export interface OwnIndexesOptions {
-  readonly environment: Environment;
-  readonly placements: Placements;
-  readonly order: OwnOrder;
+export interface OwnIndexesOptions extends EntryAuditParts {
+  readonly storage: Storage;
+  readonly replica: Pick<Replica, "writer">;
+  readonly suffrage: Suffrage;
+  readonly trees: Pick<TreeKeeper, "forest">;
 }
 
+/** The level of the hash tree whose nodes are the groups. */
+const GROUP_LEVEL = 4;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const NOT_BUILT: CandidatesSaid = { kind: "candidates-said", covered: new Uint8Array(), positions: [], more: false };
 
 export class OwnIndexes {
   readonly #options: OwnIndexesOptions;
+  readonly #audit: EntryAudit;
 
   constructor(options: OwnIndexesOptions) {
     this.#options = options;
+    this.#audit = new EntryAudit(options);
   }
 
   /** If the index is not built yet, or not known here, the answer waits for that briefly. */
   handle(ask: AskCandidates, answer: (said: CandidatesSaid) => void): void {
+    if (ask.group !== undefined) return this.#witness(ask, ask.group, answer);
     this.#candidates(ask, (said) => {
       if (said !== NOT_BUILT) answer(said);
       else this.#options.order.waitBriefly(() => this.#candidates(ask, answer));
     });
+  }
+
+  #witness(ask: AskCandidates, group: number, answer: (said: CandidatesSaid) => void): void {
+    const { environment, placements, storage, replica, suffrage } = this.#options;
+    const partition = partitionOfGroup(group, environment.identity.partitions);
+    const [{ epoch }, { setbacks }, before] = [placements.of(partition), replica.writer, this.#sumOf(partition, group)];
+    this.#candidates(ask, (said) => {
+      if (covers(said, partition) === 0 || !suffrage.mayPromise(partition)) return answer(said);
+      const sum = this.#sumOf(partition, group) === before ? before : undefined;
+      // An entry goes before the vote that removes it is flushed, and a power cut or a full disk would bring it back.
+      storage.apply({}, (error) => {
+        const stands =
+          error === undefined && setbacks === replica.writer.setbacks && epoch === placements.of(partition).epoch;
+        answer(stands ? { ...said, witness: { epoch, sum } } : said);
+      });
+    });
+  }
+
+  /** In a small tree, that of the leaf which contains the group. */
+  #sumOf(partition: number, group: number): bigint | undefined {
+    const { forest } = this.#options.trees;
+    if (!forest.has(partition)) return undefined;
+    const [tree, sum] = [forest.treeOf(partition), new Sum()];
+    const level = Math.min(GROUP_LEVEL, tree.levelAt({ level: GROUP_LEVEL, path: group }));
+    tree.addTo(sum, { level, path: group >>> ((GROUP_LEVEL - level) * BITS_PER_LEVEL) });
+    return sum.value;
   }
 
   #candidates(ask: AskCandidates, done: (said: CandidatesSaid) => void): void {
@@ -46,6 +83,7 @@ export class OwnIndexes {
         .filter(({ length }, at) => at === 0 || (at < ask.limit && (bytes += length) < ANSWER_BYTES_MAX))
         .map((entry) => entry.subarray(head.length));
       const covered = this.#covered(build).map((bits, at) => bits & (before[at] as number));
+      this.#audit.offer(ask.bucket, build, positions);
       done({ kind: "candidates-said", covered, positions, more: positions.length < found.length });
     });
   }
@@ -62,4 +100,8 @@ export class OwnIndexes {
     }
     return covered;
   }
+}
+
+export function covers({ covered }: CandidatesSaid, partition: number): number {
+  return ((covered[partition >>> 3] ?? 0) >>> (partition & 7)) & 1;
 }

@@ -3,7 +3,6 @@ import { SLASH } from "../../base/key-id.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
 import { decodeIntent } from "../../consensus/transactions/intent.js";
 import { indexPosition } from "../../ordering/index-positions.js";
-import { concat } from "../../ordering/span.js";
 import type { IndexDefinition } from "../api/ranges.js";
 import { indexedValues } from "./indexed-values.js";
 import type { States } from "../replica/states.js";
@@ -38,7 +37,7 @@ export function indexEntries(
     const name = id.slice(id.indexOf(SLASH) + 1);
     for (const { head, definition } of indexes) {
       const indexKey = definition.keyOf(value);
-      if (indexKey !== undefined) entries.push(concat(head, indexPosition(primitives.text, indexKey, name)));
+      if (indexKey !== undefined) entries.push(indexPosition(primitives.text, indexKey, name, head));
     }
   }
   return entries;

@@ -146,13 +146,14 @@ export class PageRead {
     this.parts.held.bytes += bytes;
   }
 
-  /** Answers, and returns true, if the page is full, the span is read, or half of the time is over. */
-  answerIfDone(): boolean {
+  /** Answers, and returns true, if the page is full or `isEnough`, the span is read, or half of the time is over. */
+  answerIfDone(isEnough = false): boolean {
     const { order, parts } = this;
     const isEnd = isEmpty(this.span);
     const isLate = this.#hasAdvanced && this.leftMs < order.timeoutMs / 2;
     if (order.hangup?.hasHappened === true) this.answer(CLIENT_GONE);
     else if (
+      isEnough ||
       isEnd ||
       isLate ||
       this.#isFull ||

@@ -186,3 +186,31 @@ test("bad input is refused with its cause", () => {
       detail: expect.stringMatching(detail),
     });
 });
+
+test("I576: the index entry that a damaged record has left goes when queries meet it", () => {
+  const shelf = new Shelf("ordered");
+  const { cluster } = shelf;
+  const { storage } = cluster.member("n2");
+  shelf.indexes = [BY_PARTS];
+  shelf.write("n1", "k", "1", "red,1");
+  cluster.timeline.run(2_000);
+  const { partition, hash, id } = shelf.keyOf("k", "1");
+  storage.damage({ partition, hash, key: id });
+  shelf.write("n1", "k", "1", "blue,1");
+  const entries = (): unknown => {
+    cluster.timeline.run(5_000);
+    return cluster.wait((done) => storage.range(spanUnder(Uint8Array.of(spaces.index)), 9, done));
+  };
+  expect(entries()).toHaveLength(2);
+  expect(sorts(shelf, "n1", { index: "parts", equal: [], r: "all" })).toEqual(["1"]);
+  expect(entries()).toHaveLength(1);
+});
+
+test("a member that has built an index past a damaged record does not answer for its partition", () => {
+  const shelf = new Shelf("ordered", { members: 1 });
+  shelf.write("n1", "k", "1", "red,1");
+  const { partition, hash, id } = shelf.keyOf("k", "1");
+  shelf.cluster.member("n1").storage.damage({ partition, hash, key: id });
+  shelf.indexes = [BY_PARTS];
+  expect(failureOf(shelf.page("n1", { index: "parts", equal: [] }))?.code).toBe("quorum-not-met");
+});

@@ -146,12 +146,13 @@ export const replicaMessages = {
   }),
   candidates: fc.record({
     ...{ kind: kind("candidates"), from: bytes(), to: bytes(), reverse: fc.boolean(), limit: natural },
-    ...{ bucket: text, index: text },
+    ...{ bucket: text, index: text, group: optional(fc.nat(0xffff)) },
   }),
   "candidates-said": fc.record({
     kind: kind("candidates-said"),
     covered: bytes(),
     positions: list(bytes()),
+    witness: optional(fc.record({ epoch: natural, sum: optional(fc.bigInt(0n, 2n ** 64n - 1n)) })),
     more: fc.boolean(),
   }),
   changes: fc.record({ kind: kind("changes"), bucket: text, boot: natural, after: natural, waitMs: natural }),

@@ -7,16 +7,20 @@ import { keyText, type KeySchema } from "../values/keys.js";
 import { attributeOf, type Item, type KeyValue } from "../values/value.js";
 import { isIndexed } from "./entries.js";
 import { expiryIndexId, expiryKeyOf } from "./expiry.js";
-import { attributesOf, namesOfKeys } from "./keys.js";
+import { namesOfKeys } from "./keys.js";
 import { merged } from "./merging.js";
-import { attributesIn } from "./outline.js";
+import { attributeReader, attributesIn } from "./outline.js";
 
 /** A local index is made with its table and ends with it, so its name is enough. */
 export const indexIdOf = (index: Index): string => (isGlobal(index) ? index.id : `local ${index.name}`);
 
 /** Undefined if the index leaves the item out. */
 export function indexKeyOf(schema: KeySchema, item: Item): string[] | undefined {
-  return isIndexed(schema, item) ? attributesOf(schema).map(({ name }) => keyText(item[name] as KeyValue)) : undefined;
+  if (!isIndexed(schema, item)) return undefined;
+  const parts: string[] = [];
+  for (const { name } of schema.hash) parts.push(keyText(item[name] as KeyValue));
+  for (const { name } of schema.range) parts.push(keyText(item[name] as KeyValue));
+  return parts;
 }
 
 export const indexDefinitionsOf = (table: Table | undefined): readonly IndexDefinition[] =>
@@ -29,8 +33,9 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
   const { ttlAttribute } = table;
   const indexes = [...table.localIndexes, ...table.globalIndexes];
   const names = [...new Set(namesOfKeys(indexes).concat(ttlAttribute ?? []))];
+  const read = attributeReader(names);
   const keysIn = (stored: Uint8Array): Item => {
-    if (last?.stored !== stored || last.table !== table) last = { table, stored, item: attributesIn(stored, names) };
+    if (last?.stored !== stored || last.table !== table) last = { table, stored, item: read(stored) };
     return last.item;
   };
   const changing = names.filter((name) => !namesOfKeys([table]).includes(name));

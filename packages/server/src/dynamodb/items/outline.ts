@@ -5,11 +5,13 @@
 import { equalItems } from "../values/compare.js";
 import { numberSize } from "../values/number.js";
 import { type AttributeValue, type Item, setAttribute } from "../values/value.js";
-import { decodeItem, textOf } from "./stored.js";
+import { decodeItem } from "./stored.js";
 
 const [QUOTE, BACKSLASH, OPEN_MAP, CLOSE_MAP, CLOSE_LIST, COMMA] = [0x22, 0x5c, 0x7b, 0x7d, 0x5d, 0x2c];
 /** A shorter item is parsed at least as quickly. */
 const OUTLINED_FROM_BYTES = 4096;
+/** Behind so many bytes of a string, a native search for its end is quicker than a loop. */
+const SEARCHED_FROM_BYTES = 48;
 const QUOTES_COUNTED_MAX = 32 * 1024;
 
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -26,29 +28,46 @@ export function weightOf(json: Uint8Array | undefined): number {
 
 /** An item with at least those of these attributes that the stored one has. */
 export function attributesIn(stored: Uint8Array, names: readonly string[]): Item {
-  if (stored.length < OUTLINED_FROM_BYTES) return decodeItem(stored);
-  const bytes = bufferOf(stored);
-  const item: Record<string, AttributeValue> = {};
-  const sought = new Map(names.map((name) => [Buffer.from(JSON.stringify(name)).toString("latin1"), name]));
-  const text = bytes.toString("latin1");
-  for (let at = 1; bytes[at] === QUOTE && sought.size > 0;) {
-    const colon = endOfString(bytes, at);
-    const end = endOfValue(bytes, colon + 1);
-    const quoted = text.slice(at, colon);
-    const name = sought.get(quoted);
-    if (name !== undefined) {
-      setAttribute(item, name, JSON.parse(textOf(stored.subarray(colon + 1, end))) as AttributeValue);
-      sought.delete(quoted);
+  return stored.length < OUTLINED_FROM_BYTES ? decodeItem(stored) : attributeReader(names)(stored);
+}
+
+/** For many items. It parses only these attributes, and stops at the last of them. */
+export function attributeReader(names: readonly string[]): (stored: Uint8Array) => Item {
+  const sought = [...new Set(names)].map((name) => ({ name, quoted: Buffer.from(JSON.stringify(name)) }));
+  const byLength: (typeof sought)[] = [];
+  for (const each of sought) (byLength[each.quoted.length] ??= []).push(each);
+  return (stored) => {
+    const bytes = bufferOf(stored);
+    const item: Record<string, AttributeValue> = {};
+    for (let at = 1, left = sought.length; bytes[at] === QUOTE && left > 0;) {
+      const colon = endOfString(bytes, at);
+      const end = endOfValue(bytes, colon + 1);
+      const found = byLength[colon - at]?.find(({ quoted }) => isAt(bytes, at, quoted));
+      if (found !== undefined) {
+        setAttribute(item, found.name, JSON.parse(bytes.toString("utf8", colon + 1, end)) as AttributeValue);
+        left--;
+      }
+      at = end + 1;
     }
-    at = end + 1;
-  }
-  return item;
+    return item;
+  };
+}
+
+function isAt(bytes: Uint8Array, from: number, part: Uint8Array): boolean {
+  for (let at = 0; at < part.length; at++) if (bytes[from + at] !== part[at]) return false;
+  return true;
 }
 
 /** Behind the string whose opening quote is at `from`. */
 function endOfString(bytes: Uint8Array, from: number): number {
   let at = from + 1;
-  while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
+  for (let searchAt = at + SEARCHED_FROM_BYTES; at < bytes.length && bytes[at] !== QUOTE;) {
+    at += bytes[at] === BACKSLASH ? 2 : 1;
+    if (at < searchAt) continue;
+    const quote = bytes.indexOf(QUOTE, at);
+    if (quote >= 0 && bytes[quote - 1] !== BACKSLASH) return quote + 1;
+    searchAt = bytes.length;
+  }
   return at + 1;
 }
 

@@ -1,4 +1,4 @@
-/** Picks one page of a local index from all items of a partition key, in memory for about that page. */
+/** Picks one page of a local index from items that come in any order, in memory for about that page. */
 import type { KeyRange } from "../expressions/key-condition.js";
 import { entryOf, isIndexed } from "../items/entries.js";
 import { encodeItem } from "../items/stored.js";
@@ -21,10 +21,12 @@ interface Candidate {
 
 export class FirstInIndex {
   #kept: Candidate[] = [];
+  /** The item that fills the page, if one does. */
+  last: Uint8Array | undefined;
 
   constructor(
     private readonly selection: Selection,
-    private readonly index: Index,
+    readonly index: Index,
     private readonly range: KeyRange,
   ) {}
 
@@ -50,6 +52,7 @@ export class FirstInIndex {
     let bytes = 0;
     const last = this.#kept.findIndex((each, at) => at + 1 === limit || (bytes += each.bytes) >= PAGE_BYTES_MAX);
     if (last >= 0) this.#kept.length = last + 1;
+    this.last = this.#kept[last]?.stored;
   }
 
   #placeOf(item: Item): Candidate["place"] {

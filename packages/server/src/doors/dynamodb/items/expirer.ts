@@ -1,8 +1,9 @@
 /**
  * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the door, and
- * attends to the tables for which it is the first member that seems alive. Two nodes that both do so do no harm.
+ * looks only into its own index, so an idle table costs no read and no message (I577). An item's first live owner
+ * deletes it; the others step in when it is overdue. Two nodes that both delete it do no harm.
  */
-import type { ItemPage, RequestOptions } from "@kvorum/core";
+import type { IndexQuery, ItemPage, RequestOptions } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { expiredAt, expiryIndexId } from "../../../dynamodb/items/expiry.js";
 import { keyOfNames } from "../../../dynamodb/items/keys.js";
@@ -22,11 +23,13 @@ const LOOK_MS = 1_000;
 const PAGE_ITEMS = 64;
 /** The pause between pages of which nothing could be deleted, so that full disks don't keep the members busy. */
 const STUCK_MS = 100;
+/** The first owner may lack the item, or be building its index. */
+const OVERDUE_MS = 3_000;
 const NO_BODY = new Uint8Array();
 
 export class Expirer {
   readonly #options: ExpirerOptions;
-  /** By bucket, where the search goes on in the tables whose last page was not the last. */
+  /** Where the searches go on whose last page was not the last. */
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
   /** Whether the last look has deleted an item, or found it renewed. */
@@ -48,18 +51,23 @@ export class Expirer {
   }
 
   async #look(): Promise<void> {
-    const { catalogue } = this.#options;
+    const { node, catalogue } = this.#options;
     this.#hasAdvanced = false;
     const cursors = new Map<string, string>();
     for (const { bucket } of catalogue.all()) {
       // Looked up again, because the tables before may have taken long.
       const table = catalogue.ofBucket(bucket);
-      if (table?.ttlAttribute === undefined || this.#isStopped || !this.#attendsTo(table)) continue;
-      try {
-        const cursor = await this.#deletePage(table, table.ttlAttribute, this.#cursors.get(bucket));
-        if (cursor !== null) cursors.set(bucket, cursor);
-      } catch (error) {
-        this.#report(table, error);
+      if (table?.ttlAttribute === undefined || this.#isStopped || !node.canCoordinate()) continue;
+      for (const own of ["first", "others"] as const) {
+        const search = `${own} ${bucket}`;
+        try {
+          const cursor = await this.#deletePage(table, table.ttlAttribute, own, this.#cursors.get(search));
+          if (cursor !== null) cursors.set(search, cursor);
+        } catch (error) {
+          this.#report(table, error);
+        }
+        // Its own backlog comes first.
+        if (own === "first" && this.#hasAdvanced && cursors.has(search)) break;
       }
     }
     this.#cursors = cursors;
@@ -72,20 +80,27 @@ export class Expirer {
     log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
   }
 
-  /** The others rely on a member for as long as it seems alive, so its own full disk is no reason to leave the work. */
-  #attendsTo({ bucket }: Table): boolean {
-    const { node } = this.#options;
-    const { preferenceList } = node.place(node.keyOf(bucket, "ttl").id);
-    const isAlive = (name: string): boolean => name === node.self || node.membership.seemsAlive(name);
-    const members = node.membership.memberTable.members().map(({ name }) => name);
-    return node.canCoordinate() && (preferenceList.find(isAlive) ?? members.sort().find(isAlive)) === node.self;
-  }
-
-  async #deletePage(table: Table, attribute: string, cursor: string | undefined): Promise<string | null> {
+  async #deletePage(
+    table: Table,
+    attribute: string,
+    own: IndexQuery["own"],
+    cursor: string | undefined,
+  ): Promise<string | null> {
     const { node, catalogue } = this.#options;
-    const { range, condition } = expiredAt(attribute, node.functions.earliestMs());
+    const { range, condition } = expiredAt(attribute, node.functions.earliestMs() - (own === "first" ? 0 : OVERDUE_MS));
     const index = expiryIndexId(attribute);
-    const query = { bucket: table.bucket, index, ...range, limit: PAGE_ITEMS, cursor, skipsUnreached: true };
+    // From the other end, so that they don't race a first owner that works through a backlog.
+    const reverse = own === "others";
+    const query = {
+      bucket: table.bucket,
+      index,
+      ...range,
+      own,
+      reverse,
+      limit: PAGE_ITEMS,
+      cursor,
+      skipsUnreached: true,
+    };
     const search = this.#calling();
     const page = await held<ItemPage>(search, (reply) => node.indexes.query(query, search.options(), reply));
     if (catalogue.ofBucket(table.bucket)?.ttlAttribute !== attribute) return null;
@@ -99,7 +114,9 @@ export class Expirer {
     // The search goes on behind the items that stay. Otherwise a page of them would hide all later ones.
     const failed = outcomes.find((outcome) => outcome.status === "rejected");
     if (failed !== undefined) this.#report(table, failed.reason);
-    this.#hasAdvanced ||= outcomes.some(({ status }) => status === "fulfilled");
+    const written = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
+    // Of two members that step in, the one that finds items gone slows down.
+    this.#hasAdvanced ||= written.length > 0 && !(reverse && written.includes(undefined));
     return page.cursor;
   }
 

@@ -1,5 +1,5 @@
 /** Where the items of a Query or a Scan come from. Each source gives stored items in order, a batch at a time. */
-import type { ItemPage, PageItem, PageQuery, Reply } from "@kvorum/core";
+import type { IndexQuery, ItemPage, PageItem, PageQuery, Reply } from "@kvorum/core";
 import type { KeyRange } from "../../../dynamodb/expressions/key-condition.js";
 import { indexIdOf, indexKeyOf } from "../../../dynamodb/items/index-keys.js";
 import { namesOfKey } from "../../../dynamodb/items/keys.js";
@@ -14,6 +14,7 @@ import { storedIn } from "../../../tables/page-items.js";
 import { heldFor, advancing } from "../items/holding.js";
 import type { Context } from "../operation.js";
 import { inStep } from "../steps.js";
+import { fillFromCandidates, placeOf } from "./local-index.js";
 
 type Batches = AsyncIterable<readonly Uint8Array[]>;
 /** How many more items the reader can use. */
@@ -26,9 +27,10 @@ export function storedItems(context: Context, selection: Selection, room: Room):
   if (index === undefined)
     return range === undefined ? scanned(context, selection, room) : ranged(context, selection, range, room);
   if (isGlobal(index)) return indexed(context, selection, index, room);
-  // The members' indexes may lack a recent write, so a consistent read of a local index cannot use them. Its scans never
-  // do: they must have one order, whether they are consistent or not.
-  if (range === undefined) return scanned(context, selection, () => Infinity);
+  // A consistent scan of a local index reads the table, and the other scans must have the same order. An index may leave
+  // most items out, so each batch is larger than the one before.
+  let batchCount = 0;
+  if (range === undefined) return scanned(context, selection, () => room() * 4 ** batchCount++);
   return isConsistent ? sortedNow(context, selection, index, range) : indexed(context, selection, index, room);
 }
 
@@ -58,11 +60,18 @@ function scanned(context: Context, selection: Selection, room: Room): Batches {
   );
 }
 
-function indexed(context: Context, selection: Selection, index: Index, room: Room): Batches {
-  const { table, range, startKey, segment, isReverse } = selection;
+function queryOf(
+  { table, range, startKey, segment, isReverse }: Selection,
+  index: Index,
+): Omit<IndexQuery, "bucket" | "limit"> {
   const equal = range === undefined ? [] : [...range.hash, ...range.equal].map(keyText);
-  const after = startKey && { ...namesOfKey(table.key, startKey), indexKey: indexKeyOf(index.key, startKey) ?? [] };
-  const asked = { index: indexIdOf(index), equal, ...boundsOf(range?.last), reverse: isReverse, segment };
+  const key = isGlobal(index) ? undefined : equal[0];
+  const after = startKey && placeOf(table, index, startKey);
+  return { index: indexIdOf(index), equal, key, ...boundsOf(range?.last), reverse: isReverse, segment, after };
+}
+
+function indexed(context: Context, selection: Selection, index: Index, room: Room): Batches {
+  const { after, ...asked } = queryOf(selection, index);
   return batches(
     context,
     selection,
@@ -78,9 +87,12 @@ function indexed(context: Context, selection: Selection, index: Index, room: Roo
   );
 }
 
-/** Reads all items of the partition key, and keeps those that come first in the index. */
+/** Reads the owners' candidates, or all items of the partition key if they can't vouch for those. */
 async function* sortedNow(context: Context, selection: Selection, index: Index, range: KeyRange): Batches {
-  const first = new FirstInIndex(selection, index, range);
+  const { key = "", ...query } = queryOf(selection, index);
+  let first = new FirstInIndex(selection, index, range);
+  if (await fillFromCandidates(context, selection, first, { ...query, key })) return yield first.items;
+  first = new FirstInIndex(selection, index, range);
   const whole = { ...selection, startKey: undefined, isReverse: false };
   for await (const batch of ranged(context, whole, { hash: range.hash, equal: [] }, () => Infinity))
     await inStep(context, () => first.offer(batch));

@@ -1,0 +1,60 @@
+/**
+ * Asks the owners of one key for candidates among which no item is missing (I575). Any majority would not do: one member
+ * may have missed an item, while at the other a write that is never chosen has taken its entry away. So the members of
+ * the majority must have the same records of the key, or else all owners must answer.
+ */
+import { majorityOf } from "../../consensus/majorities.js";
+import { partitionOfGroup } from "../../ordering/item-positions.js";
+import type { AskCandidates, CandidatesSaid, Message } from "../../wire/messages.js";
+import type { PageRead } from "../ranges/page-read.js";
+import type { NoReply } from "../rpc/calls.js";
+import type { CoverParts } from "./cover.js";
+
+/** While an owner is down, a write that has reached only one of the others makes them differ for a moment. */
+const ATTEMPTS = 4;
+
+/** Gives undefined if the owners can't vouch for that. */
+export function askWitnesses(
+  parts: CoverParts,
+  read: PageRead,
+  ask: AskCandidates & { readonly group: number },
+  done: (answers: readonly CandidatesSaid[] | undefined) => void,
+  attempts = ATTEMPTS,
+): void {
+  const { environment, deadlines, placements, membership, peers, own } = parts;
+  const { self, clock, identity } = environment;
+  const { phase, epoch, reads, named } = placements.of(partitionOfGroup(ask.group, identity.partitions));
+  const needed = majorityOf(named.reads);
+  const asked = reads.filter((name) => name === self || membership.seemsAlive(name));
+  if (phase !== 3 || asked.length < needed) return done(undefined);
+  const answers: CandidatesSaid[] = [];
+  const requestIds: number[] = [];
+  let [waiting, isOver] = [asked.length, false];
+  const end = (found?: readonly CandidatesSaid[]): void => {
+    isOver = true;
+    timer.cancel();
+    for (const requestId of requestIds) peers.abandon(requestId);
+    const mayAgreeSoon = found === undefined && waiting === 0 && answers.length >= needed;
+    if (mayAgreeSoon && attempts > 1) askWitnesses(parts, read, ask, done, attempts - 1);
+    else done(found);
+  };
+  let timer = deadlines.at(read.deadlineAtMs, () => end());
+  const hear = (reply: Message | NoReply): void => {
+    if (isOver) return;
+    waiting--;
+    if (reply.kind === "candidates-said" && reply.witness?.epoch === epoch) {
+      const { sum } = reply.witness;
+      answers.push(reply);
+      const agreeing = answers.filter(({ witness }) => sum !== undefined && witness?.sum === sum);
+      if (agreeing.length >= needed || answers.length === named.reads.length) return end(answers);
+    }
+    if (waiting === 0) return end();
+    if (asked.length - waiting !== needed) return;
+    timer.cancel();
+    timer = deadlines.at(clock.monotonicMs() + read.patienceMs, () => end());
+  };
+  for (const member of asked) {
+    if (member === self) own.handle(ask, hear);
+    else requestIds.push(peers.ask(member, ask, read.leftMs, hear));
+  }
+}
