@@ -118,10 +118,14 @@ export class ConsistentKinds {
     const each = (): CallOptions => ({ timeoutMs: deadline.left("read"), signal: deadline.ends.signal });
     const config = await this.#transport.bucketConfig(bucket, each()).catch(unlessForbidden);
     if (config === undefined || config.consistency === "consistent") return;
-    const page = await this.#transport
-      .listKeys(bucket, { prefix: "", limit: 1, cursor: undefined }, each())
-      .catch(unlessForbidden);
-    if (page !== undefined && page.keys.length > 0) await this.confirm(bucket, isOrdered, deadline);
+    let cursor: string | undefined;
+    do {
+      const page = await this.#transport
+        .listKeys(bucket, { prefix: "", limit: 1, cursor }, each())
+        .catch(unlessForbidden);
+      if (page !== undefined && page.keys.length > 0) return this.confirm(bucket, isOrdered, deadline);
+      cursor = page?.cursor ?? undefined;
+    } while (cursor !== undefined);
   }
 
   async #create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {

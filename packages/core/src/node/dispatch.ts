@@ -34,6 +34,7 @@ import type { Fence } from "./membership/fence.js";
 import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
 import type { OwnIndexes } from "./indexes/own-indexes.js";
+import type { HashLists } from "./lists/by-hash/hash-lists.js";
 import type { RangeService } from "./ranges/range-service.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
 import type { TransferService } from "./rebalancing/transfer-service.js";
@@ -66,6 +67,7 @@ export interface DispatcherOptions {
   readonly fence: Fence;
   readonly replicaService: ReplicaService;
   readonly sharedService: SharedService;
+  readonly hashLists: HashLists;
   readonly rangeService: RangeService;
   readonly ownIndexes: OwnIndexes;
   readonly outbidding: Outbidding;
@@ -135,7 +137,6 @@ export class Dispatcher {
       case "fetch":
       case "digest":
       case "store":
-      case "list":
       case "inventory":
       case "conflicts":
       case "store-hint":
@@ -148,6 +149,8 @@ export class Dispatcher {
       case "digests":
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));
+      case "list":
+        return this.#options.hashLists.handle(message, fencingStrays(buckets, message, answer));
       case "range":
       case "names":
         return this.#options.rangeService.handle(message, link.hello.name, answer);

@@ -44,7 +44,7 @@ import { encodeBoot } from "./replica/actors.js";
 import type { States } from "./replica/states.js";
 import type { Coordinator } from "./requests/coordinator.js";
 import { bounded, type Intake } from "./requests/intake.js";
-import type { KeyLister, KeyQuery } from "./requests/key-lister.js";
+import type { KeyQuery } from "./lists/key-lister.js";
 import type { Transactions } from "./transactions/transactions.js";
 
 /** How often a stop checks whether all requests have ended. */
@@ -72,7 +72,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #watch: WatchParts;
   readonly #rangeParts: RangeParts;
   readonly #admin: AdminParts;
-  readonly #lister: KeyLister;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
   #startedAtMs = 0;
@@ -88,7 +87,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts = parts;
     this.#intake = requests.intake;
     this.#coordinator = requests.coordinator;
-    this.#lister = requests.lister;
     this.#transactions = composeTransactions(parts);
     this.#watch = composeWatch(parts, requests);
     this.#rangeParts = composeRanges(parts, requests, options.indexesOf);
@@ -97,6 +95,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.functions = composeFunctions(parts, requests.intake, this.#transactions, options.functions);
     this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
+      lister: this.#rangeParts.lister,
       hasEnded: () => this.#stopping || parts.ended,
     });
     this.tableBuckets = this.#admin.tableBuckets;
@@ -282,9 +281,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   listKeys(query: KeyQuery, timeoutMs: number, reply: api.Reply<api.KeyPage>): void {
-    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) =>
-      this.#lister.list({ ...query, keyKind: this.#parts.buckets.kindOf(query.bucket) }, leftMs, answer),
-    );
+    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#rangeParts.lister.list(query, leftMs, answer));
   }
 
   listConflicts(query: api.ConflictQuery, timeoutMs: number, reply: api.Reply<api.ConflictViews>): void {

@@ -23,8 +23,6 @@ export interface ListedKey {
   readonly digest: bigint;
   /** The number of siblings with a value. */
   readonly live: number;
-  /** The state, if a node lists its own records for an export. It is not sent. */
-  readonly body?: Uint8Array | undefined;
 }
 
 export interface Listed {

@@ -14,7 +14,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
-import type { KeyLister } from "../requests/key-lister.js";
+import type { KeyLister } from "../lists/key-lister.js";
 import type { Peers } from "../rpc/peers.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
@@ -27,7 +27,7 @@ export interface BucketAdminOptions {
   readonly buckets: Buckets;
   readonly sweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
-  readonly lister: Pick<KeyLister, "list">;
+  readonly lister: Pick<KeyLister, "hasKeys">;
 }
 
 /** How long it may take to find out that a bucket has no keys. */
@@ -77,9 +77,9 @@ export class BucketAdmin {
     const gained = (): string => kindGained(buckets.config(bucket), change);
     if (gained() === "") return buckets.set(bucket, change, done);
     const detail = `only an empty bucket can become ${gained()}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
-    lister.list({ bucket, keyKind: buckets.kindOf(bucket), prefix: "", limit: 1 }, EMPTY_CHECK_MS, (page) => {
-      if (page.ok && page.value.keys.length === 0) return buckets.set(bucket, change, done);
-      const refused = page.ok ? fail("kind-fixed", detail) : page;
+    lister.hasKeys(bucket, EMPTY_CHECK_MS, (hasKeys) => {
+      if (hasKeys.ok && !hasKeys.value) return buckets.set(bucket, change, done);
+      const refused = hasKeys.ok ? fail("kind-fixed", detail) : hasKeys;
       // Another member may have been asked for the same meanwhile. Those that know of it list no keys of the old kind any more.
       quorum.reachAll(() => (gained() === "" ? buckets.set(bucket, change, done) : done(refused)));
     });

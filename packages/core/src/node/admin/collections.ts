@@ -1,39 +1,51 @@
 /**
- * Finds the keys of ordered buckets of which this node has the most items, for the risk report (I405). The index has no
- * names, so items are counted by the first 16 bits of their hashes, and a sample of records tells whose they are.
+ * Finds the keys of ordered buckets of which this node has the most items, for the risk report (I405). The counts know
+ * how many items each group has, and the order tells whose they are.
  */
-import { hashesBeside, isItem, namesOf, partitionOf } from "../../base/key-id.js";
-import { shownNames, SYSTEM_BUCKET } from "../../base/names.js";
-import type { StoredRecord } from "../../ports/storage.js";
+import { startsWith } from "../../base/bytes.js";
+import { countedAs, idPrefixOf, isOrderedKind, namesOf, sortStartOf } from "../../base/key-id.js";
+import { repeat } from "../../base/repeat.js";
+import { ItemSpace } from "../../ordering/item-entries.js";
+import { behindKey, groupOfHash, idAt, partOfHash, spanOfPart } from "../../ordering/item-positions.js";
+import { cutBehind, restOf, type Span } from "../../ordering/span.js";
 import { COLLECTIONS_NAMED, type CollectionSize } from "../../replication/risk.js";
 import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
+import type { OwnOrder } from "../order/own-order.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
-import type { Replica } from "../replica/replica.js";
-import type { States } from "../replica/states.js";
 
 export interface CollectionsOptions {
   readonly environment: Environment;
   readonly placements: Pick<Placements, "isOwner">;
-  readonly stats: PartitionStats;
-  readonly replica: Replica;
-  readonly states: States;
+  readonly buckets: Pick<Buckets, "kinds">;
+  readonly stats: Pick<PartitionStats, "fullestBlocks" | "mayHave" | "hidden">;
+  readonly order: Pick<OwnOrder, "base" | "read">;
 }
 
-const SAMPLE_ITEMS = 256;
-/** Tombstones and plain keys may lie between the items. */
-const SAMPLE_RECORDS_MAX = 2_048;
+const ENTRIES_AT_ONCE = 1_024;
+/** The keys with more items share what their group has beyond the counted ones. */
+const COUNTED_MAX = 4_096;
+/** A group is counted again when its items have changed by this share. */
+const CHANGE_MIN = 1 / 256;
 
-/** The keys that were found among the `items` of one range of hashes. */
-interface Sampled {
+/** The keys that were found among the `items` of one group. */
+interface Group {
   readonly items: number;
   readonly collections: readonly CollectionSize[];
 }
 
+interface Tally {
+  /** Without a sort key. */
+  readonly id: Uint8Array;
+  items: number;
+  isCut: boolean;
+}
+
 export class Collections {
   readonly #options: CollectionsOptions;
-  /** By the range's first hash. The console asks every few seconds. */
-  #sampled = new Map<bigint, Sampled>();
+  /** By their first hash. The console asks every few seconds. */
+  #groups = new Map<bigint, Group>();
 
   constructor(options: CollectionsOptions) {
     this.#options = options;
@@ -42,48 +54,65 @@ export class Collections {
   largest(done: (collections: readonly CollectionSize[]) => void): void {
     const { stats, placements } = this.#options;
     const blocks = stats.fullestBlocks((partition) => placements.isOwner(partition), 2 * COLLECTIONS_NAMED);
-    const sampled = new Map<bigint, Sampled>();
-    const finish = (): void => {
-      this.#sampled = sampled;
-      const all = [...sampled.values()].flatMap(({ collections }) => collections);
-      const shown = all.filter(({ bucket }) => bucket !== SYSTEM_BUCKET && !stats.hidden.has(bucket));
-      done(shown.sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED));
-    };
-    if (blocks.length === 0) return finish();
-    for (const { hash, items } of blocks) {
-      const take = (found: Sampled): void => {
-        if (sampled.set(hash, found).size === blocks.length) finish();
+    const groups = new Map<bigint, Group>();
+    repeat((again) => {
+      const block = blocks.shift();
+      if (block === undefined) {
+        this.#groups = groups;
+        const all = [...groups.values()].flatMap(({ collections }) => collections);
+        const shown = all.filter(({ bucket }) => !stats.hidden.has(bucket));
+        return done(shown.sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED));
+      }
+      const { hash, items } = block;
+      const take = (group: Group | undefined): void => {
+        if (group !== undefined) groups.set(hash, group);
+        again();
       };
-      const known = this.#sampled.get(hash);
-      if (known !== undefined && Math.abs(known.items - items) < items / SAMPLE_ITEMS) take(known);
-      else this.#sample(hash, items, take);
-    }
+      const known = this.#groups.get(hash);
+      if (known !== undefined && Math.abs(known.items - items) < items * CHANGE_MIN) take(known);
+      else this.#tally(hash, (tallies) => take(tallies && { items, collections: this.#sizes(tallies, items) }));
+    });
   }
 
-  #sample(hash: bigint, items: number, done: (sampled: Sampled) => void): void {
-    const { environment, replica, states } = this.#options;
-    const { primitives, identity, clock } = environment;
-    const found = new Map<string, CollectionSize>();
-    let [records, live] = [0, 0];
-    let isCut = false;
-    const take = (stored: StoredRecord): boolean => {
-      const body = isItem(stored.key) ? replica.decode(stored)?.body : undefined;
-      if (body !== undefined && states.liveCount(body, clock.wallMs()) > 0) {
-        const { bucket, key } = namesOf(primitives, stored.key);
-        const name = shownNames({ bucket, key });
-        found.set(name, { bucket, key, items: (found.get(name)?.items ?? 0) + 1 });
-        live++;
-      }
-      isCut = live >= SAMPLE_ITEMS || ++records >= SAMPLE_RECORDS_MAX;
-      return !isCut;
-    };
-    const { from, to } = hashesBeside(hash);
-    replica.scan(partitionOf(hash, identity.partitions), from, to, take, () => {
-      const scale = isCut ? items / live : 1;
-      done({
-        items,
-        collections: [...found.values()].map((each) => ({ ...each, items: Math.round(scale * each.items) })),
+  /** The order may still have dead items, so no key is given more than its group has. */
+  #sizes(tallies: readonly Tally[], total: number): CollectionSize[] {
+    const uncounted = Math.max(0, total - tallies.reduce((sum, { items }) => sum + items, 0));
+    const share = Math.round(uncounted / tallies.filter(({ isCut }) => isCut).length);
+    return tallies.map(({ id, items, isCut }) => {
+      const { bucket, key } = namesOf(this.#options.environment.primitives, id);
+      return { bucket, key, items: Math.min(total, items + (isCut ? share : 0)) };
+    });
+  }
+
+  /** Gives undefined while the order is being built. */
+  #tally(hash: bigint, done: (tallies: readonly Tally[] | undefined) => void): void {
+    const { environment, buckets, stats, order } = this.#options;
+    const partition = partOfHash(hash, environment.identity.partitions);
+    const unread: [ItemSpace, Span][] = [...buckets.kinds]
+      .filter(([bucket, kind]) => isOrderedKind(kind) && stats.mayHave(partition, new Set([countedAs(bucket, kind)])))
+      .map(([bucket, kind]) => idPrefixOf(environment.primitives, bucket, "", kind))
+      .map((prefix) => [new ItemSpace(prefix), spanOfPart(groupOfHash(hash))]);
+    const tallies: Tally[] = [];
+    repeat((again) => {
+      const [space, span] = unread.pop() ?? [];
+      if (space === undefined || span === undefined) return done(tallies);
+      order.read(order.base, space.entriesIn(span), ENTRIES_AT_ONCE, (entries) => {
+        if (entries === undefined) return done(undefined);
+        const positions = entries.map((entry) => space.positionOf(entry));
+        for (const position of positions) count(tallies, idAt(position));
+        const [last, tally] = [positions[ENTRIES_AT_ONCE - 1], tallies.at(-1)];
+        if (last !== undefined && tally !== undefined) {
+          tally.isCut = tally.items >= COUNTED_MAX;
+          unread.push([space, restOf(span, tally.isCut ? behindKey(last) : cutBehind(span, last))]);
+        }
+        again();
       });
     });
   }
+}
+
+function count(tallies: Tally[], id: Uint8Array): void {
+  const last = tallies.at(-1);
+  if (last !== undefined && startsWith(id, last.id)) last.items++;
+  else tallies.push({ id: id.slice(0, sortStartOf(id)), items: 1, isCut: false });
 }

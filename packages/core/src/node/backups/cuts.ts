@@ -49,7 +49,7 @@ export class Cuts implements CutApi {
   take(reply: Parameters<CutApi["take"]>[0]): void {
     const { environment, membership, facts } = this.#options;
     const running = membership.memberTable.members().filter(({ name }) => membership.seemsOf(name) !== "down");
-    if (running.some(({ name, instance }) => facts.isEarlier(instance) || membership.isOfProtocol2(name)))
+    if (running.some(({ name, instance }) => facts.isEarlier(instance) || membership.lacksProtocol3(name)))
       return reply(ok("earlier-release"));
     const id = environment.rng.below(2 ** 24) * 2 ** 24 + environment.rng.below(2 ** 24);
     const instances = new Map(running.map(({ name, instance }) => [name, instance]));

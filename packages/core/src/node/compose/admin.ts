@@ -15,6 +15,7 @@ import { TableAdmin } from "../admin/table-admin.js";
 import { MembersHistory } from "../admin/value-history.js";
 import { TransferService } from "../rebalancing/transfer-service.js";
 import { healthyFallbacks } from "../requests/fallbacks.js";
+import type { KeyLister } from "../lists/key-lister.js";
 import type { NodeParts } from "./parts.js";
 import type { RequestParts } from "./requests.js";
 
@@ -36,13 +37,14 @@ export interface AdminParts {
 interface OfNode {
   /** Runs before the deletion of a bucket is answered. */
   readonly afterDeletion: (bucket: string, done: () => void) => void;
+  readonly lister: KeyLister;
   readonly hasEnded: () => boolean;
 }
 
 export function composeAdmin(
   parts: NodeParts,
-  { intake, lister, replicaService }: RequestParts,
-  { afterDeletion, hasEnded }: OfNode,
+  { intake, replicaService }: RequestParts,
+  { afterDeletion, hasEnded, lister }: OfNode,
 ): AdminParts {
   const { environment, storage, peers, membership, placements, buckets, states, stats, replica } = parts;
   const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
@@ -96,8 +98,8 @@ export function composeAdmin(
     order: parts.order,
     buckets,
     doorReports,
-    collections: new Collections({ environment, placements, stats, replica, states }),
     strays: new Strays(parts),
+    collections: new Collections(parts),
     rebalancing,
     environment,
     peers,

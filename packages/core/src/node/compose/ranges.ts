@@ -1,7 +1,9 @@
-/** Creates the parts of a node that read many items at once: ranges, scans and indexes. */
+/** Creates the parts of a node that read many items at once: ranges, scans, lists and indexes. */
 import type { IndexesOf } from "../api/ranges.js";
 import { Indexes } from "../indexes/indexes.js";
 import { OwnIndexes } from "../indexes/own-indexes.js";
+import { HashLists } from "../lists/by-hash/hash-lists.js";
+import { KeyLister } from "../lists/key-lister.js";
 import { ChosenTombstones } from "../ranges/chosen-tombstones.js";
 import { ExpiredValues } from "../ranges/expired-values.js";
 import type { PageReadParts } from "../ranges/page-read.js";
@@ -12,6 +14,8 @@ import type { RequestParts } from "./requests.js";
 
 export interface RangeParts {
   readonly ranges: Ranges;
+  readonly lister: KeyLister;
+  readonly hashLists: HashLists;
   readonly indexes: Indexes;
   readonly rangeService: RangeService;
   readonly tombstones: ChosenTombstones;
@@ -69,12 +73,15 @@ export function composeRanges(
     readAlone,
     held: parts.heldPages,
     service,
+    hashLists: new HashLists(parts),
     own,
     indexesOf,
   };
   return {
     ranges: new Ranges(reading),
     indexes: new Indexes(reading),
+    lister: new KeyLister(reading),
+    hashLists: reading.hashLists,
     rangeService: service,
     tombstones,
     expired,

@@ -3,7 +3,6 @@ import type { Outcome } from "../../base/failure.js";
 import type { PutParts, ReadParts } from "../requests/collaborators.js";
 import { Coordinator } from "../requests/coordinator.js";
 import { Intake } from "../requests/intake.js";
-import { KeyLister } from "../requests/key-lister.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
 import { OwnersAtRest } from "../fast-path/owners-at-rest.js";
@@ -18,29 +17,24 @@ export interface RequestParts {
   readonly coordinator: Coordinator;
   readonly replicaService: ReplicaService;
   readonly sharedService: SharedService;
-  readonly lister: KeyLister;
 }
 
 /** `refusal` returns the error for requests while this node can't serve any. */
 export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> | undefined): RequestParts {
-  const { self, identity, settings, primitives, log, faults, injectedBugs } = parts.environment;
-  const { clock, storage, deadlines, budget, peers, membership, placements, fence } = parts;
+  const { self, settings, primitives, log, faults } = parts.environment;
+  const { clock, storage, deadlines, budget, placements, fence } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
   const replicaService = new ReplicaService({
-    storage,
-    suffrage: parts.suffrage,
     order: parts.order,
     entryCheck: parts.entryCheck,
     buckets: parts.buckets,
     settings,
     clock,
     primitives,
-    injectedBugs,
     placements,
     fence,
     replica,
     states,
-    deleted: parts.deleted,
     stats,
     hints,
     overwritten,
@@ -60,15 +54,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     refusal,
     hasLeft: () => parts.departure.isRemoved,
   });
-  const listing = { self, identity, clock, primitives, peers, membership, placements, fence };
-  const lister = new KeyLister(listing, replicaService, (id, deadlineAtMs, done) => {
-    const request = intake.request(id, { door: "node", timeoutMs: deadlineAtMs - clock.monotonicMs() });
-    coordinator.isLive(request, (outcome) => {
-      done(outcome);
-      request.leave();
-    });
-  });
-  return { intake, coordinator, replicaService, sharedService, lister };
+  return { intake, coordinator, replicaService, sharedService };
 }
 
 // The objects below are written field by field: every request reads them, and V8 reads an object slowly if a spread created it.

@@ -275,8 +275,9 @@ export class Membership {
     return fact && facts.decodeVersion(this.#options.environment.primitives, fact);
   }
 
-  /** Whether the member has told a version that does not know the messages of protocol 3. */
-  isOfProtocol2(name: string): boolean {
+  /** Whether the member is known to run a release without the messages of protocol 3. */
+  lacksProtocol3(name: string): boolean {
+    if (this.#options.facts.isEarlier(this.memberTable.member(name)?.instance)) return true;
     return this.versionOf(name)?.startsWith("0.2.") === true;
   }
 

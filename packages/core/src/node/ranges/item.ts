@@ -6,9 +6,11 @@ import type { Got } from "../../wire/messages.js";
 import type { PageItem } from "../api/ranges.js";
 import type { States } from "../replica/states.js";
 
+const NOTHING = new Uint8Array();
+const NO_VALUE: Got = { kind: "got", body: NOTHING, context: NOTHING, needed: 0, received: 0, fallbacks: 0 };
+
 export class Item implements PageItem {
   readonly #states: States;
-  readonly #body: Uint8Array;
   #got: Got | (() => Got);
   indexKey: readonly string[] | undefined = undefined;
 
@@ -16,11 +18,10 @@ export class Item implements PageItem {
   constructor(
     states: States,
     readonly id: Uint8Array,
-    body: Uint8Array,
+    readonly body: Uint8Array,
     got: Got | (() => Got),
   ) {
     this.#states = states;
-    this.#body = body;
     this.#got = got;
   }
 
@@ -29,8 +30,13 @@ export class Item implements PageItem {
     return got.body.length > 0 && states.outline(got.body).valued > 0 ? new Item(states, id, got.body, got) : null;
   }
 
+  /** For a list, which shows no value. */
+  static named(states: States, id: Uint8Array): Item {
+    return new Item(states, id, NOTHING, NO_VALUE);
+  }
+
   get bytes(): number {
-    return this.id.length + this.#body.length;
+    return this.id.length + this.body.length;
   }
 
   get key(): string {
@@ -43,13 +49,13 @@ export class Item implements PageItem {
   }
 
   get value(): Uint8Array | undefined {
-    if (isRegisterBody(this.#body)) return valueIn(this.#body);
-    const [first, other] = this.#states.decode(this.#body).siblings;
+    if (isRegisterBody(this.body)) return valueIn(this.body);
+    const [first, other] = this.#states.decode(this.body).siblings;
     return other === undefined && first?.deleted === false ? first.value : undefined;
   }
 
   get state(): KeyState {
-    return this.#states.decode(this.#body);
+    return this.#states.decode(this.body);
   }
 
   get got(): Got {

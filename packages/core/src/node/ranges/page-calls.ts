@@ -8,8 +8,9 @@ import { limits } from "../../base/limits.js";
 import { spanOfPart } from "../../ordering/item-positions.js";
 import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering/owner-page.js";
 import { within } from "../../ordering/span.js";
-import type { AskRange, Message, PartSaid } from "../../wire/messages.js";
+import type { AskNames, AskRange, Message, PartSaid } from "../../wire/messages.js";
 import type { Fence } from "../membership/fence.js";
+import type { Membership } from "../membership/membership.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
@@ -19,12 +20,22 @@ import type { RangeService } from "./range-service.js";
 export interface PageCallsParts extends PageReadParts {
   readonly calls: Pick<Calls, "atTurnsEnd">;
   readonly peers: Peers;
+  readonly membership: Pick<Membership, "seemsAlive" | "lacksProtocol3">;
   readonly fence: Fence;
   readonly service: RangeService;
 }
 
 /** `moved`: the partition has another assignment by now. */
 export type Pages = Outcome<readonly OwnerPage[] | "moved">;
+
+export type Send = (member: string, ask: AskRange | AskNames, hear: (reply: Message | NoReply) => void) => void;
+
+/** What the owners are asked in one round. */
+export interface Asking {
+  readonly ask: Omit<AskRange, "parts"> | Omit<AskNames, "parts">;
+  /** In place of the usual message. */
+  readonly send?: Send;
+}
 
 interface Question {
   readonly partition: number;
@@ -57,7 +68,7 @@ export class PageCalls {
   constructor(
     readonly parts: PageCallsParts,
     readonly read: PageRead,
-    readonly ask: Omit<AskRange, "parts">,
+    readonly asking: Asking,
     partitions: readonly number[],
   ) {
     this.#questions = partitions.map((partition) => {
@@ -123,7 +134,7 @@ export class PageCalls {
 
   /** Any quorum includes the first owner or one that was asked later, so these send their states. */
   #queue(question: Question, member: string): void {
-    const withStates = question.asked === 0 || question.asked >= question.needed;
+    const withStates = this.asking.ask.kind === "range" && (question.asked === 0 || question.asked >= question.needed);
     question.asked++;
     question.waiting++;
     const queued = this.#queued.get(member);
@@ -160,10 +171,12 @@ export class PageCalls {
   }
 
   #send(member: string, asked: readonly { readonly question: Question; readonly withStates: boolean }[]): void {
-    const { environment, peers, service } = this.parts;
-    const { from, to, reverse, limit, prefix, bytesMax } = this.ask;
+    const { environment, membership, peers, service } = this.parts;
+    const { ask, send } = this.asking;
+    const { from, to, reverse, limit, prefix, bytesMax } = ask;
     const parts = asked.map(({ question: { partition, epoch }, withStates }) => ({ partition, epoch, withStates }));
-    const message: AskRange = { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
+    const message: AskRange | AskNames =
+      ask.kind === "names" ? { ...ask, parts } : { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
     const hear = (reply: Message | NoReply): void => {
       if (this.#isOver) return;
       const said = reply.kind === "range-said" ? reply.parts : [];
@@ -180,7 +193,9 @@ export class PageCalls {
       this.#proceed();
     };
     if (this.#isOver) return;
-    if (member === environment.self) service.handle(message, member, hear);
+    if (send !== undefined) send(member, message, hear);
+    else if (member === environment.self) service.handle(message, member, hear);
+    else if (ask.kind === "names" && membership.lacksProtocol3(member)) hear({ kind: "unsent" });
     else this.#requestIds.push(peers.ask(member, message, this.read.leftMs, hear));
   }
 
@@ -213,7 +228,10 @@ export class PageCalls {
     try {
       const page = unpack(packed, pages);
       const isChecked = member === self || (packed.entries.length === 0 && packed.cut === undefined);
-      if (!isChecked && !this.#isSound(page, pages, within(this.ask, spanOfPart(partition, identity.partitions))))
+      if (
+        !isChecked &&
+        !this.#isSound(page, pages, within(this.asking.ask, spanOfPart(partition, identity.partitions)))
+      )
         return;
       this.read.hold(packed.entries.length + packed.states.length);
       pages.push(page);

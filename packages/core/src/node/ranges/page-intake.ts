@@ -41,27 +41,39 @@ export function takePage(
   reply: Reply<ItemPage>,
   reading: Reading,
 ): void {
-  const { environment, intake, buckets, held } = parts;
+  const { environment, intake } = parts;
   const problem = problemOf(query, environment.identity.replicas);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
   // A node that has just started knows the bucket's kind only when the intake lets the request pass.
-  intake.takeTimed(timeoutMs, reply, (leftMs, answer) => {
-    const refuse = (detail: string): void => answer(fail("bad-parameter", detail));
-    if (held.bytes > environment.settings.pagesBytesMax) return answer(TOO_MANY_PAGES);
-    const kind = buckets.kindOf(query.bucket);
-    const wrongR = isConsistentKind(kind) ? quorumProblem("r", query.r) : undefined;
-    if (wrongR !== undefined) return refuse(wrongR);
-    const plan = reading.plan(kind);
-    if (!plan.ok) return answer(plan);
-    const { prefix, head, after, span: whole } = plan.value;
-    const rest = after === undefined ? whole : restOf(whole, cutBehind(whole, after));
-    const span = query.cursor === undefined ? rest : restAt(rest, head, query.cursor);
-    if (span === undefined) return refuse("the cursor is not one that such a read gave; start again without it");
-    if (Math.max(span.from.length, span.to.length, prefix.length) > limits.boundBytesMax)
-      return refuse(`a bound is longer than ${limits.boundBytesMax} bytes`);
-    const r = query.r ?? buckets.configOf(prefix).r;
-    reading.run(new PageRead(parts, { query, r, prefix, span, head, timeoutMs: leftMs, hangup }, answer));
-  });
+  intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
+    beginPage(parts, query, { timeoutMs: leftMs, hangup }, answer, reading),
+  );
+}
+
+/** For a request that the intake has let pass. */
+export function beginPage(
+  parts: PageIntakeParts,
+  query: PageOrder["query"],
+  { timeoutMs, hangup }: Pick<PageOrder, "timeoutMs" | "hangup">,
+  answer: Reply<ItemPage>,
+  reading: Reading,
+): void {
+  const { environment, buckets, held } = parts;
+  const refuse = (detail: string): void => answer(fail("bad-parameter", detail));
+  if (held.bytes > environment.settings.pagesBytesMax) return answer(TOO_MANY_PAGES);
+  const kind = buckets.kindOf(query.bucket);
+  const wrongR = isConsistentKind(kind) ? quorumProblem("r", query.r) : undefined;
+  if (wrongR !== undefined) return refuse(wrongR);
+  const plan = reading.plan(kind);
+  if (!plan.ok) return answer(plan);
+  const { prefix, head, after, span: whole } = plan.value;
+  const rest = after === undefined ? whole : restOf(whole, cutBehind(whole, after));
+  const span = query.cursor === undefined ? rest : restAt(rest, head, query.cursor);
+  if (span === undefined) return refuse("the cursor is not one that such a read gave; start again without it");
+  if (Math.max(span.from.length, span.to.length, prefix.length) > limits.boundBytesMax)
+    return refuse(`a bound is longer than ${limits.boundBytesMax} bytes`);
+  const r = query.r ?? buckets.configOf(prefix).r;
+  reading.run(new PageRead(parts, { query, r, prefix, span, head, timeoutMs, hangup }, answer));
 }
 
 export function boundsOf({ prefix = "", start = "", end }: Bounds, encode: (text: string) => Uint8Array): ByteBounds {

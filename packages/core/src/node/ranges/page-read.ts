@@ -34,8 +34,15 @@ export interface PageReadParts {
   readonly held: { bytes: number };
 }
 
+interface ListQuery {
+  /** The items that are read alone keep only their names. */
+  readonly isList?: boolean;
+  /** The page ends after this time, or after half of its timeout. */
+  readonly withinMs?: number | undefined;
+}
+
 export interface PageOrder {
-  readonly query: PageQuery & Pick<IndexQuery, "skipsUnreached">;
+  readonly query: PageQuery & Pick<IndexQuery, "skipsUnreached"> & ListQuery;
   readonly r: QuorumArg;
   /** What the ids begin with: at least bucket and kind. */
   readonly prefix: Uint8Array;
@@ -43,7 +50,7 @@ export interface PageOrder {
   /** What all positions begin with. */
   readonly head: Uint8Array;
   readonly timeoutMs: number;
-  readonly hangup: Hangup | undefined;
+  readonly hangup: Pick<Hangup, "hasHappened"> | undefined;
 }
 
 export interface Source<Candidate> {
@@ -52,10 +59,15 @@ export interface Source<Candidate> {
   known(candidate: Candidate): Item | null | undefined;
   /** Whether an item that was read belongs into the page. */
   confirms(candidate: Candidate, item: Item): boolean;
+  /** Whether an item that was {@link taken} stands for this candidate too. */
+  isRepeat?(candidate: Candidate): boolean;
+  taken?(candidate: Candidate): void;
+  /** Whether candidates may be missing behind one that has no item. */
+  readonly stopsAtMiss?: boolean;
 }
 
 /** The first reads show how large the items are, and so how many more may be in memory at once. */
-const READS_AT_ONCE = { first: 16, dead: 64, max: 256 };
+const READS_AT_ONCE = { first: 16, list: 32, dead: 64, max: 256 };
 /** The client must learn why its read has failed before it gives up itself. */
 const ANSWER_MS = 100;
 
@@ -67,6 +79,8 @@ export class PageRead {
   misses = 0;
   readonly #items: Item[] = [];
   readonly #bytesMax: number;
+  /** With less time left, a page that has advanced ends. */
+  readonly #lateMs: number;
   #bytes = 0;
   #heldBytes = 0;
   #r: QuorumArg;
@@ -80,6 +94,7 @@ export class PageRead {
   ) {
     const { query, timeoutMs } = order;
     this.deadlineAtMs = parts.environment.clock.monotonicMs() + timeoutMs - Math.min(ANSWER_MS, timeoutMs / 10);
+    this.#lateMs = Math.max(timeoutMs / 2, this.leftMs - (query.withinMs ?? Infinity));
     this.span = order.span;
     this.#r = order.r;
     this.#bytesMax = Math.min(query.bytesMax ?? Infinity, limits.pageBytesMax);
@@ -150,7 +165,7 @@ export class PageRead {
   answerIfDone(isEnough = false): boolean {
     const { order, parts } = this;
     const isEnd = isEmpty(this.span);
-    const isLate = this.#hasAdvanced && this.leftMs < order.timeoutMs / 2;
+    const isLate = this.#hasAdvanced && this.leftMs < this.#lateMs;
     if (order.hangup?.hasHappened === true) this.answer(CLIENT_GONE);
     else if (
       isEnough ||
@@ -201,7 +216,7 @@ export class PageRead {
     };
     repeat((again) => {
       if (at === candidates.length) return end(true);
-      if (this.#isFull || (at > 0 && this.leftMs < this.order.timeoutMs / 2)) return end(false);
+      if (this.#isFull || (at > 0 && this.leftMs < this.#lateMs)) return end(false);
       this.#readNext(candidates, at, source, (outcome) => {
         if (!outcome.ok) {
           advance(false);
@@ -210,9 +225,12 @@ export class PageRead {
         }
         for (const item of outcome.value) {
           if (this.#isFull) break;
-          at++;
+          const candidate = candidates[at++] as Candidate;
+          if (source.isRepeat?.(candidate) === true) continue;
           this.misses = item === null ? this.misses + 1 : 0;
+          if (item === null && source.stopsAtMiss === true) return end(false);
           if (item === null) continue;
+          source.taken?.(candidate);
           this.#items.push(item);
           this.#bytes += item.bytes;
         }
@@ -231,7 +249,12 @@ export class PageRead {
     const { environment, states, readAlone } = this.parts;
     const fitting = this.count === 0 ? 0 : Math.ceil((this.wantedBytes * this.count) / this.#bytes);
     const spare = Math.min(READS_AT_ONCE.dead, this.misses);
-    let reads = Math.min(READS_AT_ONCE.max, Math.max(READS_AT_ONCE.first, fitting, spare));
+    const { isList = false } = this.order.query;
+    let reads = Math.max(
+      READS_AT_ONCE.first,
+      spare,
+      Math.min(fitting, isList ? READS_AT_ONCE.list : READS_AT_ONCE.max),
+    );
     const items: (Item | null)[] = [];
     let failure: Outcome<never> | undefined;
     let open = 1;
@@ -246,7 +269,7 @@ export class PageRead {
     };
     for (let at = from, wanted = this.wanted + spare; at < candidates.length && wanted > 0 && reads > 0; at++) {
       const candidate = candidates[at] as Candidate;
-      const known = source.known(candidate);
+      const known = source.isRepeat?.(candidate) === true ? null : source.known(candidate);
       items.push(known ?? null);
       if (known !== null) wanted--;
       if (known !== undefined) continue;
@@ -256,7 +279,8 @@ export class PageRead {
       open++;
       readAlone(id, this.#r, this.leftMs, (outcome) => {
         if (!outcome.ok && this.order.query.skipsUnreached !== true) failure ??= outcome;
-        const item = outcome.ok ? Item.of(states, id, outcome.value) : null;
+        const found = outcome.ok ? Item.of(states, id, outcome.value) : null;
+        const item = found !== null && isList ? Item.named(states, id) : found;
         if (isBeyondPage(at - from)) useful = Math.min(useful, at - from);
         else if (item !== null && source.confirms(candidate, item)) {
           arrivedBytes += item.bytes;

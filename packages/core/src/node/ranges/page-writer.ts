@@ -24,7 +24,7 @@ import { OwnPositions, type Stretch } from "./own-positions.js";
 
 export interface PageWriterParts {
   readonly environment: Environment;
-  readonly membership: Pick<Membership, "clockDoubt" | "isOfProtocol2">;
+  readonly membership: Pick<Membership, "clockDoubt" | "lacksProtocol3">;
   readonly placements: Placements;
   readonly replica: Pick<Replica, "glance" | "read">;
   readonly states: States;

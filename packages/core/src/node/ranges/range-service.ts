@@ -36,7 +36,7 @@ export class RangeService {
     const read = (): void => expired.check((isListed) => this.#read(ask, isListed && order.base.isBuilt, say));
     if (!isInOrder(ask)) say(ask.parts.map(() => UNKNOWN));
     // Such a member asks again without a pause.
-    else if (!order.base.isBuilt && membership.isOfProtocol2(from)) order.waitBriefly(read);
+    else if (!order.base.isBuilt && membership.lacksProtocol3(from)) order.waitBriefly(read);
     else read();
   }
 

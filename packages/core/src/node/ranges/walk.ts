@@ -10,11 +10,11 @@ import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { ONE_VALUE } from "../replica/states.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import { Item } from "./item.js";
-import { PageCalls, type PageCallsParts } from "./page-calls.js";
+import { PageCalls, type Asking, type PageCallsParts } from "./page-calls.js";
 import type { PageRead, Source } from "./page-read.js";
 
 export interface WalkParts extends PageCallsParts {
-  readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
+  readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt" | "lacksProtocol3">;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly coordinator: Pick<Coordinator, "gotOf">;
 }
@@ -24,6 +24,7 @@ const PARTITIONS_AT_ONCE = { first: 4, max: 1_024 };
 const SPARE_MAX = 1_024;
 
 export class Walk implements Source<Entry> {
+  protected partitionsMax = PARTITIONS_AT_ONCE.max;
   #partitionsDone = 0;
   /** The number of owners that agree on the present candidates. */
   #agreeing = 0;
@@ -48,11 +49,10 @@ export class Walk implements Source<Entry> {
     const { identity, injectedBugs } = parts.environment;
     const { span, order } = read;
     const { prefix } = order;
-    const limit = Math.min(limits.listLimitMax, read.wanted + Math.min(SPARE_MAX, read.misses));
-    const { from, to, reverse } = span;
+    const { reverse } = span;
+    const asking = this.asking();
     const partitions = this.#nextPartitions();
-    const ask = { kind: "range", from, to, reverse, limit, prefix, bytesMax: read.wantedBytes } as const;
-    const calls = new PageCalls(parts, read, ask, partitions);
+    const calls = new PageCalls(parts, read, asking, partitions);
     const rules = {
       areRegisters: isRegister(prefix),
       ignoresCuts: injectedBugs.has("pages-merged-past-shortest"),
@@ -81,6 +81,14 @@ export class Walk implements Source<Entry> {
     );
   }
 
+  /** Called once for each round. */
+  protected asking(): Asking {
+    const { span, order, wanted, wantedBytes, misses } = this.read;
+    const { from, to, reverse } = span;
+    const limit = Math.min(limits.listLimitMax, wanted + Math.min(SPARE_MAX, misses));
+    return { ask: { kind: "range", from, to, reverse, limit, prefix: order.prefix, bytesMax: wantedBytes } };
+  }
+
   /** As many as will probably fill the page: each member reads up to a whole page, whichever partitions it is asked for. */
   #nextPartitions(): number[] {
     const { read } = this;
@@ -88,7 +96,7 @@ export class Walk implements Source<Entry> {
     const groups = groupsOf(read.span);
     const [first, last] = [partitionOfGroup(groups.first, partitions), partitionOfGroup(groups.last, partitions)];
     const needed = Math.ceil((2 * read.wanted * this.#partitionsDone) / Math.max(0.125, read.count));
-    const length = Math.min(last - first + 1, PARTITIONS_AT_ONCE.max, Math.max(PARTITIONS_AT_ONCE.first, needed));
+    const length = Math.min(last - first + 1, this.partitionsMax, Math.max(PARTITIONS_AT_ONCE.first, needed));
     return Array.from({ length }, (_, at) => first + at);
   }
 

@@ -8,8 +8,6 @@ import type { Environment } from "../environment.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
-import type { WatchedStorage } from "../replica/watched-storage.js";
-import type { Suffrage } from "../consensus/api.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
@@ -159,24 +157,13 @@ export interface LogParts extends Pick<Environment, "self" | "clock" | "log" | "
   readonly deadlines: Deadlines;
 }
 
-/** Lists of keys. */
-export interface ListParts extends Pick<Environment, "self" | "identity" | "clock" | "primitives"> {
-  readonly peers: Pick<Peers, "gather">;
-  readonly membership: Pick<Membership, "seemsAlive">;
-  readonly placements: Pick<Placements, "of" | "keyOf">;
-  readonly fence: Pick<Fence, "reconcileFirst">;
-}
-
 /** The answers to other coordinators. */
-export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "primitives" | "injectedBugs"> {
+export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "primitives"> {
   readonly placements: Pick<Placements, "ring" | "of" | "keyOf" | "isOwner" | "isSyncing">;
   readonly fence: Pick<Fence, "serves" | "admits" | "refusal">;
   readonly replica: Replica;
   readonly states: States;
   readonly buckets: Pick<Buckets, "kinds">;
-  readonly storage: Pick<WatchedStorage, "apply">;
-  readonly suffrage: Suffrage;
-  readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly stats: PartitionStats;
   readonly order: OwnOrder;
   readonly entryCheck: EntryCheck;

@@ -150,16 +150,6 @@ export class Coordinator {
     putBatch(this.node, (request, command, done) => this.put(request, command, done), batch, leftMs, reply);
   }
 
-  /** Reads the key from a quorum of its owners, and answers whether it has a value. */
-  isLive(request: Request, done: Reply<boolean>): void {
-    const command: GetCommand = { kind: "get", id: request.key.id, r: "quorum", sloppy: false, local: false, hops: 0 };
-    this.get(request, command, (outcome) => {
-      if (!outcome.ok) return done(outcome);
-      const { body } = outcome.value;
-      done(ok(body.length > 0 && this.node.states.liveCount(body, this.node.clock.wallMs()) > 0));
-    });
-  }
-
   /** See `NodeApi.getExpired`. */
   getExpired(request: Request, done: Reply<readonly Sibling[]>): void {
     const { states, clock, buckets } = this.node;

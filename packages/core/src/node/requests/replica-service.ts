@@ -1,12 +1,8 @@
-/** Answers other members' requests for this node's own copies: states, digests, pages of keys, and numbers of keys. */
-import { compareBytes, startsWith } from "../../base/bytes.js";
-import { countedAs, isRegister, kindOfId } from "../../base/key-id.js";
+/** Answers other members' requests for this node's own copies: states, digests, conflicts, and numbers of keys. */
+import { countedAs, isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
-import { ballotIn, expiryIn, hasIntent } from "../../consensus/register.js";
-import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
-import type { Placement } from "../../ring/placement.js";
 import { encodePast, isPast } from "../../versions/past-operation.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
@@ -22,7 +18,7 @@ type Answer = (message: Message) => void;
 
 /** Requests that concern a replica's own data. */
 export type ReplicaRequest = MessageOf<
-  "fetch" | "digest" | "store" | "list" | "inventory" | "conflicts" | "store-hint" | "peek" | "recall" | "settle"
+  "fetch" | "digest" | "store" | "inventory" | "conflicts" | "store-hint" | "peek" | "recall" | "settle"
 >;
 
 export class ReplicaService {
@@ -37,8 +33,6 @@ export class ReplicaService {
         return this.#load(request, answer, (held) => answer(digested(held)));
       case "store":
         return this.#store(request, from, answer);
-      case "list":
-        return this.list(request, answer);
       case "inventory":
         return answer(this.#inventory());
       case "conflicts":
@@ -156,70 +150,6 @@ export class ReplicaService {
     return partitions.some((partition) => placements.isOwner(partition) && !stats.isCounted(partition));
   }
 
-  /** `bodyOf`: which of the states to add to the answer. That is only possible on this node. */
-  list(request: MessageOf<"list">, answer: Answer, bodyOf?: (body: Uint8Array) => Uint8Array | undefined): void {
-    const { fence, injectedBugs } = this.node;
-    const isServed = (): boolean => fence.serves(request.partition, request) || injectedBugs.has("list-without-epoch");
-    if (!isServed()) return answer(fence.refusal(request.partition));
-    const keys: MessageOf<"listed">["keys"][number][] = [];
-    const nowMs = this.node.clock.wallMs();
-    const kind = kindOfId(request.prefix);
-    const wantsRegisters = isRegister(request.prefix);
-    const placement = this.node.placements.of(request.partition);
-    const isTelling = (local: LocalRecord): boolean => !wantsRegisters || isPlainVote(local, placement, nowMs);
-    let more = false;
-    const take = (record: StoredRecord): boolean => {
-      if (!startsWith(record.key, request.prefix) || kindOfId(record.key) !== kind) return true;
-      if (keys.length >= request.limit) {
-        more = true;
-        return false;
-      }
-      const local = this.node.replica.decode(record);
-      const body = local && this.node.deleted.remainsOf(record.key, local.body);
-      if (local !== undefined && (local.reaped === true || body === undefined)) return true;
-      // A damaged record is listed with digest 0, which no healthy record has. The lister then reads that key from all
-      // owners.
-      const isWhole = local !== undefined && !local.incomplete && body === local.body && isTelling(local);
-      const live = isWhole ? this.node.states.liveCount(local.body, nowMs) : 0;
-      keys.push({
-        id: record.key,
-        digest: isWhole ? local.digest : 0n,
-        live,
-        body: isWhole ? bodyOf?.(local.body) : undefined,
-      });
-      return true;
-    };
-    this.#page(request, take, (damaged) => {
-      if (!isServed()) return answer(fence.refusal(request.partition));
-      const unknown =
-        damaged > 0 ||
-        !this.node.placements.isOwner(request.partition) ||
-        this.node.placements.isSyncing(request.partition);
-      const say = (isSure: boolean): void => answer({ kind: "listed", status: isSure ? "ok" : "unknown", keys, more });
-      if (unknown || !wantsRegisters) return say(!unknown);
-      // A vote counts when it is on disk.
-      this.node.storage.apply({}, (error) =>
-        say(error === undefined && this.node.suffrage.mayPromise(request.partition)),
-      );
-    });
-  }
-
-  /** Reads records from `fromHash` on, without those up to `afterId`, which were on an earlier page. */
-  #page(from: MessageOf<"list">, take: (record: StoredRecord) => boolean, done: (damaged: number) => void): void {
-    this.node.replica.scan(
-      from.partition,
-      from.fromHash,
-      HASH_MAX,
-      (record) => {
-        const seen =
-          record.hash === from.fromHash && from.afterId.length > 0 && compareBytes(record.key, from.afterId) <= 0;
-        return seen || take(record);
-      },
-      ({ damaged }) => done(damaged),
-      from.prefix,
-    );
-  }
-
   #fetched(id: Uint8Array, held: Held): Message {
     const { partition } = this.node.placements.keyOf(id);
     const { body, voted } = recordOf(held) ?? {};
@@ -233,15 +163,6 @@ export class ReplicaService {
       ...(voted === true && { isVote: true }),
     };
   }
-}
-
-/**
- * Whether a majority of such records tells if the register has a value (I359): as for a read, they must be votes of the
- * present owners. An intent or an expired value leaves the answer to a read.
- */
-function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {
-  if (voted !== true || phase !== 3 || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;
-  return (expiryIn(body) ?? Infinity) > nowMs;
 }
 
 function digested(held: Held): Message {

@@ -4,7 +4,7 @@ import type { Outcome } from "../../../src/base/failure.js";
 import { hashesBeside, idOf, keyIdOf, namesOf } from "../../../src/base/key-id.js";
 import { WRONG_TREE } from "../../../src/node/anti-entropy/tree-keeper.js";
 import type { BucketChange, BucketCount, ConflictViews, KeyPage, RiskView } from "../../../src/node/api/api.js";
-import type { KeyQuery } from "../../../src/node/requests/key-lister.js";
+import type { KeyQuery } from "../../../src/node/lists/key-lister.js";
 import { idProblem } from "../../../src/node/rpc/message-check.js";
 import { count } from "../../counts.js";
 import { testPrimitives } from "../../primitives.js";

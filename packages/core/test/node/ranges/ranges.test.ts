@@ -83,6 +83,7 @@ test.each([false, true])("I414: an owner with a damaged record does not answer f
   for (const query of [{ key: "k" }, {}]) expect(failureOf(shelf.page("n3", query))?.code).toBe("quorum-not-met");
   shelf.cluster.restart("n2");
   shelf.cluster.timeline.until(() => shelf.cluster.node("n1").healing === 0, 60_000, "the repair", 100);
+  shelf.cluster.timeline.run(1_100);
   shelf.cluster.kill("n2");
   expect(sorts(shelf, "n3", { key: "k" })).toEqual(["1"]);
 });

@@ -10,6 +10,8 @@ import type {
   RangeQuery,
   ScanQuery,
 } from "../../../src/node/api/ranges.js";
+import type { KeyPage } from "../../../src/node/api/api.js";
+import type { KeyQuery } from "../../../src/node/lists/key-lister.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
 import { valued } from "../../../src/versions/key-state.js";
@@ -54,9 +56,10 @@ export class Shelf {
       readDelayMs = 0,
       ...settings
     }: Partial<NodeSettings & Record<"members" | "seed" | "readDelayMs", number>> = {},
+    more: TestCluster["more"] = {},
   ) {
     this.cluster = new TestCluster(seed, { gossipIntervalMs: 250, ...settings }, undefined, readDelayMs);
-    this.cluster.more = { indexesOf: (bucket) => (bucket === "b" ? this.indexes : []) };
+    this.cluster.more = { ...more, indexesOf: (bucket) => (bucket === "b" ? this.indexes : []) };
     for (let i = 1; i <= members; i++) this.cluster.start(`n${i}`);
     this.cluster.settle();
     this.create();
@@ -132,6 +135,26 @@ export class Shelf {
       cursor = page.cursor;
     }
     return rows;
+  }
+
+  keys(by: string, query: Partial<KeyQuery>): Outcome<KeyPage> {
+    const asked = { bucket: "b", prefix: "", limit: 100, ...query };
+    return this.cluster.wait((done) => this.cluster.node(by).listKeys(asked, 5_000, done));
+  }
+
+  /** The keys of all pages of a list, each page through the next of these members. */
+  list(through: readonly string[], query: Partial<KeyQuery>): string[] {
+    const keys: string[] = [];
+    let cursor: string | null | undefined;
+    for (let pages = 0; cursor !== null; pages++) {
+      if (pages > 5_000) throw new Error("no page is the last");
+      const page: KeyPage = valueOf(
+        this.keys(through[pages % through.length] as string, { ...query, ...(cursor && { cursor }) }),
+      );
+      keys.push(...page.keys);
+      cursor = page.cursor;
+    }
+    return keys;
   }
 
   rowOf({ key, sort, got, value }: PageItem): Row {

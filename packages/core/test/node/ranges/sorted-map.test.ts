@@ -66,6 +66,16 @@ function compareScan(shelf: Shelf, rng: Rng, through: readonly string[]): void {
   expect(shelf.read(through, { after: all[at] })).toEqual(all.slice(at + 1));
 }
 
+function compareList(shelf: Shelf, rng: Rng, through: readonly string[]): void {
+  const query = { prefix: rng.pick(["", "k"]), items: rng.chance(0.3), limit: drawSize(rng).limit };
+  const keys = shelf.rows.map(({ key }) => key).filter((key) => key.startsWith(query.prefix));
+  const expected = (query.items ? keys : [...new Set(keys)]).sort();
+  // Release 0.2's cursor at the start of the first partition (I562).
+  const cursor = Buffer.alloc(isOrderedKind(shelf.kind) && !query.items ? 11 : 10).toString("base64url");
+  for (const asked of rng.shuffle([query, { ...query, cursor }]))
+    expect(shelf.list(through, asked).sort(), JSON.stringify(asked)).toEqual(expected);
+}
+
 function compareIndex(shelf: Shelf, rng: Rng, through: readonly string[]): void {
   const query = { index: BY_PARTS.id, equal: [rng.pick(["x", "xy"])], ...drawBounds(rng) };
   const entries = shelf.rows.flatMap((row) => {
@@ -101,6 +111,7 @@ test.each(cases)(
     const { cluster } = shelf;
     const compare = (through: readonly string[]): void => {
       const order = rng.shuffle([...through]);
+      compareList(shelf, rng, order);
       if (isOrderedKind(kind)) for (let left = 6; left > 0; left--) compareRange(shelf, rng, order);
       compareScan(shelf, rng, order);
       if (shelf.indexes.length > 0) for (let left = 2; left > 0; left--) compareIndex(shelf, rng, order);

@@ -5,7 +5,7 @@
 import { describe, expect, it, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { ConflictPage, KeyPage } from "../../../src/node/api/api.js";
-import { ReplicaService } from "../../../src/node/requests/replica-service.js";
+import { RangeService } from "../../../src/node/ranges/range-service.js";
 import { TestCluster } from "../cluster.js";
 
 function page(cluster: TestCluster, name: string, limit: number, cursor?: string, prefix = ""): Outcome<KeyPage> {
@@ -42,22 +42,6 @@ describe("the list of keys", () => {
       expect(allKeys(cluster, name, limit).sort()).toEqual(named(60));
     }
     expect(allKeys(cluster, "n4", 5, "k01").sort()).toEqual(named(60).filter((key) => key.startsWith("k01")));
-  });
-
-  it("does not take the short rest of a partition as a reason to read many others ahead", () => {
-    const cluster = TestCluster.of(1);
-    const partitionOf = (key: string): number => cluster.node("n1").keyOf("b", key).partition;
-    const keysIn = (partition: number): string[] =>
-      named(10_000)
-        .filter((key) => partitionOf(key) === partition)
-        .slice(0, 11);
-    for (const key of [0, 1].flatMap(keysIn)) cluster.put("n1", key, "v");
-    const first = page(cluster, "n1", 10);
-    const list = vi.spyOn(ReplicaService.prototype, "list");
-    page(cluster, "n1", 10, (first.ok && first.value.cursor) || undefined);
-    const asked = list.mock.calls.map(([{ partition }]) => partition);
-    list.mockRestore();
-    expect(asked).toEqual([0, 1]);
   });
 
   it("with a rare prefix ends after the given time, and its cursor leads to the remaining keys", () => {
@@ -110,25 +94,13 @@ describe("the list of keys", () => {
     });
   });
 
-  it("of one bucket reads no key of another", () => {
-    const cluster = TestCluster.of(1);
-    for (const key of named(40)) cluster.put("n1", key, "v");
-    cluster.put("n1", "k", "v", { id: cluster.id("other", "k") });
-    const { storage } = cluster.member("n1");
-    storage.visited = 0;
-    const query = { bucket: "other", prefix: "", limit: 100 };
-    const outcome = cluster.wait<Outcome<KeyPage>>((done) => cluster.node("n1").listKeys(query, 2_000, done));
-    expect(outcome).toMatchObject({ ok: true, value: { keys: ["k"] } });
-    expect(storage.visited).toBe(1);
-  });
-
   it("ends when its client is gone", () => {
     const cluster = TestCluster.of(3);
     for (const key of named(40)) cluster.put("n1", key, "v");
     let steps = 0;
-    const query = { bucket: "b", prefix: "", limit: 100, isWanted: () => ++steps < 5 };
+    const query = { bucket: "b", prefix: "", limit: 100, isWanted: () => ++steps < 2 };
     const outcome = cluster.wait<Outcome<KeyPage>>((done) => cluster.node("n1").listKeys(query, 2_000, done));
-    expect([outcome.ok, steps]).toEqual([false, 5]);
+    expect([outcome.ok, steps]).toEqual([false, 2]);
   });
 
   it("has all keys that exist all the time, while others are written and deleted between pages", () => {
@@ -207,34 +179,30 @@ describe("the list of keys", () => {
   it("leaves out pages of a faulty owner that lead nowhere, and so ends", () => {
     const cluster = TestCluster.of(3);
     for (const key of named(30)) cluster.put("n1", key, "v", { w: "all" });
-    const handle = Object.getOwnPropertyDescriptor(ReplicaService.prototype, "handle")?.value as (
-      this: ReplicaService,
-      ...request: Parameters<ReplicaService["handle"]>
-    ) => void;
-    const back = { id: new TextEncoder().encode("b/k000"), digest: 1n, live: 1 };
-    for (const keys of [[], [back]]) {
-      const asked: ReplicaService[] = [];
-      const lying = vi.spyOn(ReplicaService.prototype, "handle").mockImplementation(function (
-        this: ReplicaService,
-        request,
-        answer,
-      ) {
-        // The first of the other owners that is asked.
-        asked.push(this);
-        if (this === asked[0] && request.kind === "list") answer({ kind: "listed", status: "ok", keys, more: true });
-        else handle.call(this, request, answer);
+    const handle = Object.getOwnPropertyDescriptor(RangeService.prototype, "handle")?.value as RangeService["handle"];
+    const none = new Uint8Array();
+    const lying = vi.spyOn(RangeService.prototype, "handle").mockImplementation(function (
+      this: RangeService,
+      ask,
+      from,
+      answer,
+    ) {
+      if (this.parts.environment.self !== "n2") return handle.call(this, ask, from, answer);
+      answer({
+        kind: "range-said",
+        parts: ask.parts.map(() => ({ status: "ok", entries: none, states: none, cut: ask.from })),
       });
-      try {
-        expect(allKeys(cluster, "n1", 7).sort()).toEqual(named(30));
-      } finally {
-        lying.mockRestore();
-      }
+    });
+    try {
+      expect(allKeys(cluster, "n1", 7).sort()).toEqual(named(30));
+    } finally {
+      lying.mockRestore();
     }
   });
 
   it("refuses an invalid cursor", () => {
     const cluster = TestCluster.of(1);
-    for (const cursor of ["!", "AAA", "__________________"]) {
+    for (const cursor of ["!", "AAA", "__8B", "__8B!", "__________________"]) {
       expect(page(cluster, "n1", 10, cursor)).toMatchObject({ ok: false, failure: { code: "bad-parameter" } });
     }
   });

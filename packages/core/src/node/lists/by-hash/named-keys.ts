@@ -2,9 +2,9 @@
  * The keys of an ordered bucket that a list has named already (I404). Their items come in the order of their hashes, mixed
  * with those of other keys with the same first 16 bits. So a cursor must remember the keys with its own 16 bits.
  */
-import type { Reader, Writer } from "../../base/bytes.js";
-import { hashesBeside, sortStartOf } from "../../base/key-id.js";
-import type { Primitives } from "../../base/primitives.js";
+import type { Reader, Writer } from "../../../base/bytes.js";
+import { hashesBeside, sortStartOf } from "../../../base/key-id.js";
+import type { Primitives } from "../../../base/primitives.js";
 
 /** A cursor must fit into a URL. With more than about 20 million keys, one may therefore be named again on a later page. */
 const REMEMBERED_MAX = 384;
@@ -12,17 +12,20 @@ const REMEMBERED_MAX = 384;
 export class NamedKeys {
   /** The hashes from which items get their first 16 bits. */
   readonly #hashes = new Set<bigint>();
-  /** How many items belonged to a key that was named already. */
-  repeats = 0;
 
   constructor(readonly primitives: Primitives) {}
 
-  /** Returns false if the item's key was named already. */
-  add(id: Uint8Array): boolean {
-    const known = this.#hashes.size;
-    if (this.#hashes.add(this.primitives.hash64(id.subarray(0, sortStartOf(id)))).size > known) return true;
-    this.repeats++;
-    return false;
+  /** Whether the item's key was named already. */
+  has(id: Uint8Array): boolean {
+    return this.#hashes.has(this.#hashOf(id));
+  }
+
+  add(id: Uint8Array): void {
+    this.#hashes.add(this.#hashOf(id));
+  }
+
+  #hashOf(id: Uint8Array): bigint {
+    return this.primitives.hash64(id.subarray(0, sortStartOf(id)));
   }
 
   /** Writes those that may have items from `hash` on. */

@@ -1,0 +1,72 @@
+/**
+ * The order and the cursors of lists up to release 0.2: by hash, then by id. This folder serves only members and cursors
+ * of that release. A position here is the group, a zero that keeps it inside its partition's span, the hash and the id.
+ */
+import { decodeBase64url, encodeBase64url } from "../../../base/base64url.js";
+import { MalformedError, Reader, u64At, Writer } from "../../../base/bytes.js";
+import { noText } from "../../../base/no-text.js";
+import { groupAt, groupOfHash, partitionOfGroup, spanOfPart } from "../../../ordering/item-positions.js";
+import { cutBehind, restAt, restOf, type Span } from "../../../ordering/span.js";
+import type { ListKeys } from "../../../wire/messages.js";
+import type { Environment } from "../../environment.js";
+import { NamedKeys } from "./named-keys.js";
+
+const HASH_AT = 3;
+export const ID_AT = 11;
+const ALL = spanOfPart(0, 1);
+const NOTHING = new Uint8Array();
+
+export function positionByHash(hash: bigint, id: Uint8Array): Uint8Array {
+  const writer = new Writer(noText, ID_AT + id.length);
+  writer.u16(groupOfHash(hash));
+  writer.u8(0);
+  writer.u64(hash);
+  writer.raw(id);
+  return writer.take();
+}
+
+/** `cut` is the start of a partition, or lies right behind a position. */
+export function placeAt(cut: Uint8Array): Pick<ListKeys, "fromHash" | "afterId"> {
+  if (cut.length <= ID_AT) return { fromHash: 0n, afterId: NOTHING };
+  return { fromHash: u64At(cut, HASH_AT), afterId: cut.subarray(ID_AT, -1) };
+}
+
+export class HashCursor {
+  /** Only in a list that names each key of an ordered bucket once. */
+  readonly named: NamedKeys | undefined;
+
+  constructor(
+    readonly environment: Pick<Environment, "primitives" | "identity">,
+    isOfKeys: boolean,
+  ) {
+    this.named = isOfKeys ? new NamedKeys(environment.primitives) : undefined;
+  }
+
+  /** What is left to list. Undefined if the text is no such cursor. */
+  open(cursor: string): Span | undefined {
+    const { partitions } = this.environment.identity;
+    try {
+      const reader = new Reader(noText, decodeBase64url(cursor) ?? NOTHING);
+      const [partition, fromHash] = [reader.u16(), reader.u64()];
+      this.named?.read(reader);
+      if (partition >= partitions) return undefined;
+      const rest = restOf(ALL, spanOfPart(partition, partitions).from);
+      return restOf(rest, cutBehind(rest, positionByHash(fromHash, reader.raw(reader.remaining))));
+    } catch (error) {
+      if (error instanceof MalformedError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Translates the cursor with which a page has ended. */
+  from(cursor: string): string {
+    const { from } = restAt(ALL, NOTHING, cursor) as Span;
+    const { fromHash, afterId } = placeAt(from);
+    const writer = new Writer(noText);
+    writer.u16(partitionOfGroup(groupAt(from), this.environment.identity.partitions));
+    writer.u64(fromHash);
+    this.named?.write(writer, fromHash);
+    writer.raw(afterId);
+    return encodeBase64url(writer.take());
+  }
+}

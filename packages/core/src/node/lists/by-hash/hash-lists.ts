@@ -1,0 +1,96 @@
+/** An owner's side of a list by hash. The order on disk is another one, so it reads the partition's records. */
+import { compareBytes, startsWith } from "../../../base/bytes.js";
+import { isRegister, kindOfId } from "../../../base/key-id.js";
+import { ballotIn, expiryIn, hasIntent } from "../../../consensus/register.js";
+import { HASH_MAX, type Storage, type StoredRecord } from "../../../ports/storage.js";
+import type { LocalRecord } from "../../../replication/record.js";
+import type { Placement } from "../../../ring/placement.js";
+import type { Message, MessageOf } from "../../../wire/messages.js";
+import type { Suffrage } from "../../consensus/api.js";
+import type { Environment } from "../../environment.js";
+import type { Fence } from "../../membership/fence.js";
+import type { Placements } from "../../membership/placements.js";
+import type { DeletedBuckets } from "../../replica/deleted-buckets.js";
+import type { Replica } from "../../replica/replica.js";
+import type { States } from "../../replica/states.js";
+
+export interface HashListsParts extends Pick<Environment, "clock"> {
+  readonly placements: Pick<Placements, "of" | "isOwner" | "isSyncing">;
+  readonly fence: Pick<Fence, "serves" | "refusal">;
+  readonly replica: Pick<Replica, "scan" | "decode">;
+  readonly states: States;
+  readonly storage: Pick<Storage, "apply">;
+  readonly suffrage: Suffrage;
+  readonly deleted: Pick<DeletedBuckets, "remainsOf">;
+}
+
+export class HashLists {
+  constructor(readonly node: HashListsParts) {}
+
+  handle(request: MessageOf<"list">, answer: (message: Message) => void): void {
+    const { fence } = this.node;
+    const isServed = (): boolean => fence.serves(request.partition, request);
+    if (!isServed()) return answer(fence.refusal(request.partition));
+    const keys: MessageOf<"listed">["keys"][number][] = [];
+    const nowMs = this.node.clock.wallMs();
+    const kind = kindOfId(request.prefix);
+    const wantsRegisters = isRegister(request.prefix);
+    const placement = this.node.placements.of(request.partition);
+    const isTelling = (local: LocalRecord): boolean => !wantsRegisters || isPlainVote(local, placement, nowMs);
+    let more = false;
+    const take = (record: StoredRecord): boolean => {
+      if (!startsWith(record.key, request.prefix) || kindOfId(record.key) !== kind) return true;
+      if (keys.length >= request.limit) {
+        more = true;
+        return false;
+      }
+      const local = this.node.replica.decode(record);
+      const body = local && this.node.deleted.remainsOf(record.key, local.body);
+      if (local !== undefined && (local.reaped === true || body === undefined)) return true;
+      // A damaged record is listed with digest 0, which no healthy record has. The lister then reads that key from all
+      // owners.
+      const isWhole = local !== undefined && !local.incomplete && body === local.body && isTelling(local);
+      const live = isWhole ? this.node.states.liveCount(local.body, nowMs) : 0;
+      keys.push({ id: record.key, digest: isWhole ? local.digest : 0n, live });
+      return true;
+    };
+    this.#page(request, take, (damaged) => {
+      if (!isServed()) return answer(fence.refusal(request.partition));
+      const unknown =
+        damaged > 0 ||
+        !this.node.placements.isOwner(request.partition) ||
+        this.node.placements.isSyncing(request.partition);
+      const say = (isSure: boolean): void => answer({ kind: "listed", status: isSure ? "ok" : "unknown", keys, more });
+      if (unknown || !wantsRegisters) return say(!unknown);
+      // A vote counts when it is on disk.
+      this.node.storage.apply({}, (error) =>
+        say(error === undefined && this.node.suffrage.mayPromise(request.partition)),
+      );
+    });
+  }
+
+  /** Reads records from `fromHash` on, without those up to `afterId`, which were on an earlier page. */
+  #page(from: MessageOf<"list">, take: (record: StoredRecord) => boolean, done: (damaged: number) => void): void {
+    this.node.replica.scan(
+      from.partition,
+      from.fromHash,
+      HASH_MAX,
+      (record) => {
+        const seen =
+          record.hash === from.fromHash && from.afterId.length > 0 && compareBytes(record.key, from.afterId) <= 0;
+        return seen || take(record);
+      },
+      ({ damaged }) => done(damaged),
+      from.prefix,
+    );
+  }
+}
+
+/**
+ * Whether a majority of such records tells if the register has a value (I359): as for a read, they must be votes of the
+ * present owners. An intent or an expired value leaves the answer to a read.
+ */
+function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {
+  if (voted !== true || phase !== 3 || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;
+  return (expiryIn(body) ?? Infinity) > nowMs;
+}

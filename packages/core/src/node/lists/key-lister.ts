@@ -1,0 +1,104 @@
+/** Lists the keys of a bucket in the whole cluster: a scan without values, from a majority of each partition's owners (I22). */
+import { fail, ok } from "../../base/failure.js";
+import { idPrefixOf, isOrderedKind } from "../../base/key-id.js";
+import { spanOfPart } from "../../ordering/item-positions.js";
+import { PlainState } from "../../versions/plain/plain-state.js";
+import type { KeyPage, Reply } from "../api/api.js";
+import type { ItemPage, PageItem } from "../api/ranges.js";
+import type { Membership } from "../membership/membership.js";
+import { Item } from "../ranges/item.js";
+import { beginPage, type PageIntakeParts } from "../ranges/page-intake.js";
+import { Walk } from "../ranges/walk.js";
+import { HashCursor } from "./by-hash/hash-cursor.js";
+import { HashWalk, type HashWalkParts } from "./by-hash/hash-walk.js";
+import { NameWalk } from "./name-walk.js";
+
+export interface KeyQuery {
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly limit: number;
+  readonly cursor?: string;
+  /** In an ordered bucket: whether the page lists each item, and not each key once. A page with states always does. */
+  readonly items?: boolean;
+  /** Whether the page contains the states of its keys. */
+  readonly withStates?: boolean;
+  /** False when the client is gone: then the list ends. */
+  readonly isWanted?: () => boolean;
+  /** After this time the page ends with the keys that were found, even if there are fewer than `limit`. */
+  readonly withinMs?: number;
+}
+
+type KeyListerParts = HashWalkParts & PageIntakeParts & { readonly membership: Pick<Membership, "memberTable"> };
+
+/** The bytes FF FF 01, with which no cursor of a list by hash begins. A scan's cursor follows. */
+const CURSOR_MARK = "__8B";
+const BAD_CURSOR = fail("bad-parameter", "the cursor is not one that a list of keys gave; start again without it");
+/** Larger states are read alone. */
+const STATE_BYTES_MAX = 16 * 1024;
+const NOTHING = new Uint8Array();
+
+export class KeyLister {
+  readonly #plain = new PlainState();
+
+  constructor(readonly parts: KeyListerParts) {}
+
+  list(query: KeyQuery, timeoutMs: number, reply: Reply<KeyPage>): void {
+    const { parts } = this;
+    const { environment, buckets } = parts;
+    const { bucket, limit, withStates = false, withinMs, isWanted } = query;
+    const kind = buckets.kindOf(bucket);
+    const hasSorts = isOrderedKind(kind) && (query.items === true || withStates);
+    const isOfKeys = isOrderedKind(kind) && !hasSorts;
+    const byHash = this.#goesByHash(query) ? new HashCursor(environment, isOfKeys) : undefined;
+    const span = byHash && query.cursor !== undefined ? byHash.open(query.cursor) : spanOfPart(0, 1);
+    if (span === undefined) return reply(BAD_CURSOR);
+    const pageOf = ({ items, cursor }: ItemPage): KeyPage => ({
+      keys: items.map(({ key }) => key),
+      ...(hasSorts && { sorts: items.map(({ sort = "" }) => sort) }),
+      ...(withStates && { states: items.map((item) => this.#stateOf(item)) }),
+      cursor: cursor && (byHash?.from(cursor) ?? CURSOR_MARK + cursor),
+    });
+    const hangup = {
+      get hasHappened(): boolean {
+        return isWanted?.() === false;
+      },
+    };
+    const cursor = byHash ? undefined : query.cursor?.slice(CURSOR_MARK.length);
+    const prefix = idPrefixOf(environment.primitives, bucket, query.prefix, kind);
+    const asked = { bucket, limit, cursor, r: "quorum", withinMs, isList: true } as const;
+    beginPage(parts, asked, { timeoutMs, hangup }, (page) => reply(page.ok ? ok(pageOf(page.value)) : page), {
+      plan: () => ok({ prefix, head: NOTHING, span, after: undefined }),
+      run(read) {
+        if (byHash !== undefined) new HashWalk(parts, read, byHash.named).run();
+        else if (withStates) new Walk(parts, read).run();
+        else new NameWalk(parts, read, isOfKeys).run();
+      },
+    });
+  }
+
+  /** An empty page proves nothing unless it is the last. */
+  hasKeys(bucket: string, timeoutMs: number, reply: Reply<boolean>, cursor?: string): void {
+    const { clock } = this.parts.environment;
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    this.list({ bucket, prefix: "", limit: 1, ...(cursor !== undefined && { cursor }) }, timeoutMs, (page) => {
+      if (!page.ok) return reply(page);
+      const [{ keys, cursor: next }, leftMs] = [page.value, untilMs - clock.monotonicMs()];
+      if (keys.length > 0 || next === null) reply(ok(keys.length > 0));
+      else if (leftMs > timeoutMs / 4) clock.after(0, () => this.hasKeys(bucket, leftMs, reply, next));
+      else reply(fail("overloaded", `the owners did not tell in time whether ${bucket} has keys; try again`));
+    });
+  }
+
+  /** A list keeps the order in which it has begun. Its next page may be asked of any member, also of one that is down now (I562). */
+  #goesByHash({ cursor }: KeyQuery): boolean {
+    const { membership } = this.parts;
+    if (cursor !== undefined) return !cursor.startsWith(CURSOR_MARK);
+    return membership.memberTable.members().some(({ name }) => membership.lacksProtocol3(name));
+  }
+
+  #stateOf(item: PageItem): Uint8Array {
+    const body = item instanceof Item ? item.body : NOTHING;
+    const isSmall = body.length > 0 && body.length <= STATE_BYTES_MAX;
+    return isSmall && this.#plain.read(body) && this.#plain.isLasting ? body : NOTHING;
+  }
+}
