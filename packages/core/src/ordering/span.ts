@@ -34,6 +34,11 @@ export function spanUnder(head: Uint8Array, reverse = false): Span {
   return { from: head, to: concat(head, BEYOND), reverse };
 }
 
+/** One position alone. */
+export function spanAt(position: Uint8Array): Span {
+  return { from: position, to: concat(position, ZERO), reverse: false };
+}
+
 export function spanOf(head: Uint8Array, { prefix, start, end }: ByteBounds, reverse: boolean): Span {
   const span = spanUnder(concat(head, prefix), reverse);
   return within(span, { from: concat(head, start), to: end === undefined ? span.to : concat(head, end) });

@@ -270,7 +270,7 @@ export class NodeParts {
       onDoubtful: (key) => this.recordRepair.found(key),
       onFull: (partition) => {
         this.keyCount.recount(partition);
-        this.entryCount.recount();
+        this.#entriesChanged();
       },
     });
     const { replica } = this;
@@ -284,7 +284,7 @@ export class NodeParts {
       stats,
       onExpired: (id) => this.upkeep.expired(id),
     });
-    const onMended = (): void => this.entryCount.recount();
+    const onMended = (): void => this.#entriesChanged();
     this.entryCheck = new EntryCheck({ environment, storage, replica, deleted, order, entries, onMended });
     const { entryCheck } = this;
     this.changes = composeOwnChanges(this, boot);
@@ -493,6 +493,12 @@ export class NodeParts {
       changing: rebalancing.partitionsChanging,
       syncing: rebalancing.transfers.partitionsSyncing,
     });
+  }
+
+  /** Entries were mended, or undone by a full disk, of which their listeners have not heard. */
+  #entriesChanged(): void {
+    this.entryCount.recount();
+    this.upkeep.reload();
   }
 
   /** A clock that was ahead is right again. Keys that were counted as expired may be live. */

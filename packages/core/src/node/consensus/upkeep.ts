@@ -9,11 +9,13 @@ import type { Seen } from "../../consensus/operation.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { openIn, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { entryText, spaces } from "../../ordering/spaces.js";
+import { spanAt } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
 import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { Build } from "../order/builds.js";
 import type { EntryWriter } from "../order/entry-writer.js";
 import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { RegisterAccess } from "./api.js";
@@ -23,9 +25,15 @@ export interface UpkeepOptions {
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of" | "keyOf">;
   readonly storage: Pick<Storage, "range">;
-  readonly entries: Pick<EntryWriter, "listeners">;
+  readonly entries: Pick<EntryWriter, "listeners" | "builds">;
   readonly entryCheck: EntryCheck;
   readonly registers: Pick<RegisterAccess, "run">;
+}
+
+interface Unfinished {
+  readonly entry: Uint8Array;
+  /** For how many looks it was there. */
+  looks: number;
 }
 
 const LOOK_MS = 2_000;
@@ -34,13 +42,19 @@ const LOOKS_FOR_EACH_OWNER = 5;
 const READS_AT_ONCE = 64;
 /** Further registers are found again later. */
 const WAITING_MAX = 65_536;
+const UNFINISHED_MAX = 16_384;
 
 export class Upkeep {
   readonly #options: UpkeepOptions;
   /** The ids of the registers to read, by hash. */
   readonly #waiting = new Map<bigint, Uint8Array>();
-  /** For how many looks in a row each intent or outbox was there, by its entry. */
-  readonly #looks = new Map<string, number>();
+  /**
+   * The entries of intents and outboxes, as writes tell them. Most last for milliseconds, and a walk at each look would
+   * have to pass all their removals.
+   */
+  readonly #unfinished = new Map<string, Unfinished>();
+  /** The order of which that map has all such entries, if any. */
+  #loaded: Build | undefined;
   readonly #paced: PacedScan;
   #reading = 0;
   #isStopped = false;
@@ -51,12 +65,14 @@ export class Upkeep {
     this.#options = options;
     this.#paced = new PacedScan(options.environment.clock);
     options.entries.listeners.add((entry, isAdded) => {
-      if (!isAdded && entry[0] === spaces.open && this.#looks.size > 0) this.#looks.delete(entryText(entry));
+      if (entry[0] !== spaces.open || entry[1] !== openKinds.unfinished) return;
+      if (isAdded) this.#note(entry);
+      else this.#unfinished.delete(entryText(entry));
     });
   }
 
   start(): void {
-    this.#paced.after(LOOK_MS, () => this.#look());
+    this.#paced.after(LOOK_MS, () => this.#load(() => this.#look()));
   }
 
   stop(): void {
@@ -77,6 +93,11 @@ export class Upkeep {
     if (this.#placeIn(placements.keyOf(id).partition) === 0 && !isRecordId(environment.primitives, id)) this.visit(id);
   }
 
+  /** Entries have changed without a write. */
+  reload(): void {
+    this.#loaded = undefined;
+  }
+
   /** Among the live owners; -1 if this node is none. */
   #placeIn(partition: number): number {
     const { environment, membership, placements } = this.#options;
@@ -84,31 +105,50 @@ export class Upkeep {
     return all.filter((name) => name === environment.self || membership.seemsAlive(name)).indexOf(environment.self);
   }
 
-  #look(): void {
-    const { storage, placements, entryCheck } = this.#options;
-    const seen = new Set<string>();
-    const take = (entry: Uint8Array, next: () => void): void => {
-      const { id, partition } = openIn(entry);
-      const place = this.#placeIn(partition);
-      if (place < 0) return next();
-      const text = entryText(entry);
-      const looks = this.#looks.get(text) ?? 0;
-      seen.add(text);
-      this.#looks.set(text, looks + 1);
-      if (looks <= place * LOOKS_FOR_EACH_OWNER) return next();
-      this.visit(id);
-      if (looks % LOOKS_FOR_EACH_OWNER === 0) entryCheck.suspect(placements.keyOf(id), entry, next);
-      else next();
-    };
+  #note(entry: Uint8Array): void {
+    const text = entryText(entry);
+    if (this.#unfinished.size >= UNFINISHED_MAX) this.reload();
+    else if (!this.#unfinished.has(text)) this.#unfinished.set(text, { entry, looks: 0 });
+  }
+
+  #load(done: () => void): void {
+    const { storage, entries } = this.#options;
+    const { base } = entries.builds;
+    if (this.#loaded === base) return done();
+    this.#loaded = base.isBuilt && base.damaged.size === 0 ? base : undefined;
     const walk: EntryWalk = {
       span: openSpan(openKinds.unfinished),
-      range: (span, limit, done) => storage.range(span, limit, done),
-      onStep: (goOn, entries) => inSeries(entries, take, () => goOn(seen.size < WAITING_MAX)),
+      range: (span, limit, read) => storage.range(span, limit, read),
+      onStep: (goOn, found) => {
+        for (const entry of found) this.#note(entry.slice());
+        goOn(this.#loaded !== undefined || this.#unfinished.size < UNFINISHED_MAX);
+      },
     };
-    this.#paced.inOrder(walk, () => {
-      for (const text of this.#looks.keys()) if (!seen.has(text)) this.#looks.delete(text);
-      this.start();
+    this.#paced.inOrder(walk, (isRead) => {
+      if (!isRead) this.reload();
+      done();
     });
+  }
+
+  #look(): void {
+    const { storage, placements, entryCheck } = this.#options;
+    const take = (each: Unfinished, next: () => void): void => {
+      const { entry } = each;
+      const { id, partition } = openIn(entry);
+      const place = this.#placeIn(partition);
+      if (place < 0 || each.looks++ <= place * LOOKS_FOR_EACH_OWNER) return next();
+      this.visit(id);
+      if (each.looks % LOOKS_FOR_EACH_OWNER !== 0) return next();
+      // Visits have not helped, so the entry may be stale, or gone without a write.
+      entryCheck.suspect(placements.keyOf(id), entry, () =>
+        storage.range(spanAt(entry), 1, (found) => {
+          const text = entryText(entry);
+          if (found?.length === 0 && this.#unfinished.delete(text)) this.reload();
+          this.#paced.after(0, next);
+        }),
+      );
+    };
+    inSeries([...this.#unfinished.values()], take, () => this.start());
   }
 
   #readOn(): void {

@@ -2,7 +2,7 @@
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";
 import { spaces, without } from "../../ordering/spaces.js";
-import { cutBehind, spanUnder } from "../../ordering/span.js";
+import { spanAt } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import type { EntryWriter } from "../order/entry-writer.js";
@@ -51,9 +51,9 @@ export class EntryCheck {
       const isKnown = built[0] === base && !deleted.isUnswept(key.id) && !(held.kind === "unknown" && held.damaged);
       const own = record === undefined ? [] : entries.entriesIn(key, record, built);
       const wrong: Uint8Array[] = [];
-      const look = (from: Uint8Array, next: () => void): void =>
-        storage.range({ from, to: cutBehind(spanUnder(from), from), reverse: false }, 1, (found) => {
-          if (found?.length === (suspect === undefined ? 0 : 1)) wrong.push(from);
+      const look = (entry: Uint8Array, next: () => void): void =>
+        storage.range(spanAt(entry), 1, (found) => {
+          if (found?.length === (suspect === undefined ? 0 : 1)) wrong.push(entry);
           next();
         });
       const asked = suspect === undefined ? own : without([suspect], own);
