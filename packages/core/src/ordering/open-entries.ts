@@ -2,15 +2,16 @@
 import { Reader, Writer } from "../base/bytes.js";
 import type { KeyId } from "../base/key-id.js";
 import { noText } from "../base/no-text.js";
+import { idInDue } from "./due-entries.js";
 import { spaces } from "./spaces.js";
 import { spanUnder, type Span } from "./span.js";
 
 /** `swept` belongs to no record (tombstones/swept-marks.ts). */
 export const openKinds = { conflict: 0, unfinished: 1, swept: 2 } as const;
 
-/** The entries that belong to records. */
-export const ALL_OPEN: Span = {
-  from: /* @__PURE__ */ Uint8Array.of(spaces.open),
+/** All entries of records in `due` and `open`, which are neighbours. */
+export const ALL_PENDING: Span = {
+  from: /* @__PURE__ */ Uint8Array.of(spaces.due),
   to: /* @__PURE__ */ Uint8Array.of(spaces.open, openKinds.swept),
   reverse: false,
 };
@@ -81,6 +82,10 @@ export function openIn(entry: Uint8Array): Open {
     versions.push({ writtenAtMs, expiresAtMs: reader.uvarint() || Infinity, deleted: step % 2 === 1 });
   }
   return { id, partition, traits, versions };
+}
+
+export function idInPending(entry: Uint8Array): Uint8Array {
+  return entry[0] === spaces.due ? idInDue(entry) : openIn(entry).id;
 }
 
 export function conflictAt(versions: Open["versions"], nowMs: number): Conflict {

@@ -8,8 +8,8 @@ import { limits } from "../../base/limits.js";
 import { inSeries } from "../../base/repeat.js";
 import { seal, unseal } from "../../base/sealed.js";
 import type { KeyDigest } from "../../merkle/descent.js";
-import { ALL_DUE, cutInLane, dueIn, idInDue, lanes } from "../../ordering/due-entries.js";
-import { ALL_OPEN, openIn } from "../../ordering/open-entries.js";
+import { cutInLane, dueIn, lanes } from "../../ordering/due-entries.js";
+import { ALL_PENDING, idInPending } from "../../ordering/open-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { EntryCheck } from "../due/entry-check.js";
@@ -119,11 +119,10 @@ export class Scrub {
     const isReaped = (entry: Uint8Array): boolean => entry[0] === spaces.due && dueIn(entry).lane !== lanes.kept;
     const check = (entry: Uint8Array, next: () => void): void => {
       if (isReaped(entry)) return next();
-      const id = entry[0] === spaces.due ? idInDue(entry) : openIn(entry).id;
-      entryCheck.suspect(keyIdOfBytes(primitives, identity.partitions, id), entry, next);
+      entryCheck.suspect(keyIdOfBytes(primitives, identity.partitions, idInPending(entry)), entry, next);
     };
     const walk: EntryWalk = {
-      span: { ...ALL_OPEN, from: ALL_DUE.from },
+      span: ALL_PENDING,
       range: (span, limit, done) => storage.range(span, limit, done),
       skip: (last) => (isReaped(last) ? cutInLane(last, Infinity) : undefined),
       onStep: (goOn, entries) => inSeries(entries, check, goOn),

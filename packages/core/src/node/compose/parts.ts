@@ -268,6 +268,10 @@ export class NodeParts {
       onChange: (key, before, body, digest, done) => this.changes.noting(key, before, body, digest, done),
       onDamage: (key) => this.#foundDamage(key),
       onDoubtful: (key) => this.recordRepair.found(key),
+      onDamageReplaced: (key) => {
+        this.keyCount.recount(key.partition);
+        this.entryCheck.search(key);
+      },
       onFull: (partition) => {
         this.keyCount.recount(partition);
         this.#entriesChanged();
@@ -452,6 +456,7 @@ export class NodeParts {
     this.order.stop();
     this.keyCount.stop();
     this.entryCount.stop();
+    this.entryCheck.stop();
     this.overwritten.stop();
     this.scrub.stop();
     this.trees.stop();

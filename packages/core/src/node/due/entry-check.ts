@@ -1,6 +1,7 @@
 /** Compares a record with the order, and has the order mended only if they differ (I573). */
-import { BucketNames, type KeyId } from "../../base/key-id.js";
+import { BucketNames, keyIdOfBytes, type KeyId } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";
+import { ALL_PENDING, idInPending } from "../../ordering/open-entries.js";
 import { spaces, without } from "../../ordering/spaces.js";
 import { spanAt } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
@@ -9,6 +10,7 @@ import type { EntryWriter } from "../order/entry-writer.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
+import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { Replica } from "../replica/replica.js";
 
 export interface EntryCheckOptions {
@@ -22,13 +24,32 @@ export interface EntryCheckOptions {
   readonly onMended: () => void;
 }
 
+/** A search waits for further keys, and the longer the more entries the last one has passed. */
+const SEARCH = { delayMs: 1_000, msForEntry: 0.05, keysMax: 65_536 };
+
 export class EntryCheck {
   readonly #options: EntryCheckOptions;
   readonly #names: BucketNames;
+  readonly #paced: PacedScan;
+  /** The hashes for the next search. */
+  #sought = new Set<bigint>();
+  #isSearching = false;
 
   constructor(options: EntryCheckOptions) {
     this.#options = options;
     this.#names = new BucketNames(options.environment.primitives);
+    this.#paced = new PacedScan(options.environment.clock);
+  }
+
+  stop(): void {
+    this.#paced.stop();
+  }
+
+  /** Soon removes the counted entries of a damaged record that was replaced. Their times are unknown, so only a walk finds them. */
+  search({ hash }: KeyId): void {
+    if (this.#sought.size < SEARCH.keysMax) this.#sought.add(hash);
+    if (!this.#isSearching) this.#paced.after(SEARCH.delayMs, () => this.#search());
+    this.#isSearching = true;
   }
 
   /** Removes an entry that the key's record does not have. Such entries stay behind when a damaged record is replaced. */
@@ -41,6 +62,31 @@ export class EntryCheck {
     this.#check(key, undefined, done);
   }
 
+  #search(): void {
+    const { environment, storage, onMended } = this.#options;
+    const sought = this.#sought;
+    this.#sought = new Set();
+    this.#isSearching = sought.size > 0;
+    if (sought.size === 0) return;
+    let pauseMs = SEARCH.delayMs;
+    const check = (entry: Uint8Array, next: () => void): void => {
+      const key = keyIdOfBytes(environment.primitives, environment.identity.partitions, idInPending(entry));
+      pauseMs += SEARCH.msForEntry;
+      if (sought.has(key.hash)) this.suspect(key, entry, next);
+      else next();
+    };
+    const walk: EntryWalk = {
+      span: ALL_PENDING,
+      range: (span, limit, done) => storage.range(span, limit, done),
+      onStep: (goOn, entries) => inSeries(entries, check, goOn),
+    };
+    this.#paced.inOrder(walk, () => {
+      // Entries that the old and the new record share were counted twice.
+      onMended();
+      this.#paced.after(Math.round(pauseMs), () => this.#search());
+    });
+  }
+
   #check(key: KeyId, suspect: Uint8Array | undefined, done: (wasWrong: boolean) => void): void {
     const { storage, replica, deleted, order, entries, onMended } = this.#options;
     replica.hold(key, (held, release) => {
@@ -48,7 +94,8 @@ export class EntryCheck {
       const record = recordOf(held);
       const builds = [base, ...entries.builds.of(this.#names.of(key.id)).builds];
       const built = builds.filter(({ isBuilt, damaged }) => isBuilt && !damaged.has(key.hash));
-      const isKnown = built[0] === base && !deleted.isUnswept(key.id) && !(held.kind === "unknown" && held.damaged);
+      const isUnreadable = record === undefined && held.kind === "unknown" && held.damaged;
+      const isKnown = built[0] === base && !deleted.isUnswept(key.id) && !isUnreadable;
       const own = record === undefined ? [] : entries.entriesIn(key, record, built);
       const wrong: Uint8Array[] = [];
       const look = (entry: Uint8Array, next: () => void): void =>

@@ -1,7 +1,7 @@
 /** Counts what the store's index does not tell: expired keys and conflicts. It sums the entries that its cursor has passed (I568). */
 import { BucketNames } from "../../base/key-id.js";
-import { ALL_DUE, dueIn, idInDue, lanes, traits } from "../../ordering/due-entries.js";
-import { ALL_OPEN, openIn } from "../../ordering/open-entries.js";
+import { dueIn, idInDue, lanes, traits } from "../../ordering/due-entries.js";
+import { ALL_PENDING, openIn } from "../../ordering/open-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { Counts } from "../replica/counts.js";
 import { PacedScan } from "../replica/paced-scan.js";
@@ -50,7 +50,7 @@ export class EntryCount {
     const { base } = order;
     const partitions = new Map<number, Counts>();
     const cursor = new ExpiryCursor(this.#options, {
-      span: { ...ALL_OPEN, from: ALL_DUE.from },
+      span: ALL_PENDING,
       afterMs: -1,
       onPassed: (entry) => {
         this.#add(partitions, entry, 1);

@@ -53,6 +53,8 @@ export interface RecordWriterOptions {
   ) => Stored;
   /** Called when the disk had no space for a change in this partition. The change was undone. */
   readonly onFull: (partition: number) => void;
+  /** Called when a record goes that could not be read. What it has added to the counts and the order is unknown. */
+  readonly onDamageReplaced: (key: KeyId) => void;
 }
 
 type Stored = (status: StoredStatus) => void;
@@ -234,7 +236,9 @@ export class RecordWriter {
     } else {
       trees.changed(key.partition, key.hash, counted, digest);
     }
+    if (held.kind !== "unknown" || !held.damaged || before !== undefined) return;
     // The tree has the digest of the damaged record from the index; it is not known here.
-    if (held.kind === "unknown" && held.damaged && before === undefined) trees.doubt(key.partition);
+    trees.doubt(key.partition);
+    this.#options.onDamageReplaced(key);
   }
 }

@@ -2,8 +2,7 @@
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, kindOfId, type KeyKind } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";
-import { idInDue } from "../../ordering/due-entries.js";
-import { openIn, openKinds, openSpan } from "../../ordering/open-entries.js";
+import { idInPending, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { bucketEntry, idInBucketEntry, spaces } from "../../ordering/spaces.js";
 import { spanUnder, type Span } from "../../ordering/span.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
@@ -52,8 +51,7 @@ export function walkBucket(parts: BucketKeysParts, walk: BucketWalk, done: (hasD
 }
 
 function idIn(entry: Uint8Array): Uint8Array {
-  if (entry[0] === spaces.name) return idInBucketEntry(entry);
-  return entry[0] === spaces.due ? idInDue(entry) : openIn(entry).id;
+  return entry[0] === spaces.name ? idInBucketEntry(entry) : idInPending(entry);
 }
 
 /** The walk cannot wait for the order: on a full disk, its build needs the space that deleting a bucket frees. */

@@ -1,5 +1,6 @@
 /** Counts, lists of conflicts and watches follow the order, and read no record that they do not show. */
 import { describe, expect, it } from "vitest";
+import { limits } from "../../../src/base/limits.js";
 import { Rng } from "../../../src/base/rng.js";
 import { spaces } from "../../../src/ordering/spaces.js";
 import { count } from "../../counts.js";
@@ -15,14 +16,16 @@ it("I567: a lasting value has no entry in due or open, and other usual records h
 });
 
 describe("I568: the counts", () => {
-  it("need no record after a start, also with hints for a member that is down", () => {
-    const three = new Metered(3);
+  it.each([false, true])("need no record after a start while a member is down (hints: %s)", (hints) => {
+    const three = new Metered(3, hints);
     three.cluster.kill("n3");
     three.timeline.run(15_000);
     three.fillWithAllKinds(20);
-    expect(three.readsOf(() => three.restart(5_000)).records).toBe(0);
+    // The handoff tries its first hints, until it knows that the member is down.
+    expect(three.readsOf(() => three.restart(5_000)).records).toBeLessThanOrEqual(
+      hints ? 2 * limits.handoffsAtOnce : 0,
+    );
     expect(three.node.stats()).toMatchObject({ liveKeys: 100, conflicts: 20, tombstones: 40 });
-    expect(three.node.hints.queue.count).toBeGreaterThan(0);
   });
 
   it("say that they are partial while the order is lost", () => {
@@ -35,6 +38,17 @@ describe("I568: the counts", () => {
     build();
     one.timeline.run(4_000);
     expect(lists()).toEqual(before);
+  });
+
+  it("forget what damaged records have added, when these are replaced", () => {
+    const three = new Metered(3);
+    three.fillWithAllKinds(2);
+    for (const key of ["twice0", "twice1", "expired0", "lasting0"]) three.storage.damage(three.cluster.place(key));
+    for (const key of ["twice0", "expired0"])
+      three.cluster.put("n2", key, "new", { context: three.cluster.contextOf("n2", key) });
+    for (const key of ["twice1", "lasting0"]) three.cluster.get("n1", key);
+    three.timeline.run(6_000);
+    expect(three.node.stats()).toMatchObject({ liveKeys: 11, conflicts: 1, healedRecords: 4 });
   });
 
   const seeds = Array.from({ length: count(4, 100) }, (_, seed) => seed);

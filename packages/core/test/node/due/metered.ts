@@ -10,8 +10,8 @@ export class Metered extends RegisterCluster {
   readonly timeline = this.cluster.timeline;
   #reads = { records: 0, entries: 0 };
 
-  constructor(members = 1) {
-    super(members, { gossipIntervalMs: 1_000, lwwHistoryMs: 0 });
+  constructor(members = 1, hints = false) {
+    super(members, { gossipIntervalMs: 1_000, lwwHistoryMs: 0, hints });
     const { storage } = this;
     const [get, scan, range] = [storage.get.bind(storage), storage.scan.bind(storage), storage.range.bind(storage)];
     storage.get = (key, done) => (this.#reads.records++, get(key, done));

@@ -57,6 +57,7 @@ function replicaOn(readDelayMs: number) {
     onChange: (_key, _before, _body, _digest, done) => done,
     onDoubtful: () => {},
     onFull: () => {},
+    onDamageReplaced: () => {},
   });
   /** A blind write by this node, as its coordinator decides it. */
   const decideWrite =
