@@ -6,7 +6,7 @@ import { equalBytes } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
 import { repeat } from "../../base/repeat.js";
 import { spanUnder } from "../../ordering/span.js";
-import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
+import { HASH_MAX, type Scanned, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import { NO_TAG, type BucketTags } from "../replica/bucket-tags.js";
 import { scanStep, type Scan } from "../replica/paced-scan.js";
@@ -19,7 +19,7 @@ import type { BuildWindow, EntryWriter } from "./entry-writer.js";
 export interface BuilderOptions {
   readonly environment: Environment;
   readonly storage: Storage;
-  readonly replica: Pick<Replica, "decode" | "reporting" | "writer">;
+  readonly replica: Pick<Replica, "damagedRecords" | "decode" | "reporting" | "writer">;
   readonly stats: Pick<PartitionStats, "mayHave">;
   readonly tags: BucketTags;
   readonly builds: Builds;
@@ -75,49 +75,19 @@ export class Builder {
 
   /** Builds that have come equally far share their reads. */
   #advance(builds: readonly Build[]): void {
-    const { environment, onBuilt } = this.#options;
-    const partitionHashes = (HASH_MAX + 1n) / BigInt(environment.identity.partitions);
-    const startOf = (partition: number): bigint => BigInt(partition) * partitionHashes;
-    const { nextHash } = builds[0] as Build;
-    const first = partitionOf(nextHash, environment.identity.partitions);
     const save = this.#beginChange();
-    const reach = (hash: bigint, entries: Uint8Array[], damaged: readonly Marked[]): void => {
-      const marks = builds.map((build): Marked => [
-        build,
-        hash > HASH_MAX ? build.mark("built") : build.mark("reached", hash),
-      ]);
+    this.#read(builds, (builds[0] as Build).nextHash, HASH_MAX, (entries, damaged, next) => {
+      const marks = builds.map((build): Marked => [build, build.mark(next === undefined ? "built" : "reached", next)]);
       const outdated = this.#encoded(builds.map(({ progress }) => progress));
-      save(outdated, entries, [...damaged, ...marks], () => hash > HASH_MAX && onBuilt());
-    };
-    this.#firstWithRecords(builds, first, (partition) => {
-      const from = partition === first ? nextHash : startOf(partition);
-      if (from > HASH_MAX) return reach(from, [], []);
-      this.#read(builds, from, HASH_MAX, (entries, damaged, next) =>
-        reach(next ?? startOf(partition + 1), entries, damaged),
-      );
+      save(outdated, entries, [...damaged, ...marks], next === undefined ? this.#options.onBuilt : undefined);
     });
   }
 
-  /** A new node and a new table so need one step. Gives the number of partitions if none has any. */
-  #firstWithRecords(builds: readonly Build[], first: number, done: (partition: number) => void): void {
-    const { environment, storage, stats } = this.#options;
-    const only = bucketsOf(builds);
-    let partition = first - 1;
-    repeat((again) => {
-      if (++partition === environment.identity.partitions) return done(partition);
-      if (only !== undefined && !stats.mayHave(partition, only)) return again();
-      let isEmpty = true;
-      const end = ({ damaged }: { damaged: number }): void => (isEmpty && damaged === 0 ? again() : done(partition));
-      storage.scanIndex(partition, 0n, HASH_MAX, () => (isEmpty = false), end);
-    });
-  }
-
-  /** One step in the partition of `from`. `done` must apply the entries at once, before a write can outdate them. */
+  /** One step. `done` must apply the entries at once, before a write can outdate them. */
   #read(builds: readonly Build[], from: bigint, to: bigint, done: Read): void {
-    const { environment, storage, replica, tags, entries } = this.#options;
-    const partition = partitionOf(from, environment.identity.partitions);
-    const only = bucketsOf(builds);
-    const window: BuildWindow = (entries.window = { partition, written: new Map() });
+    const { environment, replica, tags, entries } = this.#options;
+    const first = partitionOf(from, environment.identity.partitions);
+    const window: BuildWindow = (entries.window = { first, last: first - 1, written: new Map() });
     const found: { hash: bigint; id: Uint8Array; own: Uint8Array[] }[] = [];
     const damaged: Marked[] = [];
     const noteDamage = (hash: bigint, tag = NO_TAG): void => {
@@ -125,16 +95,13 @@ export class Builder {
       for (const build of concerned) damaged.push([build, build.damaged.get(hash) ?? build.mark("damaged", hash, tag)]);
     };
     const visit = (stored: StoredRecord): void => {
-      const { hash, key: id } = stored;
+      const { partition, hash, key: id } = stored;
       const record = replica.decode(stored);
       if (record === undefined) noteDamage(hash, tags.tagFor(id));
       else found.push({ hash, id, own: entries.entriesIn({ partition, hash, id }, record, builds) });
     };
-    const scan: Scan<StoredRecord> = (take, end) =>
-      storage.scan(partition, from, to, take, replica.reporting(partition, end), only && tags.filterOf(only));
-    scanStep(scan, visit, (next, damage) => {
+    scanStep(this.#scanOf(builds, from, to, window, noteDamage), visit, (next) => {
       entries.window = undefined;
-      damage.hashes?.forEach((hash, at) => noteDamage(hash, damage.tags?.[at]));
       const current = found.filter(
         ({ hash, id }) => window.written.get(hash)?.some((other) => equalBytes(id, other)) !== true,
       );
@@ -144,6 +111,34 @@ export class Builder {
         next,
       );
     });
+  }
+
+  /** A scan over all partitions between two hashes, so that a small bucket needs few steps. It widens the window as it goes. */
+  #scanOf(
+    builds: readonly Build[],
+    from: bigint,
+    to: bigint,
+    window: BuildWindow,
+    onDamage: (hash: bigint, tag?: number) => void,
+  ): Scan<StoredRecord> {
+    const { environment, storage, replica, stats, tags } = this.#options;
+    const only = bucketsOf(builds);
+    const last = partitionOf(to, environment.identity.partitions);
+    return (visit, done) => {
+      let isWanted = true;
+      const take = (record: StoredRecord): boolean => (isWanted = visit(record));
+      repeat((again) => {
+        if (!isWanted || window.last === last || this.#isStopped) return done({ damaged: 0 });
+        const partition = ++window.last;
+        // The counts leave damaged records out.
+        if (only !== undefined && replica.damagedRecords === 0 && !stats.mayHave(partition, only)) return again();
+        const end = replica.reporting(partition, (damage: Scanned) => {
+          damage.hashes?.forEach((hash, at) => onDamage(hash, damage.tags?.[at]));
+          again();
+        });
+        storage.scan(partition, partition === window.first ? from : 0n, to, take, end, only && tags.filterOf(only));
+      });
+    };
   }
 
   /** Removes the mark of a damaged record that has been repaired, written or deleted since. */

@@ -11,9 +11,10 @@ import type { BucketIndexes, Build, Builds } from "./builds.js";
 import { indexEntries, valuesToIndex } from "./index-entries.js";
 import { entriesOf } from "./record-entries.js";
 
-/** The records that the builder is reading. What it gets of a key that is written meanwhile may be out of date. */
+/** The partitions that the builder is reading. What it gets of a key that is written meanwhile may be out of date. */
 export interface BuildWindow {
-  readonly partition: number;
+  readonly first: number;
+  last: number;
   readonly written: Map<bigint, Uint8Array[]>;
 }
 
@@ -40,7 +41,7 @@ export class EntryWriter implements EntriesToKeep {
     const { states, window } = this;
     const indexes = this.builds.of(this.#names.of(key.id));
     // The builder leaves such a key out, so the write adds all its entries.
-    const isWhole = window?.partition === key.partition;
+    const isWhole = window !== undefined && key.partition >= window.first && key.partition <= window.last;
     if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
     const isSame = isAlike && !isWhole;
     if (isSame && indexes.builds.length === 0) return undefined;
