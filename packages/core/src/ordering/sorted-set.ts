@@ -1,4 +1,4 @@
-/** A set of byte strings in their order, which takes little more memory than the bytes in which they differ (I412). */
+/** A set of byte strings in their order, which takes little more memory than the bytes in which they differ. */
 import { Leaf } from "./leaf.js";
 import type { Span } from "./span.js";
 

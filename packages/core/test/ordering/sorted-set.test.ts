@@ -43,7 +43,7 @@ test("the set equals a sorted array, with entries of any length that begin alike
 });
 
 test.each(["ascending", "descending", "random"])(
-  "I412: an item with a sort key of 20 bytes takes at most 60, however long its key is: %s",
+  "an item with a sort key of 20 bytes takes at most 60, however long its key is: %s",
   (order) => {
     const rng = new Rng(1);
     const set = new SortedSet();

@@ -13,7 +13,6 @@ import type { Cut, CutReply } from "../../wire/cut-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { CutApi } from "../api/cuts.js";
 import type { Environment } from "../environment.js";
-import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
 
@@ -21,7 +20,6 @@ export interface CutsOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly facts: Pick<FactStore, "isEarlier">;
 }
 
 interface OpenCut {
@@ -47,10 +45,9 @@ export class Cuts implements CutApi {
   }
 
   take(reply: Parameters<CutApi["take"]>[0]): void {
-    const { environment, membership, facts } = this.#options;
+    const { environment, membership } = this.#options;
     const running = membership.memberTable.members().filter(({ name }) => membership.seemsOf(name) !== "down");
-    if (running.some(({ name, instance }) => facts.isEarlier(instance) || membership.lacksProtocol3(name)))
-      return reply(ok("earlier-release"));
+    if (running.some(({ name }) => membership.lacksProtocol3(name))) return reply(ok("earlier-release"));
     const id = environment.rng.below(2 ** 24) * 2 ** 24 + environment.rng.below(2 ** 24);
     const instances = new Map(running.map(({ name, instance }) => [name, instance]));
     this.#round(id, "prepare", instances.keys(), (prepared) =>

@@ -335,7 +335,7 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
-    this.cuts = new Cuts({ environment, peers, membership, facts: options.facts });
+    this.cuts = new Cuts({ environment, peers, membership });
     this.backupPauses = new BackupPauses(clock);
     this.streams = this.registers.outboxes = new Streams({
       environment,

@@ -36,12 +36,15 @@ const GATHER_MS = 200;
 const RETRY_MS = 2_000;
 /** A pass is followed by this pause for each entry that it had to leave, since the next one will meet it again. */
 const PAUSE_MS = 2;
+/** Each write that a full disk refuses makes the node count and hash its partition again. */
+const REFUSED_PAUSE_MS = 30_000;
 
 export class ChosenTombstones {
   #dueAtMs = Infinity;
   #notBeforeMs = 0;
   #cancel: (() => void) | undefined;
   #isPassing = false;
+  #wasRefused = false;
   #isStopped = false;
 
   constructor(readonly parts: ChosenTombstonesParts) {}
@@ -80,7 +83,9 @@ export class ChosenTombstones {
   }
 
   #endPass(left: number): void {
-    this.#notBeforeMs = this.parts.environment.clock.monotonicMs() + Math.min(RETRY_MS, left * PAUSE_MS);
+    const pauseMs = this.#wasRefused ? REFUSED_PAUSE_MS : Math.min(RETRY_MS, left * PAUSE_MS);
+    this.#notBeforeMs = this.parts.environment.clock.monotonicMs() + pauseMs;
+    this.#wasRefused = false;
     if (left > 0) this.#passIn(RETRY_MS);
     this.#isPassing = false;
     this.#schedule();
@@ -90,7 +95,7 @@ export class ChosenTombstones {
     const { environment, order } = this.parts;
     const { clock, primitives, identity } = environment;
     const keyOf = (entry: Uint8Array): KeyId => keyAt(primitives, identity.partitions, entry.slice(UNCONFIRMED.length));
-    if (this.#isStopped || isEmpty(rest)) return this.#endPass(left);
+    if (this.#isStopped || this.#wasRefused || isEmpty(rest)) return this.#endPass(left);
     order.read(order.base, rest, READS_AT_ONCE, (entries) => {
       const last = entries?.at(-1);
       if (entries === undefined || last === undefined) return this.#endPass(entries === undefined ? 1 : left);
@@ -142,6 +147,9 @@ export class ChosenTombstones {
       done(false);
       return undefined;
     };
-    this.parts.replica.modify(key, decide, (status) => done(status === "durable"));
+    this.parts.replica.modify(key, decide, (status) => {
+      this.#wasRefused ||= status !== "durable";
+      done(status === "durable");
+    });
   }
 }

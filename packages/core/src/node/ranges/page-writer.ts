@@ -221,12 +221,13 @@ export class PageWriter {
     }
   }
 
-  /** A read of the item knows what to do while clocks disagree. */
+  /** A read of the item knows what to do while clocks disagree, or this node has heard no other. */
   #lifeOf(body: Uint8Array): "live" | "dead" | "unclear" {
     const { environment, membership, states } = this.parts;
     const [nowMs, doubt] = [environment.clock.wallMs(), membership.clockDoubt];
     if (states.liveCount(body, Math.max(nowMs, doubt?.latestMs ?? 0)) > 0) return "live";
-    return doubt !== undefined && states.liveCount(body, Math.min(nowMs, doubt.earliestMs)) > 0 ? "unclear" : "dead";
+    if (doubt === undefined) return "dead";
+    return doubt.isAlone || states.liveCount(body, Math.min(nowMs, doubt.earliestMs)) > 0 ? "unclear" : "dead";
   }
 
   #counts({ partition }: KeyId, body: Uint8Array, isVote: boolean): boolean {
