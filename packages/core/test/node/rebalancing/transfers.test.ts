@@ -91,9 +91,9 @@ describe("a member that receives its partitions from other owners", () => {
     const place = cluster.place("k0");
     // LMDB reports a damaged page like this: the number of lost keys, without their names.
     storage.disk.partitions.delete(place.partition);
-    const scan = storage.scan.bind(storage);
+    const scan = storage.scanIndex.bind(storage);
     let torn = true;
-    storage.scan = (partition, from, to, visit, done) =>
+    storage.scanIndex = (partition, from, to, visit, done) =>
       scan(partition, from, to, visit, ({ damaged }) =>
         done({ damaged: torn && partition === place.partition ? 1 : damaged }),
       );
