@@ -13,6 +13,7 @@ const nodeOrder = [
   "access/",
   "replica/",
   "order/",
+  "due/",
   "consensus/",
   "backups/",
   "streams/",
