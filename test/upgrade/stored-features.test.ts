@@ -48,7 +48,7 @@ describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(rele
     const { root, features, endedAt } = unpack(release);
     const folders = features.folders.map((folder) => join(root, folder));
     const node = await doorsOf(folders, endedAt);
-    expect(await until("all is read", () => featuresOf(node))).toMatchObject(features.content);
+    expect(await featuresOf(node)).toMatchObject(features.content);
     // The retry of the first transfer changes nothing, and the third was never committed.
     expect(await until("the retry is answered", () => transfer(node, "held", 1))).toEqual(features.first);
     expect(await until("the pair is read", () => balancesOf(node, "held"))).toEqual([2, -2]);
@@ -65,7 +65,7 @@ describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(rele
     const content = JSON.stringify(features.content, (name, value) =>
       /^(context|etag|.*Arn)$/.test(name) ? undefined : value,
     );
-    expect(await until("all is read", () => featuresOf(node))).toMatchObject(JSON.parse(content));
+    expect(await featuresOf(node)).toMatchObject(JSON.parse(content));
     await expectWholeTransfers(node, features.backup.moved);
     await expectTableGoesOn(node, features.content);
   });

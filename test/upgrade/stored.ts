@@ -120,6 +120,9 @@ export async function expectContent(node: KvorumNode, { keys, buckets }: Content
   for (const [bucket, names] of listed) {
     const page = await node.http.json<{ keys: readonly string[] }>(`/v1/kv/${bucket}?limit=1000`);
     expect(page.keys.toSorted()).toEqual(names.toSorted());
+    const [prefix = ""] = names[0] as string;
+    const some = await node.http.json<typeof page>(`/v1/kv/${bucket}?limit=1000&prefix=${encodeURIComponent(prefix)}`);
+    expect(some.keys.toSorted()).toEqual(names.filter((name) => name.startsWith(prefix)).toSorted());
   }
   for (const [bucket, settings] of Object.entries(buckets)) {
     expect(await node.http.json(`/v1/buckets/${bucket}`)).toMatchObject(settings);

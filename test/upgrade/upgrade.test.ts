@@ -15,6 +15,7 @@ import type { KvorumNode } from "../support/node.js";
 import { kvorum } from "../support/program.js";
 import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
+import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
 import { FIRST_RELEASE, releases, useRelease } from "./releases.js";
 import { nodeOn } from "./stored.js";
 
@@ -177,6 +178,33 @@ describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %
     const many = await plain.putMany(Array.from({ length: 20 }, (_, at) => ({ key: `k${at}`, value: "2" })));
     expect(many.filter(({ ok }) => ok)).toEqual([]);
     expect(nodes.flatMap(({ log }) => log).filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
+  });
+});
+
+describe("a cluster of cddfcbf4 with a table", () => {
+  const release = useRelease("cddfcbf4");
+  const cluster = useCluster({ count: 4, program: release.program, hasDynamodb: true });
+
+  it("I574: serves ranges, lists and indexes while the operator goes on after each `ready`", async () => {
+    const { nodes } = cluster();
+    let batches = 0;
+    await createOrders(cluster().node(0));
+    while (batches < 20) await addBatch(cluster().node(0), batches++);
+    const work = async (through: readonly KvorumNode[]): Promise<void> => {
+      await addBatch(through[batches % through.length] as KvorumNode, batches++);
+      await Promise.all(through.map((node) => expectBatches(node, batches)));
+    };
+    for (const node of nodes) {
+      const ended = new AbortController();
+      const upgrade = node
+        .stop()
+        .then(() => node.start({ program: undefined }))
+        .finally(() => ended.abort());
+      while (!ended.signal.aborted) await work(nodes.filter((other) => other !== node));
+      await upgrade;
+    }
+    await work(nodes);
+    expect(nodes.flatMap(({ log }) => log).filter((line) => line.includes("invalid message"))).toEqual([]);
   });
 });
 
