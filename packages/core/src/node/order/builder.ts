@@ -31,8 +31,10 @@ export interface BuilderOptions {
 type Read = (entries: Uint8Array[], damaged: readonly Marked[], next: bigint | undefined) => void;
 type Marked = readonly [Build, BuildMark];
 
-/** How often the definitions are compared with the indexes, and a step that found no room is repeated. */
+/** How often the definitions are compared with the indexes. */
 const LOOK_MS = 1_000;
+/** A step that finds no room takes the deletes of its flush with it, so the pauses between such steps grow to this. */
+const REFUSED_PAUSE_MAX_MS = 10_000;
 const REMOVALS_AT_ONCE = 2_048;
 const RECHECKS_AT_ONCE = 256;
 
@@ -42,6 +44,7 @@ export class Builder {
   #cancel: (() => void) | undefined;
   #isStopped = false;
   #steps = 0;
+  #refusals = 0;
 
   constructor(options: BuilderOptions) {
     this.#options = options;
@@ -189,7 +192,8 @@ export class Builder {
         return this.#stepAfter(0);
       const added = entries.concat(this.#encoded(marks.map(([, mark]) => mark)));
       storage.apply({ entries: { removed, added, isBulk: entries.length > 0 } }, (error) => {
-        if (error !== undefined) return this.#stepAfter(LOOK_MS);
+        if (error !== undefined) return this.#stepAfter(Math.min(REFUSED_PAUSE_MAX_MS, LOOK_MS * ++this.#refusals));
+        this.#refusals = 0;
         for (const [build, mark] of marks) build.saved(mark);
         this.#stepAfter(0);
         then?.();
