@@ -37,6 +37,8 @@ export interface LogOptions {
   readonly cacheBytes: number;
   /** The memory of the order. By default half of `segmentBytes`. */
   readonly orderBytes?: number;
+  /** The memory in which a start keeps the lists of index files. By default it keeps all. */
+  readonly listsBytesMax?: number;
   /** A merge starts when all bytes exceed the live bytes by this factor. */
   readonly spaceTarget: number;
   readonly reserveBytes: number;
@@ -65,7 +67,7 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
   // relies on.
   const flushed = yield* wait<DiskError | undefined>((done) => disk.flushFolder(done));
   if (flushed !== undefined) return flushed;
-  const found = yield* recover({ disk, primitives });
+  const found = yield* recover({ disk, primitives, listsBytesMax: options.listsBytesMax });
   if (found === "failed") return "failed";
   const state = found === "new" ? emptyStore(options.salt()) : found;
   const pause = (go: () => void): void => options.pace(0, 1, go);

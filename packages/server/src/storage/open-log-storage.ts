@@ -34,6 +34,8 @@ export async function openLogStorage({ path, primitives, sizes }: LogStorageOpti
     ...{ cacheBytes: ampleMemory.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
+    // The cache is still empty then.
+    listsBytesMax: sizes?.cacheBytes ?? ampleMemory.storeCacheBytes,
     ...gatherBatches(),
     ...sizes,
   };

@@ -73,3 +73,16 @@ it.each([
     await rm(folder, { recursive: true });
   }
 });
+
+it("a start that has no memory for the lists of its index files finds every key", async () => {
+  const path = await mkdtemp(join(tmpdir(), "kvorum-storage-"));
+  const options = { path, primitives: await createPrimitives(), sizes: { segmentBytes: 8192, cacheBytes: 512 } };
+  const first = await openLogStorage(options);
+  for (let i = 0; i < 60; i++) await put(first, record(1, BigInt(i), `k${i}`, "v".repeat(1000)));
+  await close(first);
+  const second = await openLogStorage(options);
+  expect(second.stats().segments).toBeGreaterThan(4);
+  expect(second.stats().keys).toBe(60);
+  await close(second);
+  await rm(path, { recursive: true });
+});

@@ -4,6 +4,7 @@
  */
 import type { Primitives } from "@kvorum/core";
 import type { Disk, DiskFile } from "../disk.js";
+import { EntryList } from "../format/entry-list.js";
 import { fingerprintOf } from "../format/fingerprint.js";
 import { seededHash, type Hash64 } from "../format/hash.js";
 import { decodeIndexFile, type IndexFile } from "../format/index-file.js";
@@ -76,11 +77,14 @@ interface Opened {
   readonly scan: SegmentScan | undefined;
 }
 
+const DROPPED = new EntryList(new Uint32Array());
 const NOTHING_THERE: SegmentScan = { records: [], gaps: [], end: 0 };
 
 export interface RecoverOptions {
   readonly disk: Disk;
   readonly primitives: Primitives;
+  /** All index files are read before the first is loaded. Beyond this memory, their lists are dropped and read again. */
+  readonly listsBytesMax?: number | undefined;
 }
 
 export function* recover(options: RecoverOptions): Task<Recovery> {
@@ -138,11 +142,13 @@ function* recoverFrom(
     isAdopted,
   };
   const opened: Opened[] = [];
+  let roomBytes = options.listsBytesMax ?? Infinity;
   for (const id of manifest.segments) {
     const one = yield* openSegment(disk, primitives, salt, id, names.has(indexFile(id)), report);
     if (one === "failed") return "failed";
-    opened.push(one);
     if (one.index !== undefined) expectEntries(index, one.index.entries);
+    roomBytes -= one.index?.entries.bytes ?? 0;
+    opened.push(one.index && roomBytes < 0 ? { ...one, index: { ...one.index, entries: DROPPED } } : one);
   }
   const closedEnds = yield* readOpenings(opened, hash64);
   const losses = { records: isAdopted, facts: isAdopted };
@@ -152,6 +158,11 @@ function* recoverFrom(
   for (const one of opened) {
     const segment = segments.add(one.id, one.file, one.index?.length ?? one.size);
     let file = one.index;
+    if (file?.entries === DROPPED) {
+      const bytes = yield* readWhole(disk, indexFile(one.id));
+      file = bytes && decodeIndexFile(primitives, salt, one.id, bytes);
+      if (file === undefined) return "failed";
+    }
     if (file === undefined) {
       const scan = one.scan ?? NOTHING_THERE;
       const closedEnd = closedEnds.get(one.id) ?? endOfFollowed(one, opened);
