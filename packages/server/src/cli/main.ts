@@ -17,7 +17,7 @@ const services: Services = {
   runNode: async (config, log) => {
     const node = await (await import("../runtime/run-node.js")).runNode(config, log);
     // After the start: with other flags, Node.js compiles the modules of its own that it loads from then on.
-    (await import("../runtime/tune-v8.js")).tuneV8();
+    (await import("../runtime/tune-v8.js")).tuneV8(node.memoryBytes);
     return node;
   },
   runBench: async (options, output) => {

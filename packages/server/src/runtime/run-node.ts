@@ -321,6 +321,7 @@ async function startOn(
     return {
       ...{ httpAddress: addressText(http), peerAddress: addressText(peer), api: meter.api(node), access, primitives },
       dynamodbAddress: dynamodb && formatAddress(dynamodb),
+      memoryBytes: memory.budgetBytes,
       isSecure: certificates !== undefined,
       ...{ built, stop, failed: fatal.received, departed: departed.received },
     };

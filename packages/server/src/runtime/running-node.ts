@@ -35,6 +35,8 @@ export interface RunningNode {
 /** A node for the program that it runs in, which calls it through `api`. */
 export interface NodeInProcess extends RunningNode {
   readonly api: EmbeddedApi;
+  /** Its budget of memory. */
+  readonly memoryBytes: number;
   readonly access: Access;
   readonly primitives: Primitives;
 }

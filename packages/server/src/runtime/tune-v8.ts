@@ -5,18 +5,25 @@ import { setFlagsFromString } from "node:v8";
 const FLAGS = [
   // The path of a request is many small functions. V8 inlines those up to this size without counting them against its budget.
   "--max-inlined-bytecode-size-small=90",
-  // The heap is small and most memory is in buffers, which would start a full collection after every few megabytes.
-  "--heap-growing-percent=200",
   // Few young objects survive. Waiting for other threads on a busy machine takes longer than copying them.
   "--no-parallel-scavenge",
   // What a request holds while other members answer looks long-lived to V8, which would then allocate its like among the old objects.
   "--no-allocation-site-pretenuring",
+];
+
+/** These save time and cost memory, for which a small budget has no room. */
+const ROOMY_FROM_BYTES = 256 * 1024 * 1024;
+const ROOMY = [
+  // The heap is small and most memory is in buffers, which would start a full collection after every few megabytes.
+  "--heap-growing-percent=200",
   // A small young generation fills up before the requests in flight end, and so their objects are promoted as well.
   "--semi-space-growth-factor=16",
 ];
+const TIGHT = ["--optimize-for-size"];
 
 /** Flags that the operator has given to Node.js keep their values. */
-export function tuneV8(): void {
+export function tuneV8(budgetBytes: number): void {
   const given = process.execArgv.join(" ").replaceAll("_", "-");
-  for (const flag of FLAGS) if (!given.includes(flag.replace(/^--(no-)?|=.*/g, ""))) setFlagsFromString(flag);
+  for (const flag of [...FLAGS, ...(budgetBytes < ROOMY_FROM_BYTES ? TIGHT : ROOMY)])
+    if (!given.includes(flag.replace(/^--(no-)?|=.*/g, ""))) setFlagsFromString(flag);
 }
