@@ -421,8 +421,6 @@ export const limits = /* @__PURE__ */ (() =>
     boundBytesMax: 64 * 1024,
     /** Into how many segments a scan can be divided. */
     segmentsMax: 1_000_000,
-    /** The memory in which a node keeps the sorted keys of collections, unless `--order-cache-bytes` says otherwise. */
-    orderCacheBytesMax: 256 * 1024 * 1024,
     /** When a read may be repeated that has failed because a collection was still being sorted, or an index built. */
     sortingRetryMs: 1_000,
 

@@ -439,8 +439,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       retiredActors,
       transactions: { ...this.#transactions.stats },
       watch: this.#watch.stats(),
-      orderCacheBytes: 0,
-      indexBytes: 0,
     });
   }
 

@@ -29,7 +29,6 @@ export function settingsOf(
     antiEntropyIntervalMs: config.antiEntropyIntervalMs,
     reapIntervalMs: config.reapIntervalMs,
     messageLifeMs: config.messageLifeMs,
-    orderCacheBytesMax: limits.orderCacheBytesMax,
     lwwHistoryMs: config.lwwHistoryMs,
   };
 }

@@ -43,14 +43,7 @@ export interface CountingParts {
 /** The numbers that the coordinator counts. */
 export type RequestStats = Pick<
   NodeStats,
-  | "orderBuilt"
-  | "requestsInFlight"
-  | "siblingWarnings"
-  | "retiredActors"
-  | "transactions"
-  | "watch"
-  | "orderCacheBytes"
-  | "indexBytes"
+  "orderBuilt" | "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch"
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {

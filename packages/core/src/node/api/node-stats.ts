@@ -16,9 +16,6 @@ export interface NodeStats {
   readonly consensus: Readonly<ConsensusStats>;
   readonly transactions: Readonly<TransactionStats>;
   readonly watch: Readonly<WatchStats>;
-  /** The memory of the sorted keys of collections, and that of indexes. */
-  readonly orderCacheBytes: number;
-  readonly indexBytes: number;
   /** The share of the order and its indexes that is built, from 0 to 1. */
   readonly orderBuilt: number;
   readonly readRepairs: number;

@@ -47,8 +47,6 @@ export interface NodeSettings extends MemoryLimits {
   readonly messageLifeMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
-  /** The memory for the sorted keys of collections. */
-  readonly orderCacheBytesMax: number;
   /** How many receipts a register's state has. Only tests lower it. */
   readonly receiptsMax: number;
   /** Off only in tests, which show that both paths give the same results (decision 36). */
@@ -75,7 +73,6 @@ export const defaultSettings: NodeSettings = {
   reapIntervalMs: limits.reapIntervalMs,
   messageLifeMs: limits.messageLifeMs,
   lwwHistoryMs: limits.lwwHistoryMs,
-  orderCacheBytesMax: limits.orderCacheBytesMax,
   receiptsMax: limits.receiptsMax,
   fastPath: true,
 };

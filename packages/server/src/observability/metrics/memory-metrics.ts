@@ -24,5 +24,8 @@ export function addMemoryMetrics(registry: Registry, report: () => MemoryReport)
     ["kvorum_memory_budget_bytes", "The budget of all caches and buffers: --memory", (now) => now.budgetBytes],
     ["kvorum_memory_available_bytes", "The container's limit, or the machine's memory", (now) => now.availableBytes],
     ["kvorum_memory_hash_tree_bytes", "The hash trees, which come on top of the budget", (now) => now.hashTreeBytes],
+    // Dashboards for 0.2.0 ask for these.
+    ["kvorum_order_cache_bytes", "What the order's share of the budget holds", (now) => now.shares.order.usedBytes],
+    ["kvorum_table_index_bytes", "Always 0: the indexes of tables are on disk, in the order", () => 0],
   ]);
 }

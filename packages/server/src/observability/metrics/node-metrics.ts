@@ -188,8 +188,6 @@ export class NodeMetrics {
       ["kvorum_hints_pending", "Hints that this node keeps for members that missed a write", (now) => now.hintsPending],
       ["kvorum_hints_pending_bytes", "Bytes of the states that those hints name", (now) => now.hintBytes],
       ["kvorum_hints_oldest_seconds", "Age of the oldest of them", (now) => now.oldestHintAgeMs / 1_000],
-      ["kvorum_order_cache_bytes", "Memory of the sorted keys of collections", (now) => now.orderCacheBytes],
-      ["kvorum_table_index_bytes", "Memory of the global indexes of tables", (now) => now.indexBytes],
     ]);
   }
 
