@@ -12,6 +12,8 @@ x-member: &member
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   stop_grace_period: 1m
+  # Caches and buffers may take half of it, unless KVORUM_MEMORY says otherwise.
+  mem_limit: 2g
 
 # All members have the same list of seeds. When none of them has data, they found the cluster together. Every program on this machine may use it:
 # docs/guide/access.md tells how to ask for tokens.

@@ -13,6 +13,7 @@ dynamodb: false
 
 # Further settings, as `kvorum start` names them. They replace what the chart sets; http-hosts adds to the names of the service.
 settings: {}
+#  memory: 512Mi
 #  slow-request: 200ms
 #  value-bytes-max: 4MiB
 #  http-hosts: [kvorum.example.com]
@@ -74,6 +75,7 @@ leaveSeconds: 3600
 # How long a member still answers after Kubernetes has begun to take it out of the services.
 drainSeconds: 5
 
+# Caches and buffers may take half of the limit on memory, unless settings.memory says otherwise. The rest is for Node.js and the index of keys (docs/guide/sizing.md).
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
