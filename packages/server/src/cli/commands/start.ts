@@ -2,11 +2,12 @@
 import { availableParallelism } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@kvorum/core";
+import { planMemory } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import { availableMemory, checkMemory, defaultMemory } from "../../config/memory.js";
 import type { ResolvedConfig } from "../../config/resolve-config.js";
 import type { NodeConfig } from "../../config/node-config.js";
-import { settingNames, settingOf, settings, type SettingName } from "../../config/settings.js";
+import { settingNames, settingOf, settings, type RawSetting, type SettingName } from "../../config/settings.js";
 import { formatSize } from "../../config/size.js";
 import { typedPath } from "../../config/typed-text.js";
 import { addCommand, type Cli } from "../cli.js";
@@ -33,10 +34,7 @@ export function addNodeCommands(program: Command, cli: Cli): void {
     .option("--config <file>", "TOML or JSON with the flags' names as keys (KVORUM_CONFIG)")
     .option("--json", "one JSON document on stdout");
   config.action(async () => {
-    const raw = new Map((await configOf(cli, config)).raw);
-    // With several processes, the default is known only with their number.
-    if (!raw.has("memory") && !raw.has("processes"))
-      raw.set("memory", { value: formatSize(defaultMemory(availableMemory())), origin: "default" });
+    const raw = withMemoryDefaults(await configOf(cli, config));
     const shown = [...raw].map(
       ([name, found]) => [name, settingOf(name).secret === true ? { ...found, value: "(not shown)" } : found] as const,
     );
@@ -44,6 +42,16 @@ export function addNodeCommands(program: Command, cli: Cli): void {
     if (config.getOptionValue("json") === true) await cli.printJson(Object.fromEntries(shown));
     else await cli.print(columns(cli.colours, ["setting", "value", "origin"], rows));
   });
+}
+
+/** Adds the defaults that depend on the machine, for each of its members. */
+function withMemoryDefaults({ config, raw }: ResolvedConfig): ResolvedConfig["raw"] {
+  const nodes = raw.has("processes") ? Number(raw.get("processes")?.value) || availableParallelism() : 1;
+  const { budgetBytes, shares } = planMemory(config.memoryBytes ?? defaultMemory(availableMemory(), nodes));
+  const usual = (bytes: number): RawSetting => ({ value: formatSize(bytes), origin: "default" });
+  return new Map(raw)
+    .set("memory", raw.get("memory") ?? usual(budgetBytes))
+    .set("order-cache-bytes", raw.get("order-cache-bytes") ?? usual(shares.order));
 }
 
 const precedence = `
