@@ -1,4 +1,4 @@
-/** Each member's order agrees with its records, at each start and at the end (I585). It is lost only by damage or a full disk (I586). */
+/** Each member's order agrees with its records, at each start and at the end (I555, I585). It is lost only by damage or a full disk (I556). */
 import type { Bench, Checker } from "./checker.js";
 import { compareOrder } from "./order-entries.js";
 

@@ -16,7 +16,7 @@ export function settingsOf(shape: WorldShape, zone: string, seeds: readonly stri
     ...defaultSettings,
     ...{ zone, seeds, gossipIntervalMs, siblingsMax, requestsInFlightMax, handoffIntervalMs, hintRedirectAfterMs },
     antiEntropyIntervalMs: ANTI_ENTROPY_INTERVAL_MS,
-    reapIntervalMs: REAP_INTERVAL_MS,
+    reapIntervalMs: shape.reapIntervalMs ?? REAP_INTERVAL_MS,
     messageLifeMs: MESSAGE_LIFE_MS,
     ...shape.healers,
   };

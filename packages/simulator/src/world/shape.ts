@@ -17,6 +17,8 @@ export interface WorldShape {
   /** How often hints are tried, and when one goes to any owner. Default: the product's own values. */
   readonly handoffIntervalMs?: number;
   readonly hintRedirectAfterMs?: number;
+  /** Default: much shorter than the product's own. */
+  readonly reapIntervalMs?: number;
   readonly siblingsMax: number;
   /** How many client requests a member works on at once. */
   readonly requestsInFlightMax: number;
