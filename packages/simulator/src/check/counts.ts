@@ -1,4 +1,4 @@
-/** Each member's numbers of live keys and of conflicts agree with its records (I587). */
+/** Each member's numbers of live keys and of conflicts agree with its records (I585). */
 import {
   BucketNames,
   decodeRecord,

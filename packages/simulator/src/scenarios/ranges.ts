@@ -68,6 +68,24 @@ export const ranges: readonly Scenario[] = [
     },
   },
   {
+    name: "a range does not take an item for deleted while its tombstone is only a proposal",
+    finds: ["unchosen-tombstone-unlisted"],
+    shape,
+    play: (scene) => {
+      const shelf = new Shelf(scene, "ledger");
+      const [a, b, c] = shelf.owners;
+      shelf.without(c, () => shelf.write(a, "put", "1"));
+      const accepts = scene.hold({ kind: "accepts", from: a });
+      shelf.write(a, "delete", "1");
+      shelf.without(b, () => {
+        shelf.read(a, { key: "a" });
+        stop(scene, a);
+        accepts.drop();
+      });
+      shelf.demand(b, { key: "a" });
+    },
+  },
+  {
     name: "an index shows each item once, under the index key that it has now",
     finds: ["candidate-not-checked", "partition-covered-twice"],
     shape,

@@ -41,6 +41,7 @@ const directedOnly: readonly InjectedBug[] = [
   "stream-page-overwritten",
   "stream-repeats-not-skipped",
   "range-takes-copy-for-vote",
+  "unchosen-tombstone-unlisted",
   "range-while-filled",
   "partition-not-covered",
   "votes-before-refill",
@@ -53,8 +54,10 @@ const directedOnly: readonly InjectedBug[] = [
   "note-ends-early",
   "actors-not-asked",
 ];
+/** They change no answer. world/bytes-read.test.ts finds them. */
+const costly: readonly InjectedBug[] = ["page-scans", "start-scans"];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
-  (plant) => ![...common, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
+  (plant) => ![...common, ...costly, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
 );
 
 function firstSeedThatFinds(plant: InjectedBug, seedsMax: number): number | undefined {
@@ -76,7 +79,7 @@ describe("injected bugs", () => {
 
   it("are each found by seeds or by a scenario directed at them", () => {
     const directed = new Set(scenarios.flatMap(({ finds }) => finds));
-    const seen = new Set([...common, ...directed]);
+    const seen = new Set([...common, ...costly, ...directed]);
     expect(Object.keys(injectedBugs).filter((plant) => !seen.has(plant as InjectedBug))).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
 // tier: more
-/** A page costs what its answer costs, and a clean start reads no values: counts what a node on the real log reads from its files. */
+/** A page costs what its answer costs, and a clean start reads no values (I587): counts what a node on the real log reads from its files. */
 import type { ItemPage, KeyPage, Node, Outcome, PutDone } from "@kvorum/core";
 import { beforeAll, describe, expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";

@@ -83,6 +83,8 @@ export const injectedBugs = {
   "expiry-only-hides": "a reader hides a register's expired value by its own clock, and no round deletes it (I347)",
   "dropped-receipt-means-not-done": "a retry whose receipt may have been dropped runs again (I348)",
   "retry-refused-without-accept": "a retry is refused without a proposal that outranks its first attempt (I349)",
+  "page-scans": "a read of the order loads its whole span, however few entries it needs (I587)",
+  "start-scans": "a start forgets what it has built, and reads all records again (I587)",
   "watch-one-cursor": "a watcher that resumes uses one member's number for all members (I426)",
   "watch-without-reset": "a watcher goes on without a reset, however many of its cursors have broken (I426)",
   "published-before-chosen": "a proposer sends an outbox to its stream before a majority has voted for it (I477)",

@@ -66,7 +66,7 @@ export interface BucketIndexes {
 }
 
 export interface BuildsOptions {
-  readonly environment: Pick<Environment, "primitives" | "log">;
+  readonly environment: Pick<Environment, "primitives" | "log" | "injectedBugs">;
   readonly storage: Pick<Storage, "orderLosses">;
   readonly buckets: Pick<Buckets, "configured" | "kindOf">;
   readonly indexesOf: IndexesOf | undefined;
@@ -85,10 +85,10 @@ export class Builds {
 
   constructor(options: BuildsOptions) {
     this.#options = options;
-    const { primitives } = options.environment;
+    const { primitives, injectedBugs } = options.environment;
     this.#losses = options.found.losses;
     let build = (this.#base = new Build(primitives, "", ""));
-    for (const mark of options.found.marks) {
+    for (const mark of injectedBugs.has("start-scans") ? [] : options.found.marks) {
       if (mark.counted !== build.counted || mark.index !== build.index) {
         build = new Build(primitives, mark.counted, mark.index);
         this.#setBuilds(build, (builds) => [...builds, build]);

@@ -10,7 +10,8 @@ import {
   type Outcome,
   type PageItem,
 } from "@kvorum/core";
-import { judgeReadings, type ItemHistory, type Known, type Reading, type Shown } from "../../check/ranges.js";
+import type { Ends } from "../../check/ends.js";
+import { judgeReadings, type ItemHistory, type Reading, type Shown } from "../../check/ranges.js";
 import { BY_COLOUR, colourAt, orderedBuckets, stepIn, valueAt, type OrderedBucket } from "../../world/ordered.js";
 import type { SimulatedWorld } from "../../world/simulated-world.js";
 import { createBucket } from "../create-bucket.js";
@@ -51,7 +52,7 @@ export class Collections {
 
   constructor(
     readonly world: SimulatedWorld,
-    readonly ends: Known["ends"],
+    readonly ends: Ends,
   ) {
     world.on((event) => {
       if (event.kind !== "fault") return;
@@ -113,7 +114,8 @@ export class Collections {
         if (isOver) return;
         isOver = true;
         cancel();
-        if (outcome?.ok !== true) return done(outcome?.failure.detail ?? "no answer");
+        if (outcome?.ok !== true)
+          return done(outcome === undefined ? "no answer" : `${outcome.failure.code}: ${outcome.failure.detail}`);
         if ("keys" in outcome.value) keys.push(...outcome.value.keys);
         else shown.push(...outcome.value.items.flatMap((item) => this.#shownBy(node, asked.bucket, item)));
         const next = outcome.value.cursor;

@@ -73,6 +73,9 @@ export class Collectors {
       let isOver = false;
       const attempt = (left: number): void =>
         this.#read(rng, { ...asked, limit: 100 }, (failure) => {
+          // For a day after the time has leapt, members refuse items that have expired only by the leap (I83).
+          if (this.collections.ends.wasAClockWrong && failure?.startsWith("clock-skew") === true)
+            return void (isOver = true);
           if (failure !== undefined && left > 0) return void world.after(LAST_READ.pauseMs, () => attempt(left - 1));
           if (failure !== undefined && !mayFail())
             report("ranges-recover", `after healing, ${JSON.stringify(asked)}: ${failure}`);
