@@ -20,6 +20,7 @@ export interface Stretch {
 /** Undefined means "don't know". */
 type Done<T> = (found: T | undefined) => void;
 export type ReadEntries = (span: Span, limit: number, done: Done<readonly Uint8Array[]>) => void;
+type Space = Pick<ItemSpace, "entriesIn" | "positionOf">;
 
 const ENTRIES_AT_ONCE = { first: 32, max: 1_024 };
 /** Work is counted in entries. A seek takes as long as this many. */
@@ -64,12 +65,12 @@ export class OwnPositions {
     else this.#readItems(rest, wanted, done);
   }
 
-  #readItems(span: Span, wanted: number, done: Done<Stretch>): void {
+  #readItems(span: Span, wanted: number, done: Done<Stretch>, space: Space = this.#space): void {
     const limit = Math.min(ENTRIES_AT_ONCE.max, wanted);
-    this.read(this.#space.entriesIn(span), limit, (entries) => {
+    this.read(space.entriesIn(span), limit, (entries) => {
       if (entries === undefined) return done(undefined);
       this.#items.work += SEEK_WORK + entries.length;
-      const positions = entries.map((entry) => this.#space.positionOf(entry));
+      const positions = entries.map((entry) => space.positionOf(entry));
       const last = positions[limit - 1];
       done({ positions, cut: last === undefined ? endOf(span) : cutBehind(span, last) });
     });
@@ -115,8 +116,17 @@ export class OwnPositions {
     while (keys.length > 0 && compareBytes(behindKey(keys.at(-1) as Uint8Array), rest.from) <= 0) keys.pop();
     const key = keys.at(-1);
     if (key === undefined || compareBytes(key, rest.to) >= 0) return done({ positions: [], cut: rest.to });
-    this.#readItems(within(rest, spanUnder(key)), this.jumps ? Math.min(wanted, SEEK_WORK) : wanted, done);
+    // The prefix's names lie side by side and were just read, while each key's items have a block of their own.
+    const names: Space = {
+      entriesIn: ({ from, to, reverse }) => ({ from: nameAt(from), to: nameAt(to), reverse }),
+      positionOf: (entry) => positionIn(groupAt(key), idInBucketEntry(entry)),
+    };
+    this.#readItems(within(rest, spanUnder(key)), this.jumps ? Math.min(wanted, SEEK_WORK) : wanted, done, names);
   }
+}
+
+function nameAt(position: Uint8Array): Uint8Array {
+  return bucketEntry(spaces.name, idAt(position));
 }
 
 /** Reads grow while they bring much that is of use, and shrink among large collections. */
