@@ -64,3 +64,8 @@ test.for([
   const failure: unknown = await run(process.execPath, [main, ...args]).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code: 2, stderr });
 });
+
+test("growth: a table answers straight after a kill, a stop and the loss of its order", async () => {
+  const { stdout } = await run(process.execPath, [main, "growth", "items", "1000"]);
+  expect(stdout).toMatch(/\| build to the first Query, ms \| [\d,]+ \|/);
+});

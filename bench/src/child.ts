@@ -73,10 +73,10 @@ export class Child {
     return this.#words;
   }
 
-  /** Sends SIGTERM, and SIGKILL if the process does not end in time. */
-  async stop(): Promise<void> {
+  /** Sends the signal, and SIGKILL if the process does not end in time. */
+  async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
-    this.#process.kill("SIGTERM");
+    this.#process.kill(signal);
     try {
       await withDeadline(this.#exit, STOP_TIMEOUT_MS, `${this.name} does not stop`);
     } catch {

@@ -115,8 +115,8 @@ export class Cluster {
   }
 
   /** Stops these members, or all. Their folders stay. */
-  async stop(names = this.names): Promise<void> {
-    await Promise.all(names.map(async (name) => this.#running.get(name)?.stop()));
+  async stop(names = this.names, signal?: NodeJS.Signals): Promise<void> {
+    await Promise.all(names.map(async (name) => this.#running.get(name)?.stop(signal)));
     for (const name of names) this.#running.delete(name);
   }
 

@@ -40,13 +40,17 @@ export function failuresOf({ errors }: LoadResult): number {
   return Object.values(errors).reduce((sum, count) => sum + count, 0);
 }
 
-/** Calls `operation` with the numbers below `count`, `IN_FLIGHT` at a time. */
-export async function repeat(count: number, operation: (number: number) => Promise<unknown>): Promise<void> {
+/** Calls `operation` with the numbers below `count`, `inFlight` at a time. */
+export async function repeat(
+  count: number,
+  operation: (number: number) => Promise<unknown>,
+  inFlight = IN_FLIGHT,
+): Promise<void> {
   let next = 0;
   const caller = async (): Promise<void> => {
     while (next < count) await operation(next++);
   };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, caller));
+  await Promise.all(Array.from({ length: inFlight }, caller));
 }
 
 /** Returns the seconds that `work` took, and its result. */

@@ -15,7 +15,7 @@ import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
 import { freePorts } from "../ports.js";
 import type { Goal } from "../summary.js";
-import { BareClient } from "../systems/bare-client.js";
+import { BareClient, DYNAMODB_HEADERS } from "../systems/bare-client.js";
 import { startNullNodes } from "../systems/null.js";
 
 const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
@@ -37,15 +37,6 @@ const note = "x".repeat(whole("--value-size", flags["value-size"]));
 const ITEMS = 10_000;
 const PAGE = 100;
 const TableName = "orders";
-/** Both systems want a signature to be there, and neither checks it. */
-const HEADERS = [
-  "content-type: application/x-amz-json-1.0",
-  "authorization: AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
-  "x-amz-date: 20260101T000000Z",
-  "amz-sdk-request: attempt=1; max=3",
-]
-  .map((line) => `${line}\r\n`)
-  .join("");
 
 const bodyOf = (members: object): string => JSON.stringify({ TableName, ...members });
 const userOf = (n: number): string => `{"S":"user ${n % (ITEMS / PAGE)}"}`;
@@ -95,7 +86,7 @@ class System {
     ports: readonly number[],
     private readonly pids: readonly number[],
   ) {
-    this.#clients = ports.map((port) => new BareClient(port, HEADERS));
+    this.#clients = ports.map((port) => new BareClient(port, DYNAMODB_HEADERS));
   }
 
   /** With the headers by which an SDK names a request and its attempt. */

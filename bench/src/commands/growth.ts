@@ -1,23 +1,26 @@
 /**
- * `npm run bench -- growth keys|siblings|members|repair COUNT,COUNT,…`: cost, memory and start by the number of keys; the cost of a read by the number of
- * siblings; gossip by the number of members; repair by the number of keys. Prints a table, and draws its plot into docs/growth.
+ * `npm run bench -- growth [items|keys|siblings|members|repair COUNT,COUNT,…]`: starts and pages by the size of a table (growth-items.ts); cost, memory and start by the
+ * number of keys; the cost of a read by the number of siblings; gossip by the number of members; repair by the number of keys. Prints a table. All but `items` draw
+ * their plot into docs/growth.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { text } from "@kvorum/client";
 import { Reader, Rng, Writer } from "@kvorum/core";
 import { nodeText } from "../../../packages/client/dist/primitives.js";
 import { decodeGossip, encodeGossip } from "../../../packages/core/dist/gossip/codec.js";
 import { choosePeers } from "../../../packages/core/dist/gossip/peers.js";
 import { GossipState } from "../../../packages/core/dist/gossip/state.js";
-import { oneOf, refuse, wholes } from "../arguments.js";
+import { oneOf, refuse, whole, wholes } from "../arguments.js";
 import { scratchFolder } from "../child.js";
 import { Cluster, KVORUM, runNode } from "../cluster.js";
 import { cpuMicros, memoryOf } from "../cpu-time.js";
 import { repeat, timed, writeLines } from "../measure.js";
 import { markdown } from "../output.js";
+import { items, ITEMS_MULTIPLE } from "./growth-items.js";
 import { linePlot, type Figures } from "./line-plot.js";
 
 const VALUE = "v".repeat(100);
@@ -153,10 +156,32 @@ async function repair(count: number): Promise<Figures> {
   };
 }
 
-const kinds = { keys, siblings, members, repair };
-if (!process.argv[3]) refuse("usage: npm run bench -- growth keys|siblings|members|repair COUNT,COUNT,…");
-const kind = oneOf("growth", process.argv[2] ?? "", Object.keys(kinds) as (keyof typeof kinds)[]);
+const { values: flags, positionals } = parseArgs({
+  options: { members: { type: "string", default: "1" }, memory: { type: "string", default: "512mb" } },
+  allowPositionals: true,
+});
+const ofTable = (count: number): Promise<Figures> =>
+  count % ITEMS_MULTIPLE === 0
+    ? items(count, whole("--members", flags.members), flags.memory)
+    : refuse(`the number of items must be a multiple of ${ITEMS_MULTIPLE}, not ${count}`);
+const kinds = { items: ofTable, keys, siblings, members, repair };
+const kind = oneOf("growth", positionals[0] ?? "items", Object.keys(kinds) as (keyof typeof kinds)[]);
+const counts =
+  positionals[1] ??
+  (kind === "items" ? "50000,500000" : refuse(`usage: npm run bench -- growth ${kind} COUNT,COUNT,…`));
 const table: Figures[] = [];
-for (const count of wholes("COUNT", process.argv[3])) table.push(await kinds[kind](count));
-console.log(markdown(table));
-writeFileSync(new URL(`../../../docs/growth/${kind}.svg`, import.meta.url), linePlot(table));
+for (const count of wholes("COUNT", counts)) table.push(await kinds[kind](count));
+if (kind === "items") {
+  const rowOf = (name: string) =>
+    table.map((figures) => [`${figures["items"]?.toLocaleString("en")} items`, figures[name] ?? NaN] as const);
+  console.log(
+    markdown(
+      Object.keys(table[0] ?? {})
+        .slice(1)
+        .map((name) => ({ "": name, ...Object.fromEntries(rowOf(name)) })),
+    ),
+  );
+} else {
+  console.log(markdown(table));
+  writeFileSync(new URL(`../../../docs/growth/${kind}.svg`, import.meta.url), linePlot(table));
+}

@@ -14,6 +14,16 @@ export interface Answer {
 const IDLE_MS = 2_000;
 const ANSWER_BYTES_FIRST = 16 * 1024;
 
+/** Kvorum and dynalite want a signature to be there, and neither checks it. */
+export const DYNAMODB_HEADERS = [
+  "content-type: application/x-amz-json-1.0",
+  "authorization: AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0",
+  "x-amz-date: 20260101T000000Z",
+  "amz-sdk-request: attempt=1; max=3",
+]
+  .map((line) => `${line}\r\n`)
+  .join("");
+
 export class BareClient {
   readonly #idle: Connection[] = [];
   readonly #head: string;
