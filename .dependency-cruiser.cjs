@@ -95,10 +95,11 @@ module.exports = {
     },
     {
       name: "wire-and-ports-import-only-base",
-      comment: "and each other, and ballots, which the messages about registers name",
+      comment:
+        "and each other, ballots, which the messages about registers name, and what the storage port's order consists of",
       severity: "error",
       from: { path: "^packages/core/src/(wire|ports)/" },
-      to: { pathNot: "^packages/core/src/((wire|ports|base)/|consensus/ballot\\.ts$)" },
+      to: { pathNot: "^packages/core/src/((wire|ports|base)/|(consensus/ballot|ordering/(span|sorted-set))\\.ts$)" },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({
       name: "node-imports-downwards",

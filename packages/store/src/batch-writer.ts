@@ -20,7 +20,6 @@ import {
 import type { Group } from "./group.js";
 import type { KeyIndex, Name } from "./index/key-index.js";
 import { listRecord, type RecordFields } from "./list-record.js";
-import type { Order } from "./order/order.js";
 import type { RecordCache } from "./record-cache.js";
 
 export interface BatchWriterOptions {
@@ -30,7 +29,8 @@ export interface BatchWriterOptions {
   readonly encodeName: (name: string) => Uint8Array;
   readonly index: KeyIndex;
   readonly cache: RecordCache;
-  readonly order: Pick<Order, "apply">;
+  /** `apply` returns what undoes the changes. */
+  readonly order: { apply(changes: EntryChanges): () => void };
 }
 
 /** How many batches and facts were written to the store so far. */
