@@ -25,6 +25,7 @@ const nodeOrder = [
   "fast-path/",
   "requests/",
   "ranges/",
+  "lists/",
   "indexes/",
   "transactions/",
   "watch/",

@@ -19,7 +19,7 @@ import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { States } from "../replica/states.js";
 import { readQuorum } from "../requests/quorum-plan.js";
-import type { Deadlines } from "../rpc/deadlines.js";
+import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import { idProblem } from "../rpc/message-check.js";
 import { Item } from "./item.js";
 
@@ -86,6 +86,7 @@ export class PageRead {
   #r: QuorumArg;
   #hasAdvanced = false;
   #isOver = false;
+  #timer: Deadline | undefined;
 
   constructor(
     readonly parts: PageReadParts,
@@ -186,8 +187,16 @@ export class PageRead {
   answer(outcome: Outcome<ItemPage>): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#timer?.cancel();
     this.parts.held.bytes -= this.#heldBytes;
     this.reply(outcome);
+  }
+
+  /** From now on the page can end with a cursor. It does not wait for a slow step until its client is about to give up. */
+  #advanceTo(cut: Uint8Array): void {
+    this.span = restOf(this.span, cut);
+    this.#hasAdvanced = true;
+    this.#timer ??= this.parts.deadlines.at(this.deadlineAtMs - this.order.timeoutMs / 4, () => this.answerIfDone());
   }
 
   get #isFull(): boolean {
@@ -208,18 +217,20 @@ export class PageRead {
     const advance = (areAllTaken: boolean): void => {
       const last = candidates[at - 1]?.position;
       const reached = areAllTaken ? cut : last && cutBehind(this.span, last);
-      if (reached !== undefined) [this.span, this.#hasAdvanced] = [restOf(this.span, reached), true];
+      if (reached !== undefined) this.#advanceTo(reached);
     };
     const end = (areAllTaken: boolean): void => {
       advance(areAllTaken);
       done(areAllTaken);
     };
     repeat((again) => {
+      if (this.#isOver) return done(false);
       if (at === candidates.length) return end(true);
       if (this.#isFull || (at > 0 && this.leftMs < this.#lateMs)) return end(false);
+      advance(false);
       this.#readNext(candidates, at, source, (outcome) => {
+        if (this.#isOver) return done(false);
         if (!outcome.ok) {
-          advance(false);
           this.fail(outcome);
           return done(false);
         }

@@ -151,7 +151,9 @@ test("I565: pages that run out of time behind deletes that an owner has missed e
   const slowDown = (delayMs: number): void =>
     ALL.forEach((name) => (shelf.cluster.member(name).storage.readDelayMs = delayMs));
   timeline.after(15, () => slowDown(2_000));
+  const startMs = timeline.nowMs;
   const { items: found, cursor } = valueOf(shelf.page("n3", { key: "q", limit: 1 }, 1_000));
+  expect(timeline.nowMs - startMs).toBeLessThan(750);
   expect([found, cursor]).toEqual([[], expect.any(String)]);
   expect(shelf.page("n3", { key: "q", cursor: cursor as string }, 1_000).ok).toBe(false);
   slowDown(0);

@@ -94,6 +94,18 @@ describe("the list of keys", () => {
     });
   });
 
+  it("of one bucket reads no key of another", () => {
+    const cluster = TestCluster.of(1);
+    for (const key of named(40)) cluster.put("n1", key, "v");
+    cluster.put("n1", "k", "v", { id: cluster.id("other", "k") });
+    const { storage } = cluster.member("n1");
+    const reads = (["peek", "get", "scan"] as const).map((method) => vi.spyOn(storage, method));
+    const query = { bucket: "other", prefix: "", limit: 100 };
+    const outcome = cluster.wait<Outcome<KeyPage>>((done) => cluster.node("n1").listKeys(query, 2_000, done));
+    expect(outcome).toMatchObject({ ok: true, value: { keys: ["k"] } });
+    expect(reads.map(({ mock }) => mock.calls.length)).toEqual([1, 0, 0]);
+  });
+
   it("ends when its client is gone", () => {
     const cluster = TestCluster.of(3);
     for (const key of named(40)) cluster.put("n1", key, "v");
