@@ -8,7 +8,7 @@ export function withOrdering(rng: Rng, { wrongFromStart: _, ...drawn }: RunConfi
   const others = drawn.families.filter((family) => family !== "order" && rng.fork(family).chance(0.7));
   return {
     ...drawn,
-    ...{ nodes, sameSeeds: false, partitions: 64, ordered: true, operations: 110, keys: 40 },
+    ...{ nodes, sameSeeds: false, partitions: 64, ordered: true, operations: 130, keys: 40 },
     ...{ errs: false, editors: 0, administrators: 0 },
     engine: rng.pick(["log", "image"]),
     logSizes: { ...drawn.logSizes, cacheBytes: rng.pick([0, 16 * 1024]) },

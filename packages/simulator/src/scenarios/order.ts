@@ -49,4 +49,18 @@ export const order: readonly Scenario[] = [
       }
     },
   },
+  {
+    name: "an index that is dropped while a member is down leaves no entry, though its build had saved nothing",
+    finds: [],
+    shape: { ...shape, nodes: 1 },
+    play: (scene) => {
+      const { indexes } = scene.world.member("n1");
+      const shelf = new Shelf(scene, "orders");
+      shelf.write("n1", "put", ...SORTS);
+      indexes.define("brief");
+      scene.at("acknowledged", "n1", () => scene.world.crash("n1", "kill"));
+      shelf.write("n1", "put", "1");
+      indexes.drop("brief");
+    },
+  },
 ];

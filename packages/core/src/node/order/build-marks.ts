@@ -12,8 +12,9 @@ import type { Storage } from "../../ports/storage.js";
  * - `built`: all records have.
  * - `retired`: writes have ceased to keep the index, so its other marks are void.
  * - `damaged`: the record at `hash` could not be read, and lacks its entries. `tag` is its bucket's number, or 0.
+ * - `begun`: writes have given the index entries before its build had saved a step.
  */
-const markKinds = ["reached", "built", "retired", "damaged"] as const;
+const markKinds = ["reached", "built", "retired", "damaged", "begun"] as const;
 
 export interface BuildMark {
   /** The name under which the bucket's keys are counted, and the index's id. Both are empty for the spaces of all records. */

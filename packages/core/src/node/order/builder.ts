@@ -171,10 +171,10 @@ export class Builder {
     const retired = build.mark("retired");
     if (build.retired === "unsaved") return save([], [], [[build, retired]]);
     storage.range(spanUnder(build.head), REMOVALS_AT_ONCE, (entries) => {
+      const marks = [retired, build.mark("begun"), build.progress, ...build.damaged.values()];
       if (entries === undefined) this.#stepAfter(LOOK_MS);
       else if (entries.length > 0) save(entries, [], []);
-      else
-        save(this.#encoded([retired, build.progress, ...build.damaged.values()]), [], [], () => builds.forget(build));
+      else save(this.#encoded(marks), [], [], () => builds.forget(build));
     });
   }
 

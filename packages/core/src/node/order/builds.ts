@@ -51,7 +51,7 @@ export class Build {
   saved(mark: BuildMark): void {
     if (mark.kind === "retired") this.retired = "saved";
     else if (mark.kind === "damaged") this.damaged.set(mark.hash, mark);
-    else this.progress = mark;
+    else if (mark.kind !== "begun") this.progress = mark;
   }
 }
 

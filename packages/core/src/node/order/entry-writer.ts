@@ -53,7 +53,7 @@ export class EntryWriter implements EntriesToKeep {
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
         if (!this.injectedBugs.has("candidate-not-checked")) old.push(...indexEntries(states, kept, key.id, oldValues));
-        now.push(...indexEntries(states, kept, key.id, values));
+        now.push(...indexEntries(states, kept, key.id, values), ...this.#firstMarks(kept));
       }
       for (const build of indexes.builds)
         if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
@@ -71,7 +71,14 @@ export class EntryWriter implements EntriesToKeep {
       ({ build }) => only?.includes(build) ?? true,
     );
     const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body));
+    if (only === undefined) indexed.push(...this.#firstMarks(kept));
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
+  }
+
+  /** A start knows an index only by its marks. Without one, its entries would stay if it is dropped while the node is down. */
+  #firstMarks(kept: BucketIndexes["kept"]): Uint8Array[] {
+    const unmarked = kept.filter(({ build }) => build.progress === undefined);
+    return unmarked.map(({ build }) => encodeMark(this.states.primitives.text, build.mark("begun")));
   }
 
   #tell(entries: readonly Uint8Array[], isAdded: boolean): void {
