@@ -8,6 +8,7 @@ import { type AttributeValue, type Item, setAttribute } from "../values/value.js
 import { decodeItem } from "./stored.js";
 
 const [QUOTE, BACKSLASH, OPEN_MAP, CLOSE_MAP, CLOSE_LIST, COMMA] = [0x22, 0x5c, 0x7b, 0x7d, 0x5d, 0x2c];
+const [LETTER_N, LETTER_S] = [0x4e, 0x53];
 /** A shorter item is parsed at least as quickly. */
 const OUTLINED_FROM_BYTES = 4096;
 /** Behind so many bytes of a string, a native search for its end is quicker than a loop. */
@@ -44,13 +45,24 @@ export function attributeReader(names: readonly string[]): (stored: Uint8Array) 
       const end = endOfValue(bytes, colon + 1);
       const found = byLength[colon - at]?.find(({ quoted }) => isAt(bytes, at, quoted));
       if (found !== undefined) {
-        setAttribute(item, found.name, JSON.parse(bytes.toString("utf8", colon + 1, end)) as AttributeValue);
+        setAttribute(item, found.name, valueAt(bytes, colon + 1, end));
         left--;
       }
       at = end + 1;
     }
     return item;
   };
+}
+
+/** Most keys are strings or numbers without an escape, which need no parser. */
+function valueAt(bytes: Buffer, from: number, to: number): AttributeValue {
+  const type = bytes[from + '{"'.length];
+  const start = from + '{"S":"'.length;
+  let isPlain = (type === LETTER_S || type === LETTER_N) && bytes[from + '{"S'.length] === QUOTE;
+  for (let at = start; isPlain && at < to; at++) isPlain = bytes[at] !== BACKSLASH;
+  if (!isPlain) return JSON.parse(bytes.toString("utf8", from, to)) as AttributeValue;
+  const text = bytes.toString("utf8", start, to - '"}'.length);
+  return type === LETTER_S ? { S: text } : { N: text };
 }
 
 function isAt(bytes: Uint8Array, from: number, part: Uint8Array): boolean {
