@@ -136,7 +136,7 @@ export class Cover {
 
   #giveUp(): void {
     this.#makeDo();
-    const partition = this.#missing.findIndex((missing = 0) => missing > 0);
+    const partition = this.#missing.findIndex((missing) => missing > 0);
     const detail = `too few owners of partition ${partition} answered for the index in time; try again`;
     this.#end(this.#isBuilding ? NOT_BUILT : fail("quorum-not-met", detail));
   }

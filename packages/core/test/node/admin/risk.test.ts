@@ -134,6 +134,7 @@ describe("the risk report", () => {
     cluster.stop("n2");
     // A slow disk stands for a large table.
     const { storage } = cluster.member("n2");
+    storage.loseOrder();
     const scan = storage.scan.bind(storage);
     storage.scan = (...asked) => void cluster.timeline.after(300, () => scan(...asked));
     cluster.restart("n2");

@@ -9,7 +9,8 @@ function slowShelf(members: number) {
   const shelf = new Shelf("ordered", { members });
   const { cluster } = shelf;
   const { storage } = cluster.member("n1");
-  for (let at = 0; at < 40; at++) shelf.write("n1", `k${at}`, "s", "red,1");
+  // Large, so that a build takes several steps.
+  for (let at = 0; at < 40; at++) shelf.write("n1", `k${at}`, "s", `red,1,${"x".repeat(100_000)}`);
   storage.readDelayMs = 300;
   const risks = (): string =>
     valueOf(cluster.wait<Outcome<RiskView>>((done) => cluster.node(`n${members}`).risk(5_000, done))).lines.join();
@@ -42,9 +43,9 @@ test("a lone node without room for its order says so, takes clients, and goes on
   const { cluster, storage, risks, node } = slowShelf(1);
   storage.full = true;
   storage.loseOrder();
-  cluster.timeline.run(5_000);
+  cluster.timeline.until(() => node().ready(), 60_000, "a refused step");
   expect([node().ready(), risks()]).toEqual([true, expect.stringMatching(/too full to go on/)]);
   storage.full = false;
-  cluster.timeline.until(() => node().orderProgress()?.isOutOfRoom === false, 5_000, "the next step");
+  cluster.timeline.until(() => node().orderProgress()?.isOutOfRoom === false, 60_000, "the next step");
   cluster.timeline.until(() => node().orderProgress() === undefined, 60_000, "the build");
 });
