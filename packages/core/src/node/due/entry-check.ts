@@ -34,6 +34,7 @@ export class EntryCheck {
   /** The hashes for the next search. */
   #sought = new Set<bigint>();
   #isSearching = false;
+  #isStopped = false;
 
   constructor(options: EntryCheckOptions) {
     this.#options = options;
@@ -41,7 +42,9 @@ export class EntryCheck {
     this.#paced = new PacedScan(options.environment.clock);
   }
 
+  /** No further check begins or calls back. */
   stop(): void {
+    this.#isStopped = true;
     this.#paced.stop();
   }
 
@@ -89,6 +92,7 @@ export class EntryCheck {
 
   #check(key: KeyId, suspect: Uint8Array | undefined, done: (wasWrong: boolean) => void): void {
     const { storage, replica, deleted, order, entries, onMended } = this.#options;
+    if (this.#isStopped) return;
     replica.hold(key, (held, release) => {
       const { base } = order;
       const record = recordOf(held);

@@ -6,15 +6,15 @@ import { idPrefixOf } from "../../base/key-id.js";
 import { repeat } from "../../base/repeat.js";
 import { nameAt } from "../../ordering/index-positions.js";
 import { concat } from "../../ordering/span.js";
+import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Build } from "../order/builds.js";
-import type { OwnOrder } from "../order/own-order.js";
 
 export interface EntryAuditParts {
   readonly environment: Environment;
   readonly placements: Placements;
-  readonly order: OwnOrder;
+  readonly entryCheck: Pick<EntryCheck, "suspect">;
 }
 
 /** So audits read at most 50 records a second, and none at a start. */
@@ -28,7 +28,7 @@ export class EntryAudit {
   }
 
   offer(bucket: string, { head }: Build, positions: readonly Uint8Array[]): void {
-    const { environment, placements, order } = this.parts;
+    const { environment, placements, entryCheck } = this.parts;
     const { clock, primitives } = environment;
     if (positions.length === 0 || clock.monotonicMs() < this.#dueAtMs) return;
     this.#dueAtMs = Infinity;
@@ -39,7 +39,7 @@ export class EntryAudit {
       if (position === undefined) this.#dueAtMs = clock.monotonicMs() + PAUSE_MS.least;
       else
         clock.after(PAUSE_MS.eachEntry, () =>
-          order.check(placements.keyOf(concat(prefix, nameAt(position))), concat(head, position), again),
+          entryCheck.suspect(placements.keyOf(concat(prefix, nameAt(position))), concat(head, position), again),
         );
     });
   }

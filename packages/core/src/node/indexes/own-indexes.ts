@@ -10,9 +10,11 @@ import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import type { Suffrage } from "../consensus/api.js";
 import type { Build } from "../order/builds.js";
 import type { Replica } from "../replica/replica.js";
+import type { OwnOrder } from "../order/own-order.js";
 import { EntryAudit, type EntryAuditParts } from "./entry-audit.js";
 
 export interface OwnIndexesOptions extends EntryAuditParts {
+  readonly order: OwnOrder;
   readonly storage: Storage;
   readonly replica: Pick<Replica, "writer">;
   readonly suffrage: Suffrage;

@@ -1,7 +1,7 @@
 /** This node's order, for its readers. A part that is built may have entries too many, but lacks none (I555). */
 import type { KeyId } from "../../base/key-id.js";
 import { without } from "../../ordering/spaces.js";
-import { concat, type Span } from "../../ordering/span.js";
+import type { Span } from "../../ordering/span.js";
 import { decodeRecord } from "../../replication/record.js";
 import type { OrderProgress } from "../api/ranges.js";
 import type { Replica } from "../replica/replica.js";
@@ -14,7 +14,7 @@ import { Waiters } from "./waiters.js";
 export interface OwnOrderOptions extends Omit<BuilderOptions, "onBuilt"> {
   readonly deadlines: Deadlines;
   readonly storage: BuilderOptions["storage"] & BuildProgress["storage"];
-  readonly replica: BuilderOptions["replica"] & Pick<Replica, "hold" | "readRaw">;
+  readonly replica: BuilderOptions["replica"] & Pick<Replica, "hold">;
 }
 
 export class OwnOrder {
@@ -22,7 +22,6 @@ export class OwnOrder {
   readonly #builder: Builder;
   readonly #progress: BuildProgress;
   readonly #waiters = new Waiters();
-  #isStopped = false;
 
   constructor(options: OwnOrderOptions) {
     this.#options = options;
@@ -40,7 +39,6 @@ export class OwnOrder {
   }
 
   stop(): void {
-    this.#isStopped = true;
     this.#builder.stop();
   }
 
@@ -84,19 +82,6 @@ export class OwnOrder {
     return [...damaged.values()]
       .filter(({ tag }) => (tags.bucketOf(tag) ?? counted) === counted)
       .map(({ hash }) => hash);
-  }
-
-  /** Calls {@link mend} if the order has the entry and the key's record has not. After a stop, `done` is not called. */
-  check(key: KeyId, entry: Uint8Array, done: () => void): void {
-    const { storage, replica, entries } = this.#options;
-    if (this.#isStopped) return;
-    replica.readRaw(key, (held) => {
-      const own = held.kind === "state" ? entries.entriesIn(key, held.record) : [];
-      if (this.#isStopped || held.kind === "unknown" || without([entry], own).length === 0) return done();
-      storage.range({ from: entry, to: concat(entry, Uint8Array.of(0)), reverse: false }, 1, (found = []) =>
-        found.length === 0 || this.#isStopped ? done() : this.mend(key, found, done),
-      );
-    });
   }
 
   /**
