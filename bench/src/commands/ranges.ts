@@ -34,7 +34,6 @@ for (const size of sizes) {
   const items = collectionOf(client, size);
   const [seconds] = await timed(() => repeat(size, (at) => items.put(sortAt(at), value)));
   console.error(`${size} items written in ${seconds.toFixed(1)} s`);
-  await firstPage(client, size);
   const ways = {
     client: await compare(
       size,
@@ -91,23 +90,13 @@ async function afterStart(size: number): Promise<string> {
   await Promise.all(cluster.names.map((name) => cluster.startNode(name)));
   await cluster.settled();
   client = await cluster.connect();
-  const items = collectionOf(client, size);
-  await items.get(sortAt(0));
-  const state = { isSorted: false };
-  const first = timed(() => firstPage(client, size)).finally(() => (state.isSorted = true));
-  const others: number[] = [];
-  while (!state.isSorted) others.push(1_000 * (await timed(() => items.get(sortAt(0))))[0]);
-  const meanwhile = `${median(others).toFixed(1)} ms at the median and ${Math.max(...others).toFixed(0)} ms at most`;
-  return `After a start, the first page of ${size.toLocaleString("en")} items took ${(await first)[0].toFixed(1)} s. Single reads meanwhile took ${meanwhile}.`;
+  const [seconds] = await timed(() => pageOf(client, size, ""));
+  return `After a start, the first page of ${size.toLocaleString("en")} items took ${(1_000 * seconds).toFixed(0)} ms.`;
 }
 
-function firstPage(kvorum: Kvorum, size: number): Promise<void> {
-  return pageOf(kvorum, size, "", 120_000);
-}
-
-async function pageOf(kvorum: Kvorum, size: number, start: string, timeout?: number): Promise<void> {
+async function pageOf(kvorum: Kvorum, size: number, start: string): Promise<void> {
   let count = 0;
-  for await (const item of collectionOf(kvorum, size).range({ start, limit: PAGE, ...(timeout && { timeout }) }))
+  for await (const item of collectionOf(kvorum, size).range({ start, limit: PAGE }))
     count += item.value.length === value.length ? 1 : 0;
   if (count !== PAGE) throw new Error(`a page has ${count} items`);
 }
@@ -120,7 +109,7 @@ async function overHttp(path: string): Promise<void> {
 interface Items {
   get(sort: string): Promise<unknown>;
   put(sort: string, value: Uint8Array): Promise<unknown>;
-  range(options: { start: string; limit: number; timeout?: number }): AsyncIterable<{ readonly value: Uint8Array }>;
+  range(options: { start: string; limit: number }): AsyncIterable<{ readonly value: Uint8Array }>;
 }
 
 function collectionOf(kvorum: Kvorum, size: number): Items {
