@@ -53,6 +53,7 @@ export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";
 export { Starter } from "./node/start/starter.js";
 export { partOfHash } from "./ordering/item-positions.js";
+export { openKinds } from "./ordering/open-entries.js";
 export { SortedSet } from "./ordering/sorted-set.js";
 export { spaces } from "./ordering/spaces.js";
 export { contains, cutBehind, restOf, spanUnder, type Span } from "./ordering/span.js";

@@ -6,6 +6,7 @@ import {
   decodeRecord,
   entriesOf,
   indexEntries,
+  openKinds,
   spaces,
   spanUnder,
   valuesToIndex,
@@ -26,7 +27,7 @@ export function compareOrder(states: Node["states"], partitions: number, image: 
   const names = new BucketNames(primitives);
   const unexplained = new Set(
     under()
-      .filter(([space]) => space !== spaces.build)
+      .filter((entry) => !isMark(entry))
       .map(textOf),
   );
   const missing: string[] = [];
@@ -58,6 +59,11 @@ function buildsIn(primitives: Primitives, marks: readonly Uint8Array[]): Build[]
     builds.get(name)?.saved(mark);
   }
   return [...builds.values()];
+}
+
+/** These belong to no record. */
+function isMark([space, kind]: Uint8Array): boolean {
+  return space === spaces.build || (space === spaces.open && kind === openKinds.swept);
 }
 
 function textOf(entry: Uint8Array): string {
