@@ -63,4 +63,17 @@ export const order: readonly Scenario[] = [
       indexes.drop("brief");
     },
   },
+  {
+    name: "power cuts leave the order whole and equal to the records",
+    finds: ["manifest-before-run-flush", "removal-dropped-early"],
+    shape: { ...shape, nodes: 1, logSizes: { orderBytes: 2_048 } },
+    play: (scene) => {
+      const shelf = new Shelf(scene, "orders");
+      shelf.write("n1", "put", ...SORTS);
+      for (let from = 0; from < 30; from += 10) {
+        shelf.write("n1", "delete", ...SORTS.slice(from, from + 10));
+        scene.restart("n1", "power");
+      }
+    },
+  },
 ];
