@@ -33,7 +33,9 @@ storageContract("the log on a member's disk", () => {
     const process = new Process(timeline, new WallClock(timeline), (error) => {
       throw error;
     });
-    return Promise.resolve(new LogDiskStorage(disk, process, { flushMs: 0.2, slowReads: false }, noWatch));
+    const storage = new LogDiskStorage(disk, process, { flushMs: 0.2, slowReads: false }, noWatch);
+    // Calls wait until the log is open, and their flush could then end in the same turn.
+    return new Promise((resolve) => storage.losses(() => resolve(storage)));
   };
   const remove = (): Promise<void> => {
     isTurning = false;
