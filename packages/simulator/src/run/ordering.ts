@@ -2,12 +2,14 @@
 import type { Rng } from "@kvorum/core";
 import type { RunConfig } from "./config.js";
 
-export function withOrdering(rng: Rng, { wrongFromStart: _, ...drawn }: RunConfig): RunConfig {
+export function withOrdering(rng: Rng, drawn: RunConfig): RunConfig {
   const nodes = rng.pick([1, 2, 3, 3, 3, 3, 4, 4, 4, 5]);
   // With all families, so few members would seldom have a quorum.
   const others = drawn.families.filter((family) => family !== "order" && rng.fork(family).chance(0.7));
+  const wrong = drawn.wrongFromStart;
   return {
     ...drawn,
+    ...(wrong && { wrongFromStart: { ...wrong, place: wrong.place % nodes } }),
     ...{ nodes, sameSeeds: false, partitions: 64, ordered: true, operations: 130, keys: 40 },
     ...{ errs: false, editors: 0, administrators: 0 },
     engine: rng.pick(["log", "image"]),
