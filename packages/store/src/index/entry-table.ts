@@ -47,7 +47,7 @@ const TWO_32 = 0x1_0000_0000;
 /** Tells by an entry's words, which begin at `at`, whether it is looked for. */
 export type IsWanted = (words: Uint32Array, at: number) => boolean;
 
-/** How many entries a table will get at most, and the upper halves of their lowest and highest hash. */
+/** How many entries a table will get at most, and bounds on the upper halves of their hashes. */
 export interface Expected {
   count: number;
   firstHigh: number;
@@ -66,7 +66,7 @@ export class EntryTable {
 
   /** With `expected`, the table has its size from the beginning. Growing step by step took half of a node's start. */
   constructor(expected?: Expected) {
-    if (expected === undefined || expected.firstHigh === expected.lastHigh) return;
+    if (expected === undefined) return;
     this.#slots = fittedSlots(expected.count);
     this.#cover(expected.firstHigh, 0, expected.lastHigh, 0);
     this.#words = new Uint32Array((this.#slots + spareSlots(this.#slots)) * ENTRY_WORDS);

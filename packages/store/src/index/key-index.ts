@@ -1,17 +1,9 @@
 /** The index in memory: the entries of each partition, and all facts with their values. Also keeps each segment's count of live records. */
 import { high32, low32 } from "../format/hash.js";
 import type { SegmentSet } from "../segment.js";
-import {
-  ENTRY_WORDS,
-  FLAG_DAMAGED,
-  isDamaged,
-  SIZE_MAX,
-  word,
-  type EntryTable,
-  type Expected,
-  type IsWanted,
-} from "./entry-table.js";
+import { ENTRY_WORDS, FLAG_DAMAGED, isDamaged, SIZE_MAX, word, type EntryTable, type IsWanted } from "./entry-table.js";
 import { PartitionIndex } from "./partition-index.js";
+import type { GroupCounts } from "./table-plan.js";
 
 /** A fact about the node. `value` is undefined when the fact is damaged. */
 export interface Fact {
@@ -36,7 +28,7 @@ export class KeyIndex {
   /** While a store is opened, tables grow in larger steps, until {@link fit}. */
   isLoading = false;
   /** While a store is opened: what the index files list, by partition. */
-  readonly expected = new Map<number, Expected>();
+  readonly expected = new Map<number, GroupCounts>();
   /** Is told the hash of each entry that is replaced, moved, removed or marked as damaged. */
   onChange: (high: number, low: number) => void = () => {};
 

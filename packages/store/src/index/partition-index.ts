@@ -3,7 +3,8 @@
  * are evenly spread, and those of an ordered key's items share their first 16 bits. So a table that has become slow is
  * split, until each part is even or small (I401). A partition of plain keys usually has one table.
  */
-import { ENTRY_WORDS, EntryTable, type Expected } from "./entry-table.js";
+import { ENTRY_WORDS, EntryTable } from "./entry-table.js";
+import { planTables, type GroupCounts } from "./table-plan.js";
 
 /** A scan copies about so many entries at a time. */
 const SLOTS_AT_ONCE = 2_048;
@@ -11,10 +12,12 @@ const SLOTS_AT_ONCE = 2_048;
 export class PartitionIndex {
   readonly #tables: EntryTable[];
   /** For each table, the upper half of the lowest hash that belongs to it. */
-  readonly #firstHighs = [0];
+  readonly #firstHighs: number[];
 
-  constructor(expected?: Expected) {
-    this.#tables = [new EntryTable(expected)];
+  constructor(expected?: GroupCounts) {
+    const [first, ...others] = expected === undefined ? [] : planTables(expected);
+    this.#tables = [first, ...others].map((each) => new EntryTable(each));
+    this.#firstHighs = [0, ...others.map(({ firstHigh }) => firstHigh)];
   }
 
   /** In the order of their hashes. Valid until the next change. */

@@ -10,13 +10,10 @@ export function expectEntries({ expected }: KeyIndex, { words, length }: EntryLi
   for (let at = 0; at < length * LISTED_WORDS; at += LISTED_WORDS) {
     const partitionAndKind = words[at + listed.partitionAndKind] as number;
     if ((partitionAndKind & 0xffff) !== kinds.put) continue;
-    const high = words[at + listed.hashHigh] as number;
-    let known = expected.get(partitionAndKind >>> 16);
-    if (known === undefined)
-      expected.set(partitionAndKind >>> 16, (known = { count: 0, firstHigh: high, lastHigh: high }));
-    known.count++;
-    if (high < known.firstHigh) known.firstHigh = high;
-    if (high > known.lastHigh) known.lastHigh = high;
+    const group = (words[at + listed.hashHigh] as number) >>> 16;
+    let counts = expected.get(partitionAndKind >>> 16);
+    if (counts === undefined) expected.set(partitionAndKind >>> 16, (counts = new Map()));
+    counts.set(group, (counts.get(group) ?? 0) + 1);
   }
 }
 

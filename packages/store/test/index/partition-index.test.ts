@@ -128,3 +128,22 @@ describe("the index of a partition with the items of ordered keys (I401)", () =>
     }
   });
 });
+
+it("a start gives each large collection its own table at once, and finds every key", () => {
+  const rng = new Rng(1);
+  const counts = new Map([
+    [7, 300],
+    [1, 2],
+    [3, 1],
+    [200, 3],
+    [8, 150],
+    [90, 1],
+  ]);
+  const index = new PartitionIndex(counts);
+  const keys = [...counts].flatMap(([group, length]) =>
+    Array.from({ length }, () => ({ high: group * 0x1_0000 + rng.below(0x1_0000), low: rng.u32(), fingerprint: 0 })),
+  );
+  for (const each of keys) index.insert(entryOf(each, 0), 0, true);
+  expect(index.tables.map((table) => table.count)).toEqual([3, 300, 150, 4]);
+  expect(keys.filter(({ high, low }) => index.tableOf(high).find(high, low) < 0)).toEqual([]);
+});
