@@ -42,6 +42,7 @@ const directedOnly: readonly InjectedBug[] = [
   "stream-repeats-not-skipped",
   "range-takes-copy-for-vote",
   "unchosen-tombstone-unlisted",
+  "pages-merged-past-shortest",
   "range-while-filled",
   "partition-not-covered",
   "votes-before-refill",
