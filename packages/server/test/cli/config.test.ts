@@ -94,6 +94,7 @@ describe("the configuration of a node", () => {
       "value-bytes-max": "70",
       "siblings-max": "80",
       "siblings-bytes-max": "90KiB",
+      memory: "512mb",
       "order-cache-bytes": "64MiB",
       "no-hints": "true",
       "no-read-repair": "true",

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * The order through kills, power cuts and full disks (I556). Each batch also stores its number as a fact, so the fact says
  * which entries the order must have.
@@ -54,6 +55,8 @@ class History {
       const lasting = [...states[0]!].filter(
         (entry) => entry >= from && entry < to && states.every((state) => state.has(entry)),
       );
+      // The process that emptied it may have ended before any read.
+      if (from === "e" && found.length === 0 && lasting.length > 0) throw new Error("the order is lost without damage");
       if (!lasting.every((entry) => found.includes(entry))) throw new Error("an entry is missing");
       if (!found.every((entry) => states.some((state) => state.has(entry)))) throw new Error("an entry is too many");
     });
