@@ -19,7 +19,7 @@ import type { BuildWindow, EntryWriter } from "./entry-writer.js";
 export interface BuilderOptions {
   readonly environment: Environment;
   readonly storage: Storage;
-  readonly replica: Pick<Replica, "damagedRecords" | "decode" | "reporting" | "writer">;
+  readonly replica: Pick<Replica, "decode" | "reporting" | "writer">;
   readonly stats: Pick<PartitionStats, "mayHave">;
   readonly tags: BucketTags;
   readonly builds: Builds;
@@ -133,8 +133,7 @@ export class Builder {
       repeat((again) => {
         if (!isWanted || window.last === last || this.#isStopped) return done({ damaged: 0 });
         const partition = ++window.last;
-        // The counts leave damaged records out.
-        if (only !== undefined && replica.damagedRecords === 0 && !stats.mayHave(partition, only)) return again();
+        if (only !== undefined && !stats.mayHave(partition, only)) return again();
         const end = replica.reporting(partition, (damage: Scanned) => {
           damage.hashes?.forEach((hash, at) => onDamage(hash, damage.tags?.[at]));
           again();

@@ -85,7 +85,7 @@ export class KeyCount {
         const read = (hash: bigint, done: () => void): void =>
           replica.scan(partition, hash, hash, (record) => this.#take(record, found), done);
         inSeries([...unnamed], read, () => {
-          stats.endStep(partition, found, next);
+          stats.endStep(partition, found, next, damage.damaged > 0);
           goOn();
         });
       },

@@ -47,6 +47,8 @@ const OWN_REGISTERS = [countedAs(SYSTEM_BUCKET, "consistent"), countedAs(SYSTEM_
 class Tally extends Counts {
   /** The number of items that are no tombstones, by the first 16 bits of their hashes. */
   readonly items = new Map<number, number>();
+  /** Damaged records are in no number, and may be of any bucket. */
+  hasDamage = false;
 
   count(key: CountedKey | undefined, by: number): void {
     if (key === undefined) return;
@@ -95,7 +97,7 @@ export class PartitionStats {
   /** False if the partition is known to contain no record of these buckets. */
   mayHave(partition: number, buckets: ReadonlySet<string>): boolean {
     const tally = this.#counting.has(partition) ? undefined : this.#tallies.get(partition);
-    if (tally === undefined) return true;
+    if (tally === undefined || tally.hasDamage) return true;
     for (const bucket of buckets) if (tally.buckets.has(bucket)) return true;
     return false;
   }
@@ -108,9 +110,10 @@ export class PartitionStats {
   }
 
   /** `next`: the hash at which the next step begins; undefined ends the count. */
-  endStep(partition: number, found: readonly CountedKey[], next: bigint | undefined): void {
+  endStep(partition: number, found: readonly CountedKey[], next: bigint | undefined, hasDamage = false): void {
     const counting = this.#counting.get(partition) as Counting;
     const { tally, changed } = counting;
+    tally.hasDamage ||= hasDamage;
     for (const key of found) if (changed.size === 0 || !changed.has(key.hash)) tally.count(key, 1);
     for (const [hash, key] of changed) if (next === undefined || hash < next) tally.count(key, 1);
     if (next !== undefined) {

@@ -88,6 +88,21 @@ test.each([false, true])("I414: an owner with a damaged record does not answer f
   expect(sorts(shelf, "n3", { key: "k" })).toEqual(["1"]);
 });
 
+test("I414: a partition whose only record is damaged does not seem empty after a start", () => {
+  const shelf = new Shelf("ordered", { members: 1 });
+  shelf.write("n1", "k", "1", "v");
+  const { id, hash, partition } = shelf.keyOf("k", "1");
+  shelf.cluster.kill("n1");
+  const { storage } = shelf.cluster.member("n1");
+  storage.damage({ key: id, hash, partition });
+  // The log's index knows of the damage, and so does not show the record.
+  storage.scanIndex = (each, _from, _to, _visit, done) =>
+    done(each === partition ? { damaged: 1, hashes: [hash] } : { damaged: 0 });
+  shelf.cluster.restart("n1");
+  shelf.cluster.timeline.run(500);
+  expect(shelf.page("n1", { key: "k" }).ok).toBe(false);
+});
+
 test("I416: a write that a full disk has refused leaves the item in the index", () => {
   const shelf = new Shelf("ordered", { members: 1 });
   shelf.indexes = [BY_PARTS];
