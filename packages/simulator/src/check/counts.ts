@@ -13,16 +13,24 @@ import type { Bench, Checker } from "./checker.js";
 
 /** A member may still be counting. */
 const COUNT_MS = 5_000;
+/** A start forgets which damaged records were replaced. Their old entries count until the scrub has ended its round. */
+const SCRUB_MS = 60_000;
 const LOOK_MS = 250;
 /** An expiry may be counted this much later. */
 const LATE_MS = 2_000;
 
 export function counts(bench: Bench): Checker {
   const { world } = bench;
+  const [damaged, restarted] = [new Set<string>(), new Set<string>()];
   return {
+    event: (event) => {
+      if (event.kind === "fault" && event.fault === "damage") damaged.add(event.node);
+      if (event.kind === "up" && damaged.has(event.node)) restarted.add(event.node);
+    },
     end: () => {
       for (const name of world.standing) {
-        if (!world.until(() => problemOf(bench, name) === undefined, COUNT_MS, LOOK_MS))
+        const limitMs = restarted.has(name) ? SCRUB_MS : COUNT_MS;
+        if (!world.until(() => problemOf(bench, name) === undefined, limitMs, LOOK_MS))
           bench.report("counts-equal-the-records", `${name} ${problemOf(bench, name)}`);
       }
     },
