@@ -7,6 +7,7 @@ import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../src/version
 import { merge } from "../../src/versions/merge.js";
 import { isEarlierOfClient } from "../../src/versions/operation.js";
 import { encodePast } from "../../src/versions/past-operation.js";
+import { reapableFromMs } from "../../src/versions/reapable.js";
 import { operationsGone } from "../../src/versions/retries.js";
 import { PlainState } from "../../src/versions/plain/plain-state.js";
 import { VersionVector } from "../../src/versions/version-vector.js";
@@ -73,6 +74,16 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
     }
     return { replicas, states: [...states, ...replicas.map(({ state }) => state)] };
   };
+
+  it("knows from when a state may be reaped", () => {
+    fc.assert(
+      fc.property(histories, (history) => {
+        const states = played(history).states.filter((state) => toReplace(state) !== undefined);
+        expect(states.map((state) => toReplace(state)?.reapableFromMs)).toEqual(states.map(reapableFromMs));
+      }),
+      runs,
+    );
+  });
 
   it("accepts a state as a replacement only if merging gives exactly that state", () => {
     let taken = 0;

@@ -5,9 +5,13 @@ import { decodeRegister, isRegisterBody, reapableAtMs } from "../../consensus/re
 import { dueEntry, lanes, reapDelayMs, traits } from "../../ordering/due-entries.js";
 import { conflictAt, isConflict, openEntry, openKinds } from "../../ordering/open-entries.js";
 import { newestStamp } from "../../versions/key-state.js";
+import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
+
+/** Deletes and writes with a TTL take the fast path too, which decodes no state. */
+const plain = /* @__PURE__ */ new PlainState();
 
 export function addPendingEntries(states: States, key: KeyId, body: Uint8Array, entries: Uint8Array[]): void {
   const outline = states.outline(body);
@@ -25,11 +29,11 @@ export function addPendingEntries(states: States, key: KeyId, body: Uint8Array, 
 }
 
 function addOfVersions(states: States, key: KeyId, body: Uint8Array, entries: Uint8Array[]): void {
-  const state = states.decode(body);
+  const state = plain.readToReplace(body) ? undefined : states.decode(body);
+  const reapMs = state === undefined ? plain.reapableFromMs : reapableFromMs(state);
+  const sinceMs = stampMs(state === undefined ? plain.stamp : newestStamp(state));
   const summary = states.summary(key.id, body, state);
   const { versions, expiries } = summary;
-  const reapMs = reapableFromMs(state);
-  const sinceMs = stampMs(newestStamp(state));
   let before = traitsAt(summary, 0);
   if (versions.length > 1) entries.push(openEntry(openKinds.conflict, key, before, versions));
   let lane: number = lanes.kept;

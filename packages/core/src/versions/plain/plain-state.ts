@@ -105,6 +105,13 @@ export class PlainState {
     return !this.isDeleted && this.expiresAtMs === Infinity;
   }
 
+  /** As reapable.ts computes it. */
+  get reapableFromMs(): number {
+    const expiredMs = this.isDeleted ? 0 : this.expiresAtMs + limits.clockSkewMaxMs;
+    const ownMs = this.#operationAt === 0 ? 0 : stampMs(this.stamp) + limits.operationMemoryMs;
+    return Math.max(expiredMs, ownMs, this.hasPast ? stampMs(this.#replacedStamp) + limits.operationMemoryMs : 0);
+  }
+
   /** Represents a key that does not exist. */
   clear(): void {
     this.#vector.size = 0;
