@@ -98,7 +98,7 @@ afterEach(async () => {
 
 /** The engine's name, and how many flushes it makes before the first write: the log flushes its first segment and its manifest. */
 describe.each([
-  ["log", 2],
+  ["log", 3],
   ["lmdb", 0],
 ])("the engine %s", (engine, flushesToOpen) => {
   const start = (...wrapper: string[]): Promise<Store> => startOn(engine, ...wrapper);

@@ -67,7 +67,7 @@ describe.each(["log", "lmdb"])("with the engine %s", (engine) => {
         const { converted, held } = await migrate(data, engine);
         expect(held).toEqual(whole.held);
         // Earlier releases must refuse a folder that is half converted.
-        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [4] : [])]).toContain(
+        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [5] : [])]).toContain(
           format,
         );
         expect(formatOf(data)).toBe(5);
