@@ -108,6 +108,11 @@ export class LogWriter {
     this.#schedule();
   }
 
+  /** Gives all further batches a higher number than this. */
+  numberAbove(sequence: number): void {
+    this.#batches.goBackTo({ ...this.counts, sequence: Math.max(sequence, this.counts.sequence) });
+  }
+
   /** Calls `done` once every batch has settled. */
   whenIdle(done: () => void): void {
     assert(this.#onIdle === undefined, "one waits for the end of the log");

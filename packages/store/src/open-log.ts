@@ -84,6 +84,7 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
     (yield* mend(options, state, files, log.writer)) ??
     (yield* log.order.open(state.segments.all, state.losses.records));
   if (error !== undefined) return error;
+  log.writer.numberAbove(log.order.sequence);
   log.compactor.start(log.writer);
   return log.storage;
 }

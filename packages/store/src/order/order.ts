@@ -87,6 +87,8 @@ export class Order {
     const found = yield* this.#files.load();
     yield* this.#files.clean();
     const { watermark } = this.#files;
+    // Without what recovery has written again: the replay decides about that.
+    this.#memtable = new Memtable();
     const log = { hash64, segments, sequence: logEnd().sequence };
     if (hasLosses || !watermark || !(yield* replay(log, watermark, (changes) => this.#memtable.apply(changes)))) {
       if (found !== "absent") this.losses++;
@@ -100,6 +102,11 @@ export class Order {
     }
     this.#isOpen = true;
     return undefined;
+  }
+
+  /** The number of the last batch that the runs contain. The log forgets it if a merge deletes that batch. */
+  get sequence(): number {
+    return this.#files.watermark?.sequence ?? 0;
   }
 
   /** Returns the function that undoes the changes. */

@@ -1,4 +1,4 @@
-/** Reads the changes of the order from the log behind the watermark. Applying a batch a second time changes nothing. */
+/** Reads the changes of the order from the log behind the watermark. */
 import type { EntryChanges } from "@kvorum/core";
 import { decodeEntryChanges } from "../format/entry-changes.js";
 import type { Hash64 } from "../format/hash.js";
@@ -37,7 +37,8 @@ export function* replay(log: ReplayedLog, watermark: Watermark, apply: (changes:
       if (head === undefined || head.sequence > sequence + 1) return false;
       sequence = Math.max(sequence, head.sequence);
       const length = recordBytes(head.keyLength, head.valueLength);
-      if (head.kind === kinds.entries) {
+      // Recovery writes the last batches again. Those from before the order was emptied must not come back (I557).
+      if (head.kind === kinds.entries && head.sequence > watermark.sequence) {
         if (!window.has(offset, length)) yield* window.moveTo(offset, length);
         const value = valueOf(hash64, window.bytes, window.view, offset - window.from, head);
         if (value === undefined) return false;

@@ -80,6 +80,17 @@ test("I557: runs that are ahead of the log, or behind a damaged part of it, are 
   expect(found).toEqual([["e1", "e2", "e3"], [], []]);
 });
 
+test("I557: a kill after the order was emptied does not bring its last batch back", async () => {
+  const disk = await filled(1_500);
+  const storage = await opened(disk, SIZES);
+  await change(storage, "added", ["e: all is built"]);
+  await new Promise((done) => setImmediate(() => setImmediate(done)));
+  for (const name of disk.names) if (name.endsWith(".run")) disk.bytes(name)!.fill(0);
+  expect(await range(storage, "e", "f")).toBeUndefined();
+  while (disk.names.some((name) => name.endsWith(".run"))) await new Promise((done) => setImmediate(done));
+  expect(await range(await opened(disk.killed(options), SIZES), "e", "f")).toEqual([]);
+});
+
 test("I559: a start and a page read a few blocks, with few runs and bounded memory", async () => {
   const sizes = { ...SIZES, orderBytes: 256 * 1024 };
   const disk = await filled(200_000, sizes);
