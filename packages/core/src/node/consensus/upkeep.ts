@@ -98,7 +98,7 @@ export class Upkeep {
     this.#loaded = undefined;
   }
 
-  /** Among the live owners; -1 if this node is none. */
+  /** Among the live owners; -1 if this node is not an owner. */
   #placeIn(partition: number): number {
     const { environment, membership, placements } = this.#options;
     const { all } = placements.of(partition);

@@ -1,6 +1,6 @@
 /**
- * Gives stored records the entries that they lack: after an upgrade, a restore or damage, and for a new index. It goes by
- * hash, which no merge of the log changes, and stores its progress in the batch of the entries (I558).
+ * Gives stored records the entries that they lack: after an upgrade, a restore or damage, and for a new index. It reads them in the
+ * order of their hashes, which no merge of the log changes, and stores its progress in the batch of the entries (I558).
  */
 import { equalBytes } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
