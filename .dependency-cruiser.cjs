@@ -12,6 +12,7 @@ const nodeOrder = [
   "membership/",
   "access/",
   "replica/",
+  "receipts/",
   "order/",
   "due/",
   "consensus/",
@@ -85,7 +86,14 @@ module.exports = {
       comment: "its rules are pure, so that a model can check them without a node",
       severity: "error",
       from: { path: "^packages/core/src/consensus/" },
-      to: { pathNot: "^packages/core/src/(consensus|merging|versions|base)/" },
+      to: { pathNot: "^packages/core/src/((consensus|merging|versions|base)/|receipts/earlier-attempt\\.ts$)" },
+    },
+    {
+      name: "receipts-import-only-ports-wire-and-base",
+      comment: "the journal knows neither dots nor ballots",
+      severity: "error",
+      from: { path: "^packages/core/src/receipts/" },
+      to: { pathNot: "^packages/core/src/(receipts|ports|wire|base)/" },
     },
     {
       name: "deciding-imports-only-merging-and-base",

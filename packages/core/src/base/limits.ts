@@ -176,6 +176,8 @@ export const limits = /* @__PURE__ */ (() =>
     operationMemoryMs: 10 * 60_000,
     /** A register keeps a receipt for `operationMemoryMs`, and as much longer as two clocks may differ. */
     receiptLifeMs: 11 * 60_000 + 1_000,
+    /** The journal of receipts on disk: two thirds for available keys, and a sixth each for registers and their long answers. */
+    journalBytesMax: 384 * 1024 * 1024,
     /** How many receipts a register's state has at most, of about 23 bytes each. As many again may be of refused retries. */
     receiptsMax: 256,
     /** The size up to which a patch's new value is among these results, so that a retry gets it even after later writes. */
@@ -201,8 +203,6 @@ export const limits = /* @__PURE__ */ (() =>
     streamRememberedChangesMax: 32 * 1024,
     /** How many versions a condition may list. */
     conditionVersionsMax: 64,
-    /** How many of the replaced writes that it remembers for retries, the newest, a member passes on with a partition. */
-    operationsTransferredMax: 16 * 1024,
     /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
     patchRoundBytesMax: 256 * 1024,
@@ -215,8 +215,6 @@ export const limits = /* @__PURE__ */ (() =>
     workerIdleMs: 60_000,
     /** After an owner has failed to show its state, patches do not ask all owners for this long. */
     receiptsPauseMs: 2_000,
-    /** For how long after its start a node assumes that it has missed earlier writes of every key (operation-memory.ts). */
-    operationMemoryFreshMs: 2_000,
 
     /**
      * The error of a wall clock beyond which its member does not stamp writes. Stamps further ahead than this come from a

@@ -51,8 +51,8 @@ const TABLE = {
   hintWaitsBytesMax: { share: "writes", at: [1, 4, 8, 16, 16] },
   /** Changes on their way to one shard of a stream. Further ones wait in their outboxes. */
   streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
-  /** Replaced writes, idempotency keys, receipts that registers have dropped, and results too long for a receipt. */
-  operationsBytesMax: { share: "retries", at: [2.5, 20, 40, 40, 40] },
+  /** The journal's index and cache, idempotency keys, receipts that registers have dropped, and results too long for a receipt. */
+  journalMemoryBytes: { share: "retries", at: [2.5, 20, 40, 40, 40] },
   idempotencyBytesMax: { share: "retries", at: [1, 4, 16, 16, 16] },
   archivedReceiptBytesMax: { share: "retries", at: [1, 4, 4, 4, 4] },
   longResultBytesMax: { share: "retries", at: [1, 8, 32, 32, 32] },

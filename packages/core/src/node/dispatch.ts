@@ -38,6 +38,9 @@ import type { HashLists } from "./lists/by-hash/hash-lists.js";
 import type { RangeService } from "./ranges/range-service.js";
 import type { Rebalancing } from "./rebalancing/rebalancing.js";
 import type { TransferService } from "./rebalancing/transfer-service.js";
+import type { JournalCopies } from "./receipts/journal-copies.js";
+import type { ReceiptService } from "./receipts/receipt-service.js";
+import { answerRecall } from "./receipts/release-0.2/recall.js";
 import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
@@ -66,6 +69,8 @@ export interface DispatcherOptions {
   readonly assignments: AssignmentTable;
   readonly fence: Fence;
   readonly replicaService: ReplicaService;
+  readonly receiptService: ReceiptService;
+  readonly journalCopies: JournalCopies;
   readonly sharedService: SharedService;
   readonly hashLists: HashLists;
   readonly rangeService: RangeService;
@@ -141,11 +146,17 @@ export class Dispatcher {
       case "conflicts":
       case "store-hint":
       case "peek":
-      case "recall":
       case "settle": {
         const noting = notes.answering(link.hello.name, answer, "id" in message ? message.id : undefined);
         return this.#options.replicaService.handle(message, fencingStrays(buckets, message, noting), link.hello.name);
       }
+      case "find-receipts":
+        return this.#options.receiptService.find(message, answer);
+      case "recall":
+        return answerRecall(this.#options.receiptService, message, answer);
+      case "pull-excerpt":
+      case "store-excerpt":
+        return this.#options.journalCopies.handle(message, answer);
       case "digests":
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));

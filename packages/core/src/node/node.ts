@@ -123,6 +123,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     keyCount.start(identity.partitions);
     this.#parts.entryCount.start();
     overwritten.start();
+    this.#parts.journal.start();
     this.#parts.buckets.start();
     this.#parts.bucketSweeper.start();
     this.#admin.bucketAdmin.start();
@@ -420,11 +421,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   /** The bytes that the core holds of each share of memory, and in hash trees. */
   memoryUse(): Record<"reads" | "writes" | "retries" | "watches" | "hashTrees", number> {
     const { heldPages, repairWaits, storage, hints, streams, replica, registers, trees } = this.#parts;
-    const { operations, recent } = replica;
+    const { recent } = replica;
     return {
       reads: heldPages.bytes + repairWaits.bytes,
       writes: this.#intake.writeBytes + storage.pendingBytes + hints.waits.bytes + streams.memoryBytes,
-      retries: operations.memoryBytes + recent.memoryBytes + registers.retryBytes + this.#coordinator.retryBytes,
+      retries:
+        this.#parts.journal.memoryBytes + recent.memoryBytes + registers.retryBytes + this.#coordinator.retryBytes,
       watches: this.#watch.memoryBytes(),
       hashTrees: trees.forest.memoryBytes,
     };

@@ -17,9 +17,6 @@ export interface PastOperation {
   readonly stamp: Stamp;
 }
 
-/** The most bytes of one encoded operation: id, check, stamp, instance, boot, birth, chain, n. */
-export const PAST_BYTES_MAX = OPERATION_ID_BYTES + 8 + 8 + 6 + 7 + 7 + 3 + 7;
-
 /** A buffer for each call would take longer than the encoding. */
 const writer = /* @__PURE__ */ new Writer(noText);
 
@@ -59,25 +56,12 @@ export function isPast(bytes: Uint8Array): boolean {
   }
 }
 
-/** The end of the operation that starts at `at`, in bytes written by {@link encodePast}. */
-export function endOfPast(bytes: Uint8Array, at: number): number {
-  // Layout: id, check, stamp, instance; then boot, birth, chain and n.
-  return endOfNumbers(bytes, endOfNumbers(bytes, at + OPERATION_ID_BYTES + 8, 1) + 6, 4);
-}
-
-function endOfNumbers(bytes: Uint8Array, from: number, count: number): number {
-  let at = from;
-  for (let left = count; left > 0; at++) if ((bytes[at] as number) < 0x80) left--;
-  return at;
-}
-
 function decodeOne(reader: Reader): PastOperation {
   const operation = { id: reader.raw(OPERATION_ID_BYTES), check: reader.u64() };
   const stamp = readStamp(reader);
   const instance = reader.u48();
   const actor = { instance, boot: reader.uvarint(), birth: reader.uvarint(), chain: reader.uvarint() };
   const n = reader.uvarint();
-  // Larger numbers would not fit into PAST_BYTES_MAX, for which the memory of operations has room.
   const isInRange = actor.boot <= COUNTER_MAX && actor.birth <= COUNTER_MAX && n > 0 && n <= COUNTER_MAX;
   if (!isInRange || actor.chain >= sharedLimits.chainsMax)
     throw new MalformedError("a past operation with an invalid dot");

@@ -1,15 +1,12 @@
 /**
- * Recognises retried writes: finds the dot of the first attempt, and treats two dots of one write as one version
- * wherever they meet (I13, known disaster 6).
+ * The receipts in the states of available keys. Two dots of one write are one version wherever they meet (I13, known disaster 6).
  *
  * Each version carries its own operation and those of the versions that it replaced, so they are on the disk of every
- * replica that has the state. Replicas also remember earlier operations for a while, in memory (operation-memory.ts).
+ * replica that has the state. Earlier ones are in the journal (receipts/).
  */
-import { equalBytes } from "../base/bytes.js";
 import type { Stamp } from "../base/hlc.js";
 import { stampMs } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
-import type { Dot } from "./actor.js";
 import { compareDots } from "./actor.js";
 import { holdsDot, type KeyState } from "./key-state.js";
 import { compareOperations, isCounting } from "./operation.js";
@@ -32,32 +29,6 @@ const PASSED_ON_MAX = 256;
  */
 const STEPS_MAX = 2_000_000;
 
-/** The result of looking up an operation. `mismatch`: its id was used for another write. */
-export type KnownOperation =
-  | { readonly kind: "same"; readonly dot: Dot; readonly stamp: Stamp }
-  | { readonly kind: "mismatch" };
-
-/**
- * Finds the dot of an operation among `uses`, the smallest if there are several. If the id was used for another write,
- * this is reported only if that write is not older than `mismatchSinceMs` (milliseconds since the epoch).
- */
-export function findOperation(
-  uses: Iterable<PastOperation>,
-  wanted: Operation,
-  mismatchSinceMs: number,
-): KnownOperation | undefined {
-  let found: KnownOperation | undefined;
-  for (const { operation, dot, stamp } of uses) {
-    if (!equalBytes(operation.id, wanted.id)) continue;
-    if (compareOperations(operation, wanted) === 0) {
-      if (found?.kind !== "same" || compareDots(dot, found.dot) < 0) found = { kind: "same", dot, stamp };
-    } else if (found === undefined && stampMs(stamp) >= mismatchSinceMs) {
-      found = { kind: "mismatch" };
-    }
-  }
-  return found;
-}
-
 /** The operations of a state's versions, and of the versions that these replaced. */
 export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly PastOperation[] {
   const operations: PastOperation[] = [];
@@ -74,7 +45,7 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
  * itself, except operations too old to be retried, and never more than the newest {@link PASSED_ON_MAX}.
  *
  * `all`: passes on all. A fallback does that, because the owners, which would remember them, have not seen its versions
- * yet; and a node that has forgotten them by a restart. Other members may hold duplicates of any of these writes.
+ * yet. Other members may hold duplicates of any of these writes.
  */
 export function operationsReplaced(replaced: readonly Sibling[], stamp: Stamp, all: boolean): readonly PastOperation[] {
   const own: PastOperation[] = [];
@@ -102,20 +73,27 @@ export function operationsMissing(
   return missing.filter(({ dot }, at) => missing.findIndex((other) => compareDots(other.dot, dot) === 0) === at);
 }
 
-/** The operations of the versions in `state` that `merged`, a later state, no longer has. */
-export function operationsGone(state: KeyState, merged: KeyState): readonly PastOperation[] {
-  if (state.siblings === merged.siblings) return NONE;
-  const gone: PastOperation[] = [];
-  for (const { operation, dot, stamp } of state.siblings) {
-    if (operation !== undefined && !holdsDot(merged.siblings, dot)) gone.push({ operation, dot, stamp });
-  }
-  return gone;
-}
-
-/** Those of `operations` of which `state` has no trace. */
-export function operationsUnnamed(operations: readonly PastOperation[], state: KeyState): readonly PastOperation[] {
-  const named = operations.length === 0 ? NONE : operationsOf(state);
-  return operations.filter(({ dot }) => !named.some((other) => compareDots(other.dot, dot) === 0));
+/** The operations that `states` name and `merged`, a later state, does not, each once. */
+export function operationsLeaving(states: readonly KeyState[], merged: KeyState): readonly PastOperation[] {
+  const gone = states.flatMap(({ siblings }) => siblings.filter(({ dot }) => !holdsDot(merged.siblings, dot)));
+  const leaving = operationsOf({ siblings: gone });
+  if (leaving.length === 0) return NONE;
+  // A round of patches names hundreds, which must not all be compared with each other.
+  const byCounter = new Map<number, PastOperation[]>();
+  const isNew = (past: PastOperation): boolean => {
+    const known = byCounter.get(past.dot.n) ?? [];
+    if (
+      known.some(
+        ({ dot, operation }) => compareDots(dot, past.dot) === 0 && compareOperations(operation, past.operation) === 0,
+      )
+    )
+      return false;
+    if (known.length < PASSED_ON_MAX) known.push(past);
+    byCounter.set(past.dot.n, known);
+    return true;
+  };
+  operationsOf(merged).forEach(isNew);
+  return leaving.filter(isNew);
 }
 
 /**

@@ -12,9 +12,9 @@ import { boundContextVector } from "./context.js";
 import { newestStamp } from "./key-state.js";
 import type { ConflictMode, KeyState } from "./key-state.js";
 import { normalize } from "./merge.js";
-import type { Operation } from "./operation.js";
+import { compareOperations, type Operation } from "./operation.js";
 import { encodePast, type PastOperation } from "./past-operation.js";
-import { findOperation, operationsOf, operationsReplaced } from "./retries.js";
+import { operationsOf, operationsReplaced } from "./retries.js";
 import { boundVector } from "./retire.js";
 import { compareSiblings, valueStamp } from "./sibling.js";
 import type { Extension, Origin, Sibling } from "./sibling.js";
@@ -45,8 +45,6 @@ export interface WriteRequest extends Extension {
   readonly value: Uint8Array;
   readonly origin: Origin;
   readonly operation?: Operation | undefined;
-  /** The coordinator has restarted, and may not remember the operations that the state names. */
-  readonly hasForgotten?: boolean;
   /** Operations of versions that the context covers, and that the coordinator's state never contained. */
   readonly missing?: readonly PastOperation[];
   readonly isCurrentInstance?: (instance: number) => boolean;
@@ -88,7 +86,7 @@ export function lifetimeAfterMerge(
 }
 
 /**
- * Applies a client's write to the coordinator's state. The caller must first look the operation up (`findOperation`)
+ * Applies a client's write to the coordinator's state. The caller must first look the operation up (`earlierAttempt`)
  * and, if it finds a dot, use that instead. Writing the operation a second time would create a duplicate, which
  * disappears together with the first attempt when that is replaced.
  */
@@ -118,8 +116,7 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   const boundedClock = clock.maskedBy(bounded.vector);
   const held = state.siblings.filter((sibling) => seen.covers(sibling.dot));
   const { missing = [] } = request;
-  const namesAll = request.origin.fallback || request.hasForgotten === true;
-  const replaced = [...missing, ...operationsReplaced(held, request.stamp, namesAll)];
+  const replaced = [...missing, ...operationsReplaced(held, request.stamp, request.origin.fallback)];
   const written = siblingOf(request, dot, boundedClock, replaced);
   const siblings = [...kept, written].sort(compareSiblings);
   return {
@@ -134,8 +131,10 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   };
 }
 
-function isKnown(state: KeyState, operation: Operation): boolean {
-  return findOperation(operationsOf(state), operation, Infinity)?.kind === "same";
+function isKnown(state: KeyState, wanted: Operation): boolean {
+  return operationsOf(state).some(
+    ({ operation, dot }) => compareOperations(operation, wanted) === 0 && state.vector.covers(dot),
+  );
 }
 
 /** Whether no version that this node knows of the key claims to be of this lifetime. */

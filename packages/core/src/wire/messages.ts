@@ -15,6 +15,7 @@ import { outbidMessages } from "./outbid-messages.js";
 import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
+import { receiptMessages } from "./receipt-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
@@ -55,6 +56,7 @@ const topics = {
   ...putMessages,
   ...rangeMessages,
   ...reapMessages,
+  ...receiptMessages,
   ...registerMessages,
   ...replicaMessages,
   ...reportMessages,

@@ -20,7 +20,7 @@ export interface Indexed {
   readonly more: boolean;
   /** The number of keys in the whole partition, as far as they have been counted. */
   readonly total: number;
-  /** With the last page: the replaced writes that the sender remembers, each with its key's hash (I13). */
+  /** With the last page of a member of 0.2: the replaced writes that it remembers, each with its key's hash (I13). */
   readonly remembered: readonly { readonly hash: bigint; readonly past: Uint8Array }[];
 }
 

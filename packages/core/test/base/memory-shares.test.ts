@@ -2,7 +2,6 @@
 import { expect, test } from "vitest";
 import { MemoryBudget } from "../../src/base/memory-budget.js";
 import { ampleMemory, planMemory } from "../../src/base/memory-shares.js";
-import { operationSlotsIn } from "../../src/versions/operation-memory.js";
 
 const MIB = 1024 * 1024;
 
@@ -26,7 +25,6 @@ test("I580: 2 GiB give the limits of 0.2.0, and 1 GiB its memory of retries", ()
   for (const [name, mib] of Object.entries(released)) expect(ampleMemory[name], name).toBeGreaterThanOrEqual(mib * MIB);
   const { limits, shares } = planMemory(1024 * MIB);
   expect(shares.retries).toBe(planMemory(2048 * MIB).shares.retries);
-  expect(operationSlotsIn(limits.operationsBytesMax)).toBe(512 * 1024);
 });
 
 test("a limit with a flag of its own replaces its share, and no other", () => {

@@ -8,7 +8,6 @@ import { merge } from "../../src/versions/merge.js";
 import { isEarlierOfClient } from "../../src/versions/operation.js";
 import { encodePast } from "../../src/versions/past-operation.js";
 import { reapableFromMs } from "../../src/versions/reapable.js";
-import { operationsGone } from "../../src/versions/retries.js";
 import { PlainState } from "../../src/versions/plain/plain-state.js";
 import { VersionVector } from "../../src/versions/version-vector.js";
 import { lifetimeAfterMerge, stampFloor, write } from "../../src/versions/write.js";
@@ -97,7 +96,9 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
             taken++;
             const merged = merge(held, arrived, mode);
             expect(canon(merged)).toBe(canon(arrived));
-            const gone = operationsGone(held, merged);
+            const gone = held.siblings.flatMap(({ operation, dot, stamp }) =>
+              operation ? [{ operation, dot, stamp }] : [],
+            );
             const past = mine.past(new Writer(testPrimitives.text));
             expect(past ?? new Uint8Array()).toEqual(encodePast(gone));
             for (const { instance, boot, birth } of arrived.vector.lifetimes) {

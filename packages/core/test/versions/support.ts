@@ -1,18 +1,18 @@
 /** Writers, names and generators shared by the tests of versions/. */
 import * as fc from "fast-check";
 import { Reader, Writer } from "../../src/base/bytes.js";
-import type { Stamp } from "../../src/base/hlc.js";
+import { stampMs, type Stamp } from "../../src/base/hlc.js";
+import { earlierAttempt } from "../../src/receipts/earlier-attempt.js";
 import type { Dot, Lifetime } from "../../src/versions/actor.js";
-import { formatDot } from "../../src/versions/actor.js";
+import { compareDots, formatDot } from "../../src/versions/actor.js";
 import type { CausalContext } from "../../src/versions/context.js";
 import { EMPTY_CONTEXT, contextOf } from "../../src/versions/context.js";
 import { EMPTY_STATE, valued } from "../../src/versions/key-state.js";
 import type { ConflictMode, KeyState } from "../../src/versions/key-state.js";
 import { merge, normalize } from "../../src/versions/merge.js";
 import type { Operation } from "../../src/versions/operation.js";
-import { OperationMemory } from "../../src/versions/operation-memory.js";
-import { encodePast } from "../../src/versions/past-operation.js";
-import { findOperation, operationsGone, operationsOf, type KnownOperation } from "../../src/versions/retries.js";
+import type { PastOperation } from "../../src/versions/past-operation.js";
+import { operationsLeaving, operationsOf } from "../../src/versions/retries.js";
 import type { Extension } from "../../src/versions/sibling.js";
 import { decodeState, encodeState } from "../../src/versions/state-codec.js";
 import { parseTouch, touchOf } from "../../src/versions/touch.js";
@@ -67,8 +67,6 @@ export interface PutOptions extends Extension {
   readonly isFallback?: boolean;
 }
 
-const KEY = 1n;
-
 /** One replica of one key: the state, and the lifetime stored with it. */
 export class Replica {
   state: KeyState = EMPTY_STATE;
@@ -77,7 +75,7 @@ export class Replica {
   births = 0;
   retired = 0;
   readonly dots: string[] = [];
-  readonly #memory = new OperationMemory();
+  readonly #journal: PastOperation[] = [];
 
   constructor(
     readonly instance: number,
@@ -110,18 +108,27 @@ export class Replica {
       ...(options.isCurrentInstance && { isCurrentInstance: options.isCurrentInstance }),
     });
     if (result.lifetime === fresh) this.births++;
+    this.#journal.push(...operationsLeaving([this.state], result.state));
     this.state = result.state;
     this.lifetime = result.lifetime;
     this.retired += result.retired;
     this.dots.push(formatDot(result.dot));
-    this.#remember(result.state);
     return result;
   }
 
-  /** What the replica knows of an operation, from its state and from its memory. */
-  known(operation: Operation, mismatchSinceMs = 0): KnownOperation | undefined {
-    const uses = [...operationsOf(this.state), ...this.#memory.find(KEY, operation.id)];
-    return findOperation(uses, operation, mismatchSinceMs);
+  /** What the replica knows of an operation, from its state and from its journal. */
+  known(operation: Operation, mismatchSinceMs = 0) {
+    const receipts = [...operationsOf(this.state), ...this.#journal]
+      .filter((past) => past.operation.id.join() === operation.id.join())
+      .sort((a, b) => compareDots(a.dot, b.dot));
+    const earlier = earlierAttempt(receipts, {
+      isSame: (past) => past.operation.check === operation.check,
+      isCovered: ({ dot }) => this.state.vector.covers(dot),
+      isRecent: (past) => stampMs(past.stamp) >= mismatchSinceMs,
+      isComplete: () => true,
+    });
+    if (earlier.kind === "done") return { kind: "same", ...earlier.receipt } as const;
+    return earlier.kind === "mismatch" ? ({ kind: "mismatch" } as const) : undefined;
   }
 
   /** Writes an operation as a coordinator does: not again if it is known. */
@@ -131,15 +138,9 @@ export class Replica {
 
   receive(state: KeyState): void {
     this.lifetime = lifetimeAfterMerge(this.state.vector, this.instance, this.lifetime, state.vector);
-    this.#remember(state);
     const merged = merge(this.state, state, this.mode);
-    const gone = [...operationsGone(this.state, merged), ...operationsGone(state, merged)];
-    this.#memory.remember(KEY, encodePast(gone));
-    this.state = normalize(merged, this.mode, ({ id }) => this.#memory.find(KEY, id));
-  }
-
-  #remember({ siblings }: KeyState): void {
-    for (const { replaced } of siblings) if (replaced !== undefined) this.#memory.remember(KEY, replaced);
+    this.#journal.push(...operationsLeaving([this.state, state], merged));
+    this.state = normalize(merged, this.mode, () => this.#journal);
   }
 
   read(): CausalContext {

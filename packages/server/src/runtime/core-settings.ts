@@ -13,6 +13,7 @@ export function settingsOf(
     changesZone: config.changesZone === true,
     weight: 1,
     fastPath: true,
+    journalBytesMax: limits.journalBytesMax,
     receiptsMax: limits.receiptsMax,
     seeds: config.seeds.map(formatAddress),
     gossipIntervalMs: config.gossipIntervalMs,

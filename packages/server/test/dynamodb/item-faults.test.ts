@@ -1,6 +1,6 @@
 /** Items when answers are lost, members die and the network splits. */
 import { describe, expect, it, vi } from "vitest";
-import { fail, limits, versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
+import { fail, versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
 import { inTurn } from "../../src/doors/dynamodb/items/turns.js";
 import { adding, at, N, ownersOf, S, setting, VirtualTables } from "./virtual-tables.js";
 
@@ -200,7 +200,6 @@ it("I465: an available table counts an increment once, also if all owners restar
   const { cluster } = tables;
   tables.define("carts", { isAvailable: true });
   // A member that has just started lets each version name many earlier writes.
-  await tables.pass(limits.operationMemoryFreshMs);
   expect(await tables.call("UpdateItem", adding("carts", "k"), { id: "retried" })).toEqual({});
   for (let later = 0; later < 3; later++) await tables.call("UpdateItem", setting("carts", "k", "step", N(later)));
   await tables.pass(100);

@@ -140,6 +140,8 @@ export class FakeNode implements NodeApi {
     divergentStates: 4,
     siblingWarnings: 5,
     retiredActors: 6,
+    uncertainRetries: 0,
+    journalBytes: 0,
     consensus: {
       ...{ terms: 3, takeovers: 2, outranked: 1, rounds: 9, readRounds: 1 },
       ...{ contended: 4, conditionsFailed: 5, writeBacks: 0, repeats: 0, unsettled: 0 },

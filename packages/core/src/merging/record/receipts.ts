@@ -90,16 +90,6 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
   }
 }
 
-/** The name and the dot of each receipt in a record. */
-export function namedDotsIn(root: ChangeNode | undefined): { readonly name: Uint8Array; readonly dot: Dot }[] {
-  return totalsWithReceipts(root).flatMap(({ receipts, dot: { actor } }) =>
-    startsIn(receipts).map((at) => ({
-      name: receipts.subarray(at + NAME_AT, at + NUMBER_AT),
-      dot: { actor, n: numberAt(receipts, at).n },
-    })),
-  );
-}
-
 function totalsWithReceipts(root: ChangeNode | undefined): Total[] {
   const totals: Total[] = [];
   eachEntry(root, ({ tally }) => tally?.totals.forEach((total) => total.receipts.length > 0 && totals.push(total)));

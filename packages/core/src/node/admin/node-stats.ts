@@ -28,6 +28,8 @@ export interface CountingParts {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly replica: Replica;
+  readonly journal: { readonly diskBytes: number };
+  readonly receipts: { readonly dotSearch: { readonly uncertainRetries: number } };
   readonly states: States;
   readonly stats: PartitionStats;
   readonly handoff: Handoff;
@@ -58,6 +60,8 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
     backgroundBytesPerSecond: parts.budget.pace.bytesPerSecond,
     backgroundWaiting: parts.budget.waiting,
     consensus: { ...parts.registers.stats },
+    uncertainRetries: parts.receipts.dotSearch.uncertainRetries,
+    journalBytes: parts.journal.diskBytes,
     readRepairs: parts.readRepair.count,
     antiEntropyBytesSent: antiEntropy.bytesSent,
     antiEntropyKeysRepaired: antiEntropy.keysRepaired,

@@ -33,6 +33,9 @@ export interface NodeStats {
   readonly divergentStates: number;
   readonly siblingWarnings: number;
   readonly retiredActors: number;
+  /** Possible retries on available keys that ran although their first attempt could not be ruled out. */
+  readonly uncertainRetries: number;
+  readonly journalBytes: number;
   readonly conflicts: number;
   readonly liveKeys: number;
   readonly transferKeys: number;

@@ -49,6 +49,8 @@ export interface NodeSettings extends MemoryLimits {
   readonly lwwHistoryMs: number;
   /** How many receipts a register's state has. Only tests lower it. */
   readonly receiptsMax: number;
+  /** The journal of receipts on disk. Only tests lower it. */
+  readonly journalBytesMax: number;
   /** Off only in tests, which show that both paths give the same results (decision 36). */
   readonly fastPath: boolean;
 }
@@ -74,5 +76,6 @@ export const defaultSettings: NodeSettings = {
   messageLifeMs: limits.messageLifeMs,
   lwwHistoryMs: limits.lwwHistoryMs,
   receiptsMax: limits.receiptsMax,
+  journalBytesMax: limits.journalBytesMax,
   fastPath: true,
 };

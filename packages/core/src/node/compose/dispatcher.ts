@@ -17,6 +17,7 @@ export function composeDispatcher(
     parts;
   return new Dispatcher({
     ...served,
+    ...parts.receipts,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },
     ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api },
     cuts: parts.cuts,

@@ -1,9 +1,9 @@
 /** Creates all parts of a node and connects them. It also contains what one part must do when something happens in another one. */
+import type { Journal } from "../../receipts/journal.js";
 import { hasFastPath } from "../api/injected-bugs.js";
-import type { KeyId } from "../../base/key-id.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import { Forest } from "../../merkle/forest.js";
-import { OperationMemory, operationSlotsIn } from "../../versions/operation-memory.js";
 import type { Network } from "../../ports/network.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -23,6 +23,7 @@ import { OwnSuffrage } from "../consensus/suffrage.js";
 import type { RecorderOf } from "../api/streams.js";
 import { EntryCheck } from "../due/entry-check.js";
 import { EntryCount } from "../due/entry-count.js";
+import { Releases } from "../membership/releases.js";
 import type { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
@@ -70,6 +71,7 @@ import type { Reaper } from "../tombstones/reaper.js";
 import type { OwnChanges } from "../watch/own-changes.js";
 import { composeOwnChanges } from "./own-changes.js";
 import { composeReaping } from "./reaping.js";
+import { composeReceipts, type ReceiptParts } from "./receipts.js";
 import { composeRegisters } from "./registers.js";
 
 export interface NodeOptions {
@@ -90,6 +92,7 @@ export interface NodeOptions {
   readonly checkpoints: Checkpoints;
   readonly synced: SyncedPartitions;
   readonly tags: BucketTags;
+  readonly journal: Journal;
   readonly marks: FoundMarks;
   readonly promises: Promises;
   /** The hints that are on disk. */
@@ -135,6 +138,9 @@ export class NodeParts {
   readonly trees: TreeKeeper;
   readonly overwritten: OverwrittenValues;
   readonly replica: Replica;
+  readonly journal: Journal;
+  readonly receipts: ReceiptParts;
+  readonly releases: Releases;
   readonly order: OwnOrder;
   readonly changes: OwnChanges;
   readonly keyCount: KeyCount;
@@ -164,7 +170,7 @@ export class NodeParts {
   ended = false;
 
   constructor(options: NodeOptions) {
-    const { storage, facts, assignments, tags, promises } = options;
+    const { storage, facts, assignments, tags, promises, journal } = options;
     const { self, identity, settings, primitives, log, injectedBugs } = options.environment;
     // All parts get this clock, and none the machine's.
     const believesMachine = injectedBugs.has("machine-clock-believed");
@@ -173,7 +179,8 @@ export class NodeParts {
     this.environment = environment;
     environment.access.nowMs = () => clock.wallMs();
     environment.access.members = () => membership.memberTable.places();
-    this.clock = clock;
+    this.clock = journal.clock = clock;
+    this.journal = journal;
     this.storage = storage;
     this.facts = facts;
     this.assignments = assignments;
@@ -218,6 +225,7 @@ export class NodeParts {
     const { memberTable } = membership;
     this.catchUp = new CatchUp(clock, facts, membership);
     this.stateFormat = new StateFormat(facts, memberTable);
+    this.releases = new Releases(facts, memberTable);
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
@@ -230,8 +238,9 @@ export class NodeParts {
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
-    const operations = new OperationMemory(operationSlotsIn(settings.operationsBytesMax));
-    this.states = new States(primitives, identity.secret, operations);
+    this.states = new States(primitives, identity.secret, (key, id) =>
+      this.receipts.secondDots.receiptsAtHand(key, id),
+    );
     this.deleted = new DeletedBuckets(this.states, buckets);
     this.stats = new PartitionStats(primitives, this.deleted.unswept);
     this.trees = new TreeKeeper({
@@ -247,6 +256,7 @@ export class NodeParts {
     const builds = new Builds({ environment, storage, buckets, indexesOf: options.indexesOf, found: options.marks });
     const entries = new EntryWriter(states, builds, injectedBugs);
     this.replica = new Replica({
+      journal,
       hasFastPath: hasFastPath(environment),
       recentStatesBytesMax: settings.recentStatesBytesMax,
       primitives,
@@ -277,7 +287,12 @@ export class NodeParts {
         this.#entriesChanged();
       },
     });
-    const { replica } = this;
+    const { replica, releases } = this;
+    this.receipts = composeReceipts({
+      ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
+      ...{ replica, states, journal },
+    });
+    const { journalCopies } = this.receipts;
     this.order = new OwnOrder({ environment, deadlines, storage, replica, stats, tags, builds, entries });
     this.entries = entries;
     const { order } = this;
@@ -325,7 +340,7 @@ export class NodeParts {
     });
     this.hints = new Hints({ environment, memberTable, placements, replica, epochs, found: options.hints });
     const { hints } = this;
-    this.handoff = new Handoff({ environment, peers, membership, placements, replica, budget, hints });
+    this.handoff = new Handoff({ environment, peers, membership, placements, replica, budget, hints, journalCopies });
     const reaping = composeReaping({
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
@@ -391,6 +406,7 @@ export class NodeParts {
       replica,
       states,
       budget,
+      journalCopies,
       table: assignments,
       fence: this.fence,
       stateFormat: this.stateFormat,
@@ -458,6 +474,7 @@ export class NodeParts {
     this.entryCount.stop();
     this.entryCheck.stop();
     this.overwritten.stop();
+    this.journal.stop();
     this.scrub.stop();
     this.trees.stop();
     this.antiEntropy.stop();
@@ -518,6 +535,7 @@ export class NodeParts {
    */
   #foundDamage(key: KeyId): void {
     this.environment.log("error", "damaged record", { partition: key.partition });
+    this.journal.loseStates(key.id.length === 0 ? undefined : isRegister(key.id) ? "ballot" : "dot");
     this.boot.retireActors();
     this.recordRepair.found(key);
   }
@@ -528,6 +546,7 @@ export class NodeParts {
    */
   #foundUnreadable(partition: number): void {
     this.environment.log("error", "records that cannot be read", { partition });
+    this.journal.loseStates();
     this.boot.retireActors();
     this.rebalancing.transfers.resync(partition);
   }

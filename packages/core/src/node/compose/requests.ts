@@ -25,6 +25,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const { clock, storage, deadlines, budget, placements, fence } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
   const replicaService = new ReplicaService({
+    journalCopies: parts.receipts.journalCopies,
     order: parts.order,
     entryCheck: parts.entryCheck,
     buckets: parts.buckets,
@@ -66,7 +67,9 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
   const { reading, putting } = driversOf(parts, ownersAtRest);
   const fastPath = { self, clock, calls: parts.calls, deadlines, replica, ownersAtRest, sharedService };
   const isFast = hasFastPath(environment);
-  const fastWrites = isFast ? new FastWrites({ self, actors, membership, buckets, replica, states }) : undefined;
+  const fastWrites = isFast
+    ? new FastWrites({ self, actors, membership, buckets, replica, states, journal: parts.journal })
+    : undefined;
   const forwarding = { self, identity, clock, rng, deadlines, peers, membership, placements, fence: parts.fence };
   const writing = {
     self,
@@ -76,6 +79,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     injectedBugs,
     putting,
     fastWrites,
+    dotSearch: parts.receipts.dotSearch,
     stateFormat: parts.stateFormat,
     peers,
     membership,
@@ -98,6 +102,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     buckets,
     replica,
     replicaService,
+    dotSearch: parts.receipts.dotSearch,
     states,
   };
   return new Coordinator({

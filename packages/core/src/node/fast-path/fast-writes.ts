@@ -5,6 +5,7 @@
  */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
+import type { Journal } from "../../receipts/journal.js";
 import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
@@ -24,6 +25,7 @@ export interface FastWritesOptions {
   readonly membership: Pick<Membership, "stamp">;
   readonly buckets: Pick<Buckets, "floorOf">;
   readonly replica: Replica;
+  readonly journal: Journal;
   readonly states: States;
 }
 
@@ -64,9 +66,8 @@ export class FastWrites {
     const before = this.#held;
     const { operation } = command;
     // Even a first attempt may arrive twice.
-    if (operation !== undefined && (before.names(operation.id) || replica.operations.names(key.hash, operation.id)))
+    if (operation !== undefined && (before.names(operation.id) || this.#options.journal.dot.mayHave(key, operation.id)))
       return undefined;
-    if (before.hasPast && replica.operations.mayHaveForgotten(before.stamp)) return undefined;
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
@@ -90,8 +91,6 @@ export class FastWrites {
     if (vector === undefined) return undefined;
     if (known === undefined) actors.take();
     const body = this.#copies.copy(writer.view());
-    const replaced = before.past(writer) ?? before.replaced;
-    if (replaced !== undefined) replica.operations.remember(key.hash, replaced);
     const sealed = wantsContext ? states.sealEncoded(key, stamp, body.subarray(vector.at, vector.end)) : NO_CONTEXT;
     return { record, body, lifetime, context: sealed };
   }

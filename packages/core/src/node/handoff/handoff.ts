@@ -11,12 +11,12 @@ import { Backoff } from "../../replication/backoff.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import type { HintTarget } from "../../replication/hint.js";
 import type { LocalRecord } from "../../replication/record.js";
-import { encodePast } from "../../versions/past-operation.js";
 import type { Message } from "../../wire/messages.js";
 import type { NodeStats } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { JournalCopies } from "../receipts/journal-copies.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
@@ -45,6 +45,7 @@ export interface HandoffOptions {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly replica: Replica;
+  readonly journalCopies: JournalCopies;
   readonly budget: Budget;
   readonly hints: Hints;
 }
@@ -212,25 +213,26 @@ export class Handoff {
   }
 
   #deliver(key: KeyId, hint: QueuedHint, held: Held, to: string, end: (ok: boolean) => void): void {
-    const { environment, peers, placements, replica } = this.#options;
+    const { environment, peers, placements, journalCopies } = this.#options;
     const record = recordOf(held);
     if (record === undefined) return this.#nothingLeft(key, hint, end);
     // This node is an owner, and its own copy is the one that the hint needs.
     if (to === environment.self) return this.#fulfilled(key, hint, record, end);
     const { epoch, phase } = placements.of(key.partition);
-    const unheld = environment.injectedBugs.has("fallback-keeps-what-it-knows") ? [] : replica.unheld.of(key.hash);
-    const state = { id: hint.id, body: record.body, ...(unheld.length > 0 && { remembered: encodePast(unheld) }) };
-    const message: Message = { kind: "store", ...state, complete: false, epoch, phase };
-    peers.askWithin(to, message, limits.handoffTimeoutMs, (reply) => {
-      // If the partition has begun to change owners in the meantime, the new owners may not get this state, so the hint
-      // remains.
-      const isAtRest = placements.of(key.partition).epoch === epoch;
-      // An owner answers so when it has stored a stray (requests/stray-fence.ts).
-      const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
-      const isKept = (isStray || (reply.kind === "stored" && reply.status === "durable")) && isAtRest;
-      if (isKept || environment.injectedBugs.has("hint-dropped-early")) this.#fulfilled(key, hint, record, end);
-      else end(false);
-    });
+    const message: Message = { kind: "store", id: hint.id, body: record.body, complete: false, epoch, phase };
+    const store = (): unknown =>
+      peers.askWithin(to, message, limits.handoffTimeoutMs, (reply) => {
+        // If the partition has begun to change owners in the meantime, the new owners may not get this state, so the hint
+        // remains.
+        const isAtRest = placements.of(key.partition).epoch === epoch;
+        // An owner answers so when it has stored a stray (requests/stray-fence.ts).
+        const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
+        const isKept = (isStray || (reply.kind === "stored" && reply.status === "durable")) && isAtRest;
+        if (isKept || environment.injectedBugs.has("hint-dropped-early")) this.#fulfilled(key, hint, record, end);
+        else end(false);
+      });
+    if (placements.isOwner(key.partition)) store();
+    else journalCopies.send(to, key.partition, (isCopied) => (isCopied ? store() : end(false)));
   }
 
   /**

@@ -14,7 +14,7 @@ import type { Change } from "../../gossip/origin.js";
 import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../gossip/state.js";
 import type { Clock } from "../../ports/clock.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
-import { addressKey, adminKey, factPrefix, factProblem, YES } from "./facts.js";
+import { addressKey, adminKey, factPrefix, factProblem, protocol3Key, YES } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
 
 const ownPrefix = "own/";
@@ -79,7 +79,7 @@ export class FactStore {
   /** Reads all facts from disk and continues to gossip from there. */
   static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
     const { primitives, storage, instance, boot, rng } = options;
-    const republish = new Map([[START_KEY, options.proof.entry(boot)]]).set(adminKey, YES);
+    const republish = new Map([[START_KEY, options.proof.entry(boot)]]).set(adminKey, YES).set(protocol3Key, YES);
     const skipped: string[] = [];
     const snapshots: OriginSnapshot[] = [];
     const ownDamaged: string[] = [];
@@ -176,8 +176,8 @@ export class FactStore {
   }
 
   /** Whether the instance is known to run a later one. Neither is known of an instance whose facts have not arrived. */
-  isCurrent(instance: number): boolean {
-    return this.gossip.get(instance, adminKey) !== undefined;
+  isCurrent(instance: number, key: string = adminKey): boolean {
+    return this.gossip.get(instance, key) !== undefined;
   }
 
   /** Takes a gossip message. `done` is called when its durable facts are on disk; the reply may be sent at once. */

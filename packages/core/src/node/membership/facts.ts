@@ -35,6 +35,9 @@ export const slotPrefix = "fact/buckets/";
 export const adminKey = "fact/admin";
 /** The member has founded the cluster, or has seen that all members publish {@link adminKey}. */
 export const upgradedKey = "fact/upgraded";
+/** The same pair for the messages of protocol 3, and for the journal of receipts. */
+export const protocol3Key = "fact/protocol3";
+export const allProtocol3Key = "fact/all-protocol3";
 export const addressKey = "fact/address";
 /** The member's release answers challenges in greetings (decision 50). */
 export const proofKey = "fact/proof";

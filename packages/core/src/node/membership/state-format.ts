@@ -1,4 +1,4 @@
-/** Says whether versions may have change records and touches, which members of release 0.1 cannot read (decision 63). */
+/** Says whether all members read a format. By default that is format 3, with change records and touches, which 0.1 lacks (decision 63). */
 import type { FactStore } from "./fact-store.js";
 import { adminKey, upgradedKey, YES } from "./facts.js";
 import type { MemberTable } from "./member-table.js";
@@ -9,14 +9,16 @@ export class StateFormat {
   constructor(
     readonly facts: Pick<FactStore, "isCurrent" | "entries" | "publish" | "watch">,
     readonly memberTable: Pick<MemberTable, "members">,
+    readonly ownKey: string = adminKey,
+    readonly allKey: string = upgradedKey,
   ) {
-    this.#isKnownToAll = facts.entries(upgradedKey).length > 0;
-    facts.watch(upgradedKey, () => (this.#isKnownToAll = true));
-    facts.watch(adminKey, () => this.#findOut());
+    this.#isKnownToAll = facts.entries(allKey).length > 0;
+    facts.watch(allKey, () => (this.#isKnownToAll = true));
+    facts.watch(ownKey, () => this.#findOut());
   }
 
   /**
-   * Whether every member, up or down, reads format 3. That stays so: no earlier release is admitted from then on, so
+   * Whether every member, up or down, reads it. That stays so: no earlier release is admitted from then on, so
    * this node need not wait for the facts of a member that joins, and neither after a restart.
    */
   get isKnownToAll(): boolean {
@@ -26,9 +28,10 @@ export class StateFormat {
 
   #findOut(): void {
     const { facts, memberTable } = this;
-    if (this.#isKnownToAll || !memberTable.members().every(({ instance }) => facts.isCurrent(instance))) return;
+    if (this.#isKnownToAll || !memberTable.members().every(({ instance }) => facts.isCurrent(instance, this.ownKey)))
+      return;
     this.#isKnownToAll = true;
     // If this disk refuses the fact, another member publishes it.
-    facts.publish(upgradedKey, YES, () => {});
+    facts.publish(this.allKey, YES, () => {});
   }
 }

@@ -10,6 +10,7 @@ import type { Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
 import type { StateFormat } from "../membership/state-format.js";
+import type { JournalCopies } from "../receipts/journal-copies.js";
 import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
 import type { Checkpoints } from "./checkpoints.js";
@@ -24,6 +25,7 @@ export interface RebalancingOptions extends TransferSourceParts {
   readonly table: AssignmentTable;
   readonly stateFormat: StateFormat;
   readonly synced: SyncedPartitions;
+  readonly journalCopies: JournalCopies;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
   readonly hints: SweeperOptions["hints"];
@@ -49,6 +51,7 @@ export class Rebalancing {
     const { memberTable } = membership;
     this.#options = options;
     this.transfers = new Transfers({
+      journalCopies: options.journalCopies,
       environment,
       storage,
       peers,

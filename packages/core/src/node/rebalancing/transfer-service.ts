@@ -2,7 +2,6 @@
  * Answers a node that merges a partition from this one: with pages of the index, with states by their hashes, and with
  * the amount of data in each partition.
  */
-import { limits } from "../../base/limits.js";
 import { HASH_MAX, type IndexEntry, type Storage } from "../../ports/storage.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
@@ -54,18 +53,13 @@ export class TransferService {
   }
 
   #index({ partition, fromHash, limit }: MessageOf<"index">, answer: Answer): void {
-    const { environment, storage, stats, replica } = this.#options;
+    const { storage, stats } = this.#options;
     const entries: { hash: bigint; digest: bigint }[] = [];
     const scan: Scan<IndexEntry> = (visit, done) => storage.scanIndex(partition, fromHash, HASH_MAX, visit, done);
     const end = (next: bigint | undefined): void => {
       const more = next !== undefined;
       const total = Math.max(entries.length, stats.recordsIn(partition));
-      const { partitions } = environment.identity;
-      const isLast = !more && total > 0 && !environment.injectedBugs.has("operations-stay-behind");
-      const remembered = isLast
-        ? replica.operations.ofPartition(partition, partitions, limits.operationsTransferredMax)
-        : [];
-      answer({ kind: "indexed", entries, more, total, remembered });
+      answer({ kind: "indexed", entries, more, total, remembered: [] });
     };
     scanStep(scan, ({ hash, digest }) => entries.push({ hash, digest }), end, { records: limit, bytes: Infinity });
   }

@@ -5,11 +5,12 @@
 import { partitionOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { HASH_MAX, type Storage } from "../../ports/storage.js";
-import { isPast } from "../../versions/past-operation.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
+import type { JournalCopies } from "../receipts/journal-copies.js";
+import { excerptOfRemembered } from "../receipts/release-0.2/recall.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
@@ -41,6 +42,8 @@ export interface TransferOrder {
   readonly fromHash: bigint;
   /** Called when a page is merged and on disk. All keys below `nextHash` are then merged. */
   readonly onPage: (nextHash: bigint) => void;
+  /** If the partition's receipts are wanted too. */
+  readonly journalCopies?: JournalCopies;
   readonly onEnd: (isMerged: boolean) => void;
 }
 
@@ -167,12 +170,20 @@ export class TransferSource {
 
   #pageDone(page: Page, toHash: bigint): void {
     this.done += page.entries.length;
-    // Without these, a new owner would take a late retry, or the second dot of a replaced write, for a new write.
-    for (const { hash, past } of page.remembered) if (isPast(past)) this.#parts.replica.operations.remember(hash, past);
-    if (!page.more) return this.#end(true);
+    if (!page.more) return this.#copyReceipts(page);
     this.fromHash = toHash + 1n;
     this.#order.onPage(this.fromHash);
     this.run();
+  }
+
+  /** Without them, a new owner would take a late retry, or the second dot of a replaced write, for a new write. */
+  #copyReceipts({ entries, remembered }: Page): void {
+    const { environment } = this.#parts;
+    const { journalCopies } = this.#order;
+    const end = (isCopied: boolean): void => this.#end(isCopied);
+    if (journalCopies === undefined || (entries.length === 0 && this.fromHash === 0n)) end(true);
+    else if (remembered.length === 0) journalCopies.pull(this.from, this.partition, end);
+    else journalCopies.add(this.partition, excerptOfRemembered(remembered, environment.clock.wallMs()), end);
   }
 
   #end(isMerged: boolean): void {

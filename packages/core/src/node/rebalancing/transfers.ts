@@ -11,6 +11,7 @@ import type { TransferView } from "../api/api.js";
 import type { Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { MemberTable } from "../membership/member-table.js";
+import type { JournalCopies } from "../receipts/journal-copies.js";
 import { ENDED, type Checkpoints } from "./checkpoints.js";
 import type { SyncedPartitions } from "./synced-partitions.js";
 import { TransferSource, type TransferSourceParts } from "./transfer-source.js";
@@ -41,6 +42,7 @@ export interface TransfersOptions extends TransferSourceParts {
   readonly memberTable: MemberTable;
   readonly table: AssignmentTable;
   readonly synced: SyncedPartitions;
+  readonly journalCopies: JournalCopies;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
   /** Called when a partition was merged or confirmed, or must be. */
@@ -217,6 +219,7 @@ export class Transfers {
       partition,
       from,
       fromHash,
+      journalCopies: this.#options.journalCopies,
       onPage: (nextHash) => checkpoints.keep({ partition, epoch, from, fromHash: nextHash }),
       onEnd: (isMerged) => this.#ended(merge, source, isMerged),
     });

@@ -3,12 +3,7 @@
  * simply replace its state. This can be decided from the encoded bytes (versions/plain/plain-state.ts), without
  * decoding, merging or encoding. All other states take the general path in replica.ts.
  */
-import { equalBytes, Writer } from "../../base/bytes.js";
-import type { KeyId } from "../../base/key-id.js";
-import { noText } from "../../base/no-text.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
-import type { OperationMemory } from "../../versions/operation-memory.js";
-import { PAST_BYTES_MAX } from "../../versions/past-operation.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
 import type { Actors } from "./actors.js";
@@ -16,12 +11,10 @@ import type { Actors } from "./actors.js";
 export class FastMerge {
   readonly #held = new PlainState();
   readonly #arrived = new PlainState();
-  readonly #past = new Writer(noText, 1 + PAST_BYTES_MAX);
   readonly #ignoresUnseen: boolean;
 
   constructor(
     readonly actors: Actors,
-    readonly operations: OperationMemory,
     injectedBugs: ReadonlySet<InjectedBug>,
   ) {
     this.#ignoresUnseen = injectedBugs.has("short-way-takes-newer-in-part");
@@ -32,25 +25,13 @@ export class FastMerge {
    * general path must decide.
    */
   merge(
-    key: KeyId,
     held: Pick<LocalRecord, "body" | "lifetime"> | undefined,
     arrived: Uint8Array,
   ): { readonly lifetime: LifetimeMark | undefined } | undefined {
     const [before, after] = [this.#held, this.#arrived];
     if (!after.read(arrived)) return undefined;
-    const { replaced } = after;
-    if (held === undefined) {
-      if (replaced !== undefined) this.operations.remember(key.hash, replaced);
-      return { lifetime: undefined };
-    }
+    if (held === undefined) return { lifetime: undefined };
     if (!before.readToReplace(held.body) || !after.replaces(before, this.#ignoresUnseen)) return undefined;
-    // Remembers the same operations as the general path: those that the arrived state names as replaced, and the one
-    // whose version is replaced now.
-    const gone = before.past(this.#past);
-    if (replaced !== undefined) this.operations.remember(key.hash, replaced);
-    if (gone !== undefined && (replaced === undefined || !equalBytes(gone, replaced))) {
-      this.operations.remember(key.hash, gone);
-    }
     const lifetime = this.actors.inForce(held.lifetime);
     // The arrived state has seen an event of this lifetime that this node has forgotten. Then the lifetime must end
     // (I5).

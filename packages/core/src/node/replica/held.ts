@@ -22,6 +22,8 @@ export type Held =
 export interface Change extends Omit<LocalRecord, "digest"> {
   /** The body, decoded, if that was done already. */
   readonly state?: KeyState | undefined;
+  /** The states that went into it. Their receipts must not get lost. The stored one need not be named. */
+  readonly merged?: readonly { readonly body: Uint8Array; readonly state: KeyState }[] | undefined;
   readonly meta?: readonly MetaWrite[];
 }
 

@@ -1,4 +1,4 @@
-/** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics and the order. */
+/** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics, the order and the journal. */
 import { assert } from "../../base/assert.js";
 import { startsWith } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -7,6 +7,8 @@ import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
 import { isRegisterBody, isSameDelete, isTombstone } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
 import type { EntryChanges, MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
+import type { Journal } from "../../receipts/journal.js";
+import type { Addition } from "../../receipts/volume.js";
 import {
   bodyIn,
   digestIn,
@@ -20,6 +22,7 @@ import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { DamagedKeys } from "./damaged-keys.js";
 import type { Actors } from "./actors.js";
 import type { BucketTags } from "./bucket-tags.js";
+import { LeavingReceipts, NO_ADDITIONS } from "./leaving-receipts.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Held, type Removal } from "./held.js";
@@ -34,6 +37,7 @@ export interface RecordWriterOptions {
   readonly primitives: Primitives;
   readonly storage: Storage;
   readonly states: States;
+  readonly journal: Journal;
   readonly actors: Actors;
   readonly stats: PartitionStats;
   readonly tags: BucketTags;
@@ -66,6 +70,7 @@ export class RecordWriter {
   readonly #options: RecordWriterOptions;
   readonly #recent: RecentStates;
   readonly #damaged: DamagedKeys;
+  readonly #leaving: LeavingReceipts;
   readonly #encoder: RecordEncoder;
   readonly #acknowledgesEarly: boolean;
   readonly #tablePrefix: Uint8Array;
@@ -79,6 +84,7 @@ export class RecordWriter {
     this.#recent = recent;
     this.#damaged = damaged;
     this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
+    this.#leaving = new LeavingReceipts(options.journal, options.states, options.injectedBugs);
     this.#encoder = new RecordEncoder(options.primitives);
     this.#tablePrefix = idOf(options.primitives, SYSTEM_BUCKET, TABLE_KEY_PREFIX, "consistent");
   }
@@ -103,9 +109,19 @@ export class RecordWriter {
     const old = bodyBefore && { body: bodyBefore, unlisted: unlistedIn(before as Uint8Array) };
     const entries = this.#options.entries.changes(key, old, { body }, isAlike);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
+    const receipts = bodyBefore === undefined ? NO_ADDITIONS : this.#leaving.ofPlain(key, bodyBefore, body);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
-    this.#apply(key, { body, digest, incomplete: false, lifetime }, markOf(summary), entries, kept, meta, stored);
+    this.#apply(
+      key,
+      { body, digest, incomplete: false, lifetime },
+      markOf(summary),
+      entries,
+      kept,
+      receipts,
+      meta,
+      stored,
+    );
     if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
   }
 
@@ -133,6 +149,7 @@ export class RecordWriter {
       markOf(summary),
       entries,
       NO_RECORDS,
+      NO_ADDITIONS,
       NO_META,
       this.#options.onChange(key, bodyBefore, body, digest, done),
     );
@@ -145,9 +162,13 @@ export class RecordWriter {
     const { meta = [] } = change;
     assert(change.body.length > 0, "a record contains a state");
     const sameBody = before !== undefined && before.body === change.body;
+    const receipts = this.#leaving.of(key, before?.body, change);
     if (sameBody && isSameBeside(before, change)) {
       // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
-      storage.apply({ meta }, (error) => done(error ?? "durable"));
+      storage.apply({ records: receipts.map(({ write }) => write), meta }, (error) => {
+        for (const { settle } of receipts) settle(error);
+        done(error ?? "durable");
+      });
       return;
     }
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
@@ -166,7 +187,7 @@ export class RecordWriter {
     const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
     const entries = this.#options.entries.changes(key, before, record);
     const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
-    this.#apply(key, record, markOf(summary), entries, kept, meta, stored);
+    this.#apply(key, record, markOf(summary), entries, kept, receipts, meta, stored);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
   }
 
@@ -190,6 +211,7 @@ export class RecordWriter {
     mark: number,
     entries: EntryChanges | undefined,
     kept: readonly RecordWrite[],
+    receipts: readonly Addition[],
     meta: readonly MetaWrite[],
     done: (status: StoredStatus) => void,
   ): void {
@@ -205,7 +227,9 @@ export class RecordWriter {
     const reserve = mark === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
     const write: RecordWrite = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag, reserve };
     const records = kept.length === 0 ? [write] : [write, ...kept];
+    for (const added of receipts) records.push(reserve === "fact" ? { ...added.write, reserve } : added.write);
     storage.apply({ records, entries, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
+      for (const { settle } of receipts) settle(error);
       if (error === undefined && fact !== undefined) tags.proven(tag);
       this.#applied(key, error);
       if (!isEarly) done(error ?? "durable");

@@ -19,10 +19,6 @@ import {
   type LocalRecord,
 } from "../../replication/record.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import type { OperationMemory } from "../../versions/operation-memory.js";
-import { encodePast } from "../../versions/past-operation.js";
-import { operationsGone, operationsUnnamed } from "../../versions/retries.js";
-import { UnheldOperations } from "../../versions/unheld-operations.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { DamagedKeys } from "./damaged-keys.js";
@@ -67,19 +63,15 @@ export class Replica {
   readonly #writer: RecordWriter;
   /** Without the methods that may only be called in a key's turn. */
   readonly writer: Omit<RecordWriter, "keep" | "remove">;
-  /** What this replica remembers of writes whose versions were replaced. */
-  readonly operations: OperationMemory;
-  readonly unheld = new UnheldOperations();
   readonly recent: RecentStates;
   damagedRecords = 0;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    this.operations = options.states.operations;
     this.recent = new RecentStates(options.recentStatesBytesMax);
     this.#writer = new RecordWriter(options, this.recent, this.#damaged);
     this.writer = this.#writer;
-    this.#fast = new FastMerge(options.actors, this.operations, options.injectedBugs);
+    this.#fast = new FastMerge(options.actors, options.injectedBugs);
   }
 
   /**
@@ -213,7 +205,7 @@ export class Replica {
         kept = { body: merged.body, changed: recordOf(held)?.body !== merged.body };
         if (facts !== undefined) {
           const { body, state, incomplete, lifetime, reaped, voted } = merged;
-          return { body, state, incomplete, lifetime, reaped, voted, meta: facts };
+          return { body, state, merged: merged.merged, incomplete, lifetime, reaped, voted, meta: facts };
         }
         end("refused");
         return undefined;
@@ -227,28 +219,23 @@ export class Replica {
     const record = this.#options.hasFastPath ? this.glance(key) : undefined;
     if (record === undefined || this.#options.deleted.remainsOf(key.id, body) !== body) return false;
     const held = record === "absent" ? undefined : { body: bodyIn(record), lifetime: lifetimeIn(record) };
-    const merged = this.#fast.merge(key, held, body);
+    const merged = this.#fast.merge(held, body);
     if (merged !== undefined) this.#writer.replace(key, record, body, merged.lifetime, NO_META, done);
     return merged !== undefined;
   }
 
   #merged(key: KeyId, held: Held, arrived: Parsed, complete: boolean): Change {
-    const { states, modeOf, placements, injectedBugs } = this.#options;
+    const { states, modeOf, injectedBugs } = this.#options;
     const record = recordOf(held);
     const incomplete = held.kind === "unknown" && held.damaged && !complete;
-    this.operations.rememberFrom(key.hash, arrived.state);
     if (record === undefined || (complete && injectedBugs.has("repair-copies")))
       return { body: arrived.body, state: arrived.state, incomplete, lifetime: undefined, reaped: false };
     const mine = states.parse(record.body);
     const merged = states.join(key, mine, arrived, modeOf(key.id));
-    const gone = operationsGone(mine.state, merged.state).concat(operationsGone(arrived.state, merged.state));
-    if (gone.length > 0) this.operations.remember(key.hash, encodePast(gone));
-    if (!placements.isOwner(key.partition))
-      for (const past of operationsUnnamed(gone, merged.state)) this.unheld.add(key.hash, past);
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
     // The mark stays if a member offers the same state. One that offers an older state needs this one, which a mark would hide.
     const reaped = record.reaped === true && merged.body === record.body && equalBytes(arrived.body, record.body);
-    return { body: merged.body, state: merged.state, incomplete, lifetime, reaped };
+    return { body: merged.body, state: merged.state, merged: [mine, arrived], incomplete, lifetime, reaped };
   }
 
   /** Returns the key's lifetime here, unless the merged state contains dots of it that this node has forgotten (I5). */

@@ -18,6 +18,7 @@ import {
 import { asKeyState } from "../../consensus/shown.js";
 import type { Clock } from "../../ports/clock.js";
 import { digestOf } from "../../replication/record.js";
+import type { PastOperation } from "../../versions/past-operation.js";
 import { isHiddenByDelete, racedDeletes } from "../../versions/reading/conflict.js";
 import { contextOf, EMPTY_CONTEXT, type CausalContext } from "../../versions/context.js";
 import { isCurrentContext, openContext, sealContext, sealEncoded } from "../../versions/context-token.js";
@@ -31,10 +32,9 @@ import {
   type KeyState,
 } from "../../versions/key-state.js";
 import { merge, normalize } from "../../versions/merge.js";
-import { OperationMemory } from "../../versions/operation-memory.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
-import { operationsGone } from "../../versions/retries.js";
+import { operationsLeaving } from "../../versions/retries.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
 import { SealedContexts } from "./sealed-contexts.js";
@@ -79,8 +79,8 @@ export class States {
   constructor(
     readonly primitives: Primitives,
     readonly secret: Uint8Array,
-    /** The replica fills this. Every join consults it, so that a read shows no duplicate that a repair would remove. */
-    readonly operations = new OperationMemory(),
+    /** From the journal. Every join asks, so that a read shows no duplicate that a repair would remove. */
+    readonly receiptsOf: (key: KeyId, id: Uint8Array) => readonly PastOperation[] = () => [],
   ) {
     this.#writer = new Writer(primitives.text, 4096);
   }
@@ -125,8 +125,8 @@ export class States {
     // A retried write may have two dots, one in each state. If the other state has replaced one of them, this merge is
     // the first to see both, and the last:
     // replicas with equal states do not merge again.
-    const gone = operationsGone(a.state, merged).concat(operationsGone(b.state, merged));
-    const state = normalize(merged, mode, ({ id }) => gone.concat(this.operations.find(key.hash, id)));
+    const gone = merged.siblings.length < 2 ? [] : operationsLeaving([a.state, b.state], merged);
+    const state = normalize(merged, mode, ({ id }) => gone.concat(this.receiptsOf(key, id)));
     const { vector } = state;
     assert(vector.dominates(a.state.vector) && vector.dominates(b.state.vector), "a merge forgets no version");
     if (state === a.state) return a;

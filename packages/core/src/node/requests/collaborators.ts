@@ -6,6 +6,8 @@ import type { Registers } from "../consensus/registers.js";
 import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { OwnOrder } from "../order/own-order.js";
+import type { DotSearch } from "../receipts/dot-search.js";
+import type { JournalCopies } from "../receipts/journal-copies.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
 import type { Buckets } from "../membership/buckets.js";
@@ -72,12 +74,6 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly hints: Hints;
 }
 
-/** The search for the first attempt of a repeated write. */
-export interface RetryParts extends Pick<Environment, "clock"> {
-  readonly peers: Pick<Peers, "gather">;
-  readonly replica: Pick<Replica, "operations">;
-}
-
 /** The change record and the touch of a new version. */
 export interface ExtensionParts extends Pick<Environment, "clock" | "injectedBugs"> {
   readonly stateFormat: StateFormat;
@@ -96,7 +92,8 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly stateFormat: StateFormat;
-  readonly replica: Pick<Replica, "operations" | "unheld" | "lifetimeAfter" | "recent" | "read">;
+  readonly dotSearch: DotSearch;
+  readonly replica: Pick<Replica, "lifetimeAfter" | "recent" | "read">;
   readonly states: States;
   readonly actors: Actors;
 }
@@ -109,7 +106,8 @@ export interface PatchParts extends Pick<Environment, "settings" | "clock" | "pr
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
   readonly placements: Pick<Placements, "fallbacks">;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf">;
-  readonly replica: Pick<Replica, "operations" | "hold">;
+  readonly dotSearch: DotSearch;
+  readonly replica: Pick<Replica, "hold">;
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
   readonly states: States;
 }
@@ -166,6 +164,7 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly buckets: Pick<Buckets, "kinds">;
   readonly stats: PartitionStats;
   readonly order: OwnOrder;
+  readonly journalCopies: JournalCopies;
   readonly entryCheck: EntryCheck;
   readonly hints: Hints;
   readonly overwritten: Pick<OverwrittenValues, "read">;

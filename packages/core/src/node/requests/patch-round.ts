@@ -2,10 +2,12 @@
  * Applies patches, one after the other, to all that this node knows of a key. It runs while the key's record is locked,
  * so the patches of one node never become siblings of each other. Only the last version is stored and sent.
  */
+import { Writer } from "../../base/bytes.js";
 import { computedHere, isOffloaded, weightOfVersions } from "../../base/computation.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Primitives } from "../../base/primitives.js";
 import {
   PATCH_VERSIONS,
   weightOfPatch,
@@ -18,17 +20,17 @@ import { compareDots, type Dot } from "../../versions/actor.js";
 import { CURRENT_CONTEXT } from "../../versions/context-token.js";
 import { contextOf, EMPTY_CONTEXT } from "../../versions/context.js";
 import { EMPTY_STATE, isEmpty, live, type KeyState } from "../../versions/key-state.js";
-import { compareOperations, type Operation } from "../../versions/operation.js";
+import type { Operation } from "../../versions/operation.js";
 import { decodePast, encodePast, type PastOperation } from "../../versions/past-operation.js";
-import { findOperation } from "../../versions/retries.js";
+import { operationsOf } from "../../versions/retries.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { NO_CHANGES, type PutDone } from "../../wire/put-messages.js";
 import { lastExpiry } from "../../deciding/write-back.js";
+import type { Searched } from "../receipts/dot-search.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import { timedReadRefusal } from "./clock-check.js";
 import type { PatchParts } from "./collaborators.js";
-import { operationOfReceipt, receiptOf } from "./receipt-memory.js";
 import type { Settled } from "./settling.js";
 import type { WriteOrder, Writes } from "./writes.js";
 
@@ -50,6 +52,8 @@ export class PatchRound {
   #change: Change | undefined;
   /** The dot of the last version that this round has made, and the operations that it must name, the newest first. */
   #last: { readonly dot: Dot; readonly operations: PastOperation[] } | undefined;
+  /** The receipts in the states that the round began with. */
+  readonly #named: readonly PastOperation[];
   #hasWritten = false;
   #weight = 0;
   readonly #local: Omit<Change, "body">;
@@ -62,8 +66,9 @@ export class PatchRound {
     held: Held,
     found: Parsed | undefined,
     readonly settled: Settled | undefined,
+    readonly searched: Searched,
   ) {
-    const { buckets, replica, states } = node;
+    const { buckets, states } = node;
     const joined =
       found &&
       (settled?.states ?? []).reduce((all, each) => states.join(key, all, each, buckets.modeOf(key.id)), found);
@@ -72,7 +77,7 @@ export class PatchRound {
     this.#change = known && writes.join(key, known, held);
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
     this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
-    replica.operations.rememberFrom(key.hash, this.#state);
+    this.#named = (this.#change?.merged ?? []).flatMap(({ state }) => operationsOf(state));
   }
 
   /** Long work is done before a round, for its first patch. So further patches must wait for the next round. */
@@ -136,21 +141,22 @@ export class PatchRound {
     // A patch is not the `operation` of its version. If it gets two dots, the values differ, and each may contain other
     // patches. So neither version may be dropped as a duplicate, as that of a PUT is.
     const named = withReplaced(siblings, last.dot, encodePast(last.operations));
-    return ok({ change: { ...change, body: this.node.states.encode({ siblings: named, vector }) }, value: undefined });
+    return ok({
+      change: {
+        ...change,
+        state: { siblings: named, vector },
+        body: this.node.states.encode({ siblings: named, vector }),
+      },
+      value: undefined,
+    });
   }
 
   /** An attempt that the state does not contain is on too few disks, so the patch is applied again. Its receipt lets it count once. */
   #earlierUse(operation: Operation, receipt: Uint8Array): "same" | "mismatch" | undefined {
-    const { clock, replica } = this.node;
-    const { siblings, vector } = this.#state;
-    if (hasReceipt(siblings, receipt)) return "same";
-    const dropped = replica.operations.find(this.key.hash, operationOfReceipt(receipt).id);
-    if (dropped.some(({ dot }) => vector.covers(dot))) return "same";
-    const own = siblings.flatMap(({ operation: each, dot, stamp }) => (each ? [{ operation: each, dot, stamp }] : []));
-    const uses = [...own, ...replica.operations.find(this.key.hash, operation.id)].filter(
-      (use) => vector.covers(use.dot) || compareOperations(use.operation, operation) !== 0,
-    );
-    return findOperation(uses, operation, clock.wallMs() - limits.operationMemoryMs)?.kind;
+    if (hasReceipt(this.#state.siblings, receipt)) return "same";
+    const receipts = [...this.#named, ...this.searched.receipts, ...(this.#last?.operations ?? [])];
+    const { kind } = this.node.dotSearch.earlier(this.key, operation, this.#state, { ...this.searched, receipts });
+    return kind === "done" ? "same" : kind === "mismatch" ? kind : undefined;
   }
 
   /** The answer to a retry. Of siblings that cannot be merged it shows a draft, with a context that replaces none of them. */
@@ -191,12 +197,18 @@ export class PatchRound {
     const { stamp, replaced, expiresAtMs } = state.siblings.find((each) => compareDots(each.dot, dot) === 0) as Sibling;
     const passedOn = replaced === undefined ? [] : decodePast(replaced).slice(0, versions.length + PASSED_ON_MAX);
     const own = command.operation === undefined ? [] : [{ operation: command.operation, dot, stamp }];
-    this.node.replica.operations.remember(this.key.hash, encodePast(own));
     this.#last = { dot, operations: [...own, ...passedOn, ...(this.#last?.operations ?? [])] };
     this.#state = { siblings: withReplaced(state.siblings, dot, undefined), vector: state.vector };
     this.#change = change;
     return ok({ ...told, value: written.value, expiresAtMs });
   }
+}
+
+/** The name in the receipts of a patch. */
+function receiptOf(primitives: Primitives, { id, check }: Operation): Uint8Array {
+  const writer = new Writer(primitives.text, 8);
+  writer.u64(primitives.hash64(id, check));
+  return writer.take();
 }
 
 function isSameWork(a: VersionsPatching, b: VersionsPatching): boolean {

@@ -11,15 +11,14 @@ import { PATCH_VERSIONS, type SentPatch } from "../../merging/patching.js";
 import type { PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
+import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
 import type { Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { PatchParts } from "./collaborators.js";
-import { recallFromOwners } from "./first-attempt.js";
 import { checkPatch, sentPatch } from "./patch-check.js";
 import { PatchRound, type Ahead, type Patched } from "./patch-round.js";
 import { PutDriver, type WriteResult } from "./put-driver.js";
-import { operationOfReceipt, receiptOf } from "./receipt-memory.js";
 import { Settling, type Settled } from "./settling.js";
 import type { WriteOrder, Writes } from "./writes.js";
 
@@ -105,10 +104,10 @@ export class Patches {
       if (!read.ok) return end(read);
       const { merged } = read.value;
       const found = merged && this.node.states.parse(merged.body);
-      this.#askOwners(request, round, found, (settled) => {
-        const order = { request, w: plan.w, sloppy: command.sloppy, notHeld: () => {} };
+      this.#askOwners(request, round, found, read.value.received - read.value.fallbacks, (searched, settled) => {
+        const order = { request, w: plan.w, sloppy: command.sloppy };
         const roundOn = (held: Held): PatchRound =>
-          new PatchRound(this.node, this.writes, request.key, held, found, settled);
+          new PatchRound(this.node, this.writes, request.key, held, found, settled, searched);
         const first = round.find(({ isAnswered }) => !isAnswered) ?? lead;
         let ahead: Ahead | undefined;
         if (this.node.primitives.offload !== undefined) this.#workAhead(first, roundOn, (work) => (ahead = work));
@@ -156,18 +155,21 @@ export class Patches {
     request: Request,
     round: readonly Waiting[],
     found: Parsed | undefined,
-    done: (settled?: Settled) => void,
+    reached: number,
+    done: (searched: Searched, settled?: Settled) => void,
   ): void {
-    const alive = request.placement.all.filter((owner) => this.node.membership.seemsAlive(owner));
-    const retries = round.flatMap(({ order: { command } }) => {
-      const { operation } = command;
-      if (operation?.maybeRetry !== true) return [];
-      return [operation.id, operationOfReceipt(receiptOf(this.node.primitives, operation)).id];
-    });
+    const operations = round.flatMap(({ order }) => order.command.operation ?? []);
+    const ids = operations.map(({ id }) => id);
     let settled: Settled | undefined;
-    let open = retries.length + 1;
-    const answered = (): void => (--open === 0 ? done(settled) : undefined);
-    for (const id of retries) recallFromOwners(this.node, request, id, answered, alive);
+    let searched = NOT_SEARCHED;
+    let open = 2;
+    const answered = (result = searched): void => {
+      searched = result;
+      if (--open === 0) done(searched, settled);
+    };
+    if (operations.some(({ maybeRetry }) => maybeRetry))
+      this.node.dotSearch.searchOwners(request, ids, reached, answered);
+    else this.node.dotSearch.searchHere(request.key, ids, answered);
     this.#settling.ask(request, found, (result) => {
       settled = result;
       answered();

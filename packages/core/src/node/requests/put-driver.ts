@@ -47,8 +47,6 @@ export interface PutOrder {
   readonly w: QuorumArg;
   /** Whether fallbacks count that keep the state for an owner. */
   readonly sloppy: boolean;
-  /** Called with the state that others got if this node's disk has not taken it. */
-  readonly notHeld: (body: Uint8Array) => void;
 }
 
 /** A state that the fast path has computed from the record that `Replica.glance` has just shown. */
@@ -115,7 +113,6 @@ export class PutDriver<T> implements StoreListener {
   /** Reads this node's copy, and lets `decide` compute the new state. */
   start(decide: Decide<T>): void {
     const call = this.#askSelf();
-    let sent: Uint8Array = NOTHING;
     this.node.replica.modify(
       this.order.request.key,
       (held) => {
@@ -125,14 +122,14 @@ export class PutDriver<T> implements StoreListener {
         if (!decided.ok) return this.#answer(decided);
         const { change, value } = decided.value;
         this.#value = value;
-        sent = this.#body = change.body;
+        this.#body = change.body;
         this.#before = recordOf(held);
         const refusal = this.#keepAsFallback();
         if (refusal !== undefined) return this.#answer(refusal);
-        const { body, state, incomplete, lifetime, reaped } = change;
-        return { body, state, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
+        const { body, state, merged, incomplete, lifetime, reaped } = change;
+        return { body, state, merged, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
       },
-      (status) => this.#stored(call, status, sent),
+      (status) => this.#stored(call, status),
     );
   }
 
@@ -142,7 +139,7 @@ export class PutDriver<T> implements StoreListener {
     this.#value = value;
     this.#body = body;
     const meta = this.#spread(call.askedAtMs);
-    const done = (status: StoredStatus): void => this.#stored(call, status, body);
+    const done = (status: StoredStatus): void => this.#stored(call, status);
     this.node.replica.writer.replace(this.order.request.key, record, body, lifetime, meta, done);
   }
 
@@ -154,12 +151,11 @@ export class PutDriver<T> implements StoreListener {
     return call;
   }
 
-  #stored(call: CallRecord, status: StoredStatus, body: Uint8Array): void {
+  #stored(call: CallRecord, status: StoredStatus): void {
     call.endedAtMs = this.node.clock.monotonicMs();
     call.answer = status;
     this.#own = status;
     this.#hints?.settled(status);
-    if (status !== "durable") this.order.notHeld(body);
     this.#take(this.node.self, status);
   }
 

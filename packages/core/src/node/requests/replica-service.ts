@@ -3,12 +3,11 @@ import { countedAs, isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
 import type { LocalRecord } from "../../replication/record.js";
-import { encodePast, isPast } from "../../versions/past-operation.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
+import { excerptOfRemembered } from "../receipts/release-0.2/recall.js";
 import { listConflicts } from "./conflict-page.js";
-import { rememberReceipts } from "./receipt-memory.js";
 import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
@@ -18,7 +17,7 @@ type Answer = (message: Message) => void;
 
 /** Requests that concern a replica's own data. */
 export type ReplicaRequest = MessageOf<
-  "fetch" | "digest" | "store" | "inventory" | "conflicts" | "store-hint" | "peek" | "recall" | "settle"
+  "fetch" | "digest" | "store" | "inventory" | "conflicts" | "store-hint" | "peek" | "settle"
 >;
 
 export class ReplicaService {
@@ -39,22 +38,10 @@ export class ReplicaService {
         return listConflicts(this.node, request, answer);
       case "store-hint":
         return this.#storeHint(request, answer);
-      case "recall":
-        return answer(this.#recalled(request));
       case "peek":
-        return this.#peek(request.id, answer);
       case "settle":
-        return this.#settle(request.id, answer);
+        return this.#peek(request.id, answer);
     }
-  }
-
-  #settle(id: Uint8Array, answer: Answer): void {
-    const { placements, primitives, replica, states } = this.node;
-    const key = placements.keyOf(id);
-    replica.read(key, (held) => {
-      rememberReceipts(primitives, replica.operations, key.hash, states.stateOf(recordOf(held)));
-      answer(this.#fetched(id, held));
-    });
   }
 
   /**
@@ -81,7 +68,10 @@ export class ReplicaService {
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
     const { remembered } = request;
-    if (remembered !== undefined && isPast(remembered)) this.node.replica.operations.remember(key.hash, remembered);
+    if (remembered !== undefined) {
+      const excerpt = excerptOfRemembered([{ hash: key.hash, past: remembered }], this.node.clock.wallMs());
+      this.node.journalCopies.add(key.partition, excerpt, () => {});
+    }
     // Only its repair makes a damaged register complete: it has to end the rounds that may count on the lost vote.
     const isComplete = request.complete && !isRegister(key.id);
     this.node.replica.merge(key, arrived, isComplete, (status) =>
@@ -99,13 +89,6 @@ export class ReplicaService {
       if (versions.length === 0) return answer({ kind: "fetched", status: "absent", body: undefined });
       answer({ kind: "fetched", status: "state", body: states.encode(stateOfPast(versions)) });
     });
-  }
-
-  #recalled({ id, operationId }: MessageOf<"recall">): Message {
-    return {
-      kind: "recalled",
-      operations: encodePast(this.node.replica.operations.find(this.node.placements.keyOf(id).hash, operationId)),
-    };
   }
 
   /**

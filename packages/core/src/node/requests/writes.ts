@@ -8,17 +8,12 @@ import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { expiryAt, STAYS } from "../../base/ttl.js";
+import type { EarlierAttempt } from "../../receipts/earlier-attempt.js";
 import { contextOf, contextOfAdopted, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, live, type KeyState } from "../../versions/key-state.js";
 import { isEarlierOfClient } from "../../versions/operation.js";
-import { encodePast, type PastOperation } from "../../versions/past-operation.js";
-import {
-  findOperation,
-  operationsGone,
-  operationsMissing,
-  operationsOf,
-  type KnownOperation,
-} from "../../versions/retries.js";
+import type { PastOperation } from "../../versions/past-operation.js";
+import { operationsMissing, operationsOf } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
@@ -26,13 +21,13 @@ import { compute, isOffloaded } from "../../base/computation.js";
 import { RECORD_CHANGES } from "../../merging/patching.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
+import { MISMATCH, NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
 import { comparisonOf, extensionOf, hasExtension } from "./extensions.js";
-import { recallFromOwners } from "./first-attempt.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
-import { PutDriver, type PutOrder } from "./put-driver.js";
+import { PutDriver } from "./put-driver.js";
 import { siblingProblem } from "./sibling-bounds.js";
 import { findUnheld } from "./unheld-versions.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
@@ -49,6 +44,8 @@ export interface WriteOrder {
   readonly copies: number;
   /** The operations of the versions that a read has found, if the write replaces these. */
   readonly found?: readonly PastOperation[];
+  /** What the journals know of earlier attempts. */
+  readonly searched?: Searched | undefined;
 }
 
 /** The result of a write for its client. */
@@ -73,10 +70,7 @@ export class Writes {
   constructor(
     readonly node: WriteParts,
     readonly read: (order: ReadOrder, done: ReadDone) => void,
-  ) {
-    const { operations } = node.replica;
-    node.clock.after(limits.operationMemoryFreshMs, () => operations.markComplete(node.membership.stamp()));
-  }
+  ) {}
 
   start(asked: WriteOrder, reply: Reply<PutDone>): void {
     const forgets = this.node.injectedBugs.has("retry-mints-second-dot");
@@ -102,13 +96,16 @@ export class Writes {
     const read = { request, r: "quorum", sloppy: command.sloppy, isUnprovenFine: !plan.replacesFound } as const;
     this.read(read, (outcome) => {
       if (!outcome.ok) return reply(this.#notLooked(order, outcome.failure));
-      const goOn = (): void => this.#writeAfterRead(order, outcome.value, reply);
+      const { merged, received, fallbacks } = outcome.value;
+      const state = this.node.states.stateOf(merged);
+      const goOn = (searched?: Searched): void =>
+        this.#writeAfterRead({ ...order, searched }, outcome.value, state, reply);
       const { operation } = command;
-      const isLost =
-        operation?.maybeRetry === true &&
-        this.#known(order, this.node.states.stateOf(outcome.value.merged)) === undefined;
-      if (isLost) recallFromOwners(this.node, request, operation.id, goOn);
-      else goOn();
+      // An empty state covers no receipt, so a new key needs no search.
+      if (operation === undefined || merged === undefined || this.#earlier(order, state).kind === "done") goOn();
+      else if (operation.maybeRetry)
+        this.node.dotSearch.searchOwners(request, [operation.id], received - fallbacks, goOn);
+      else this.node.dotSearch.searchHere(request.key, [operation.id], goOn);
     });
   }
 
@@ -125,11 +122,12 @@ export class Writes {
    * Continues after a quorum read. A retry looks for its first attempt, a write with If-None-Match for an existing
    * value, a delete for the versions to remove, and a touch for any trace of the key.
    */
-  #writeAfterRead(order: WriteOrder, read: ReadResult, reply: Reply<PutDone>): void {
+  #writeAfterRead(order: WriteOrder, read: ReadResult, state: KeyState, reply: Reply<PutDone>): void {
     const seen = read.merged;
-    const state = this.node.states.stateOf(seen);
-    const known = this.#known(order, state);
-    if (known?.kind === "same") return this.#write(order, seen, reply);
+    const earlier = this.#earlier(order, state).kind;
+    if (earlier === "done") return this.#write(order, seen, reply);
+    if (earlier === "mismatch") return reply(MISMATCH);
+    if (earlier === "unknown") this.node.dotSearch.uncertainRetries++;
     const doubt = this.node.membership.clockDoubt;
     const isByLiveness = order.command.ifAbsent || isBlindDelete(order.command);
     const refusal = doubt && isByLiveness ? timedReadRefusal(doubt, state) : undefined;
@@ -143,9 +141,9 @@ export class Writes {
       return reply(ok(doneOf(this.#written(order, contextOf(state), 0), read)));
     }
     if (!order.plan.replacesFound) return this.#write(order, undefined, reply);
-    const { request, command, plan, copies } = order;
+    const { request, command, plan, copies, searched } = order;
     const context = union(order.context, contextOf(state));
-    this.#write({ request, command, context, plan, copies, found: operationsOf(state) }, undefined, reply);
+    this.#write({ request, command, context, plan, copies, searched, found: operationsOf(state) }, undefined, reply);
   }
 
   /**
@@ -153,13 +151,24 @@ export class Writes {
    * owners, so that W disks have it.
    */
   #write(order: WriteOrder, earlier: Copy | undefined, reply: Reply<PutDone>): void {
-    const fast = earlier === undefined ? this.#fast(order) : undefined;
+    const {
+      request,
+      command: { operation, sloppy },
+      plan: { w },
+      searched,
+    } = order;
+    const fast = earlier === undefined && !searched?.receipts.length ? this.#fast(order) : undefined;
+    if (fast === undefined && operation !== undefined && searched === undefined) {
+      const goOn = (here: Searched): void => this.#write({ ...order, searched: here }, earlier, reply);
+      if (this.node.dotSearch.mayHave(request.key, operation))
+        return this.node.dotSearch.searchHere(request.key, [operation.id], goOn);
+    }
     if (fast === undefined && earlier === undefined && this.#mayReplaceUnheld(order)) {
       const goOn = (found: readonly PastOperation[]): void => this.#write({ ...order, found }, undefined, reply);
       return findUnheld(this.node, order.request, order.context.vector, goOn);
     }
     const driver = (): PutDriver<Written> =>
-      new PutDriver<Written>(this.node.putting, this.#putOrder(order), (outcome) => {
+      new PutDriver<Written>(this.node.putting, { request, w, sloppy }, (outcome) => {
         reply(outcome.ok ? ok(doneOf(outcome.value.value, outcome.value)) : outcome);
       });
     if (fast === undefined)
@@ -244,7 +253,7 @@ export class Writes {
       const change = { body: record.body, incomplete, lifetime };
       return ok({ change, value: this.#written(order, adopted.value, this.#liveCount(state)) });
     }
-    return this.mint(order, state, { incomplete, lifetime });
+    return this.mint(order, state, { incomplete, lifetime, merged: record && [{ body: record.body, state }] });
   }
 
   /** Merges a state that was written before with this node's copy. */
@@ -254,7 +263,12 @@ export class Writes {
     const mine = record && states.parse(record.body);
     const merged = mine === undefined ? earlier : states.join(key, mine, earlier, this.node.buckets.modeOf(key.id));
     const lifetime = mine && replica.lifetimeAfter(actors.inForce(record?.lifetime), mine.state, merged.state);
-    return { body: merged.body, incomplete: held.kind === "unknown" && held.damaged, lifetime };
+    return {
+      body: merged.body,
+      merged: mine === undefined ? [earlier] : [mine, earlier],
+      incomplete: held.kind === "unknown" && held.damaged,
+      lifetime,
+    };
   }
 
   /** Creates the new version in `state`, this node's copy. */
@@ -265,8 +279,6 @@ export class Writes {
   ): Outcome<Decided & Pick<WriteResult, "state" | "dot">> {
     const { actors, clock, identity, states, self, injectedBugs } = this.node;
     const { command } = order;
-    const { hash } = order.request.key;
-    const { operations } = this.node.replica;
     const context = injectedBugs.has("blind-replaces")
       ? union(order.context, contextOf(state))
       : contextWithOwn(order, state);
@@ -295,13 +307,8 @@ export class Writes {
       changes: extension?.changes,
       touch: extension?.touch,
       origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
-      hasForgotten: state.siblings.some((sibling) => operations.mayHaveForgotten(sibling.stamp)),
       operation: command.operation && { id: command.operation.id, check: command.operation.check },
-      missing: operationsMissing(
-        [...(order.found ?? []), ...this.node.replica.unheld.of(hash)],
-        context.vector,
-        state.vector,
-      ),
+      missing: operationsMissing(order.found ?? [], context.vector, state.vector),
       isCurrentInstance: (instance) =>
         this.node.membership.memberTable.members().some((member) => member.instance === instance),
     });
@@ -310,12 +317,14 @@ export class Writes {
     const refused = command.value && this.#tooManySiblings(state, shown, body.length);
     if (refused !== undefined) return refused;
     if (written.lifetime === fresh) actors.take();
-    // The new version names only recent operations. After a leap of the clock, an operation may be recent all the same.
-    const gone = operationsGone(state, written.state);
-    if (gone.length > 0) operations.remember(hash, encodePast(gone));
-    operations.rememberFrom(hash, written.state);
     this.retiredActors += written.retired;
-    const change = { body, state: written.state, incomplete: local.incomplete, lifetime: written.lifetime };
+    const change = {
+      body,
+      state: written.state,
+      merged: local.merged,
+      incomplete: local.incomplete,
+      lifetime: written.lifetime,
+    };
     const told = injectedBugs.has("context-covers-unseen") ? contextOf(written.state) : written.context;
     return ok({ change, value: this.#written(order, told, shown.length), state: written.state, dot: written.dot });
   }
@@ -336,15 +345,6 @@ export class Writes {
     return ok(expiryAt(Math.max(clock.wallMs(), doubt?.latestMs ?? 0), plan.ttlSeconds, undefined));
   }
 
-  #putOrder({ request, command: { operation, sloppy }, plan: { w } }: WriteOrder): PutOrder {
-    const notHeld = (body: Uint8Array): void => {
-      if (operation === undefined) return;
-      const created = findOperation(operationsOf(this.node.states.decode(body)), operation, Infinity);
-      if (created?.kind === "same") this.node.replica.unheld.add(request.key.hash, { ...created, operation });
-    };
-    return { request, w, sloppy, notHeld };
-  }
-
   #liveCount(state: KeyState): number {
     return live(state, this.node.clock.wallMs()).length;
   }
@@ -363,25 +363,14 @@ export class Writes {
    * write; undefined if neither is there.
    */
   #adopted(order: WriteOrder, state: KeyState): Outcome<CausalContext> | undefined {
-    const known = this.#known(order, state);
-    if (known === undefined) return undefined;
-    if (known.kind === "same") return ok(contextOfAdopted(order.context, known.dot, known.stamp));
-    const detail =
-      "this idempotency key was used for a write of another context or body; send a new key with a new write";
-    return fail("idempotency-mismatch", detail);
+    const earlier = this.#earlier(order, state);
+    if (earlier.kind === "done") return ok(contextOfAdopted(order.context, earlier.receipt.dot, earlier.receipt.stamp));
+    return earlier.kind === "mismatch" ? MISMATCH : undefined;
   }
 
-  #known({ command, request }: WriteOrder, state: KeyState): KnownOperation | undefined {
-    if (command.operation === undefined) return undefined;
-    const named = operationsOf(state);
-    const remembered = this.node.replica.operations.find(request.key.hash, command.operation.id);
-    const sinceMs = this.node.clock.wallMs() - limits.operationMemoryMs;
-    const known = findOperation(named.concat(remembered), command.operation, sinceMs);
-    if (known?.kind !== "same" || state.vector.covers(known.dot)) return known;
-    // Another replica may remember an attempt that this state has never contained. To confirm the state would then confirm
-    // a write that is on one disk only. So the write is done again, unless the state has contained another attempt.
-    const contained = remembered.filter(({ dot }) => state.vector.covers(dot));
-    return findOperation([...named, ...contained], command.operation, Infinity);
+  #earlier({ command, request, searched = NOT_SEARCHED }: WriteOrder, state: KeyState): EarlierAttempt<PastOperation> {
+    if (command.operation === undefined) return { kind: "new" };
+    return this.node.dotSearch.earlier(request.key, command.operation, state, searched);
   }
 }
 

@@ -2,7 +2,9 @@
 import { assert } from "../../base/assert.js";
 import type { Faults } from "../../ports/faults.js";
 import type { Batch, MetaWrite, StorageError } from "../../ports/storage.js";
+import { Journal } from "../../receipts/journal.js";
 import type { Identity } from "../api/identity.js";
+import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { startsToReport } from "../boot/boot.js";
 import type { NodeOptions } from "../compose/parts.js";
 import { Promises } from "../consensus/promises.js";
@@ -29,7 +31,7 @@ import type { StartOptions } from "./start-options.js";
 
 export interface FolderBootOptions extends Pick<
   StartOptions,
-  "primitives" | "storage" | "clock" | "rng" | "entropy" | "log"
+  "primitives" | "storage" | "clock" | "rng" | "entropy" | "log" | "settings" | "injectedBugs"
 > {
   readonly faults: Faults;
   readonly identity: Identity;
@@ -46,7 +48,7 @@ type OfOwners = Pick<NodeOptions, "assignments" | "checkpoints" | "promises">;
 type OfData = Pick<NodeOptions, "synced" | "tags" | "hints" | "marks">;
 
 /** Everything that was read from the data folder. */
-export type Known = Pick<NodeOptions, "boot" | "start" | "facts" | "notes"> & OfData & OfOwners;
+export type Known = Pick<NodeOptions, "boot" | "start" | "facts" | "notes" | "journal"> & OfData & OfOwners;
 
 export class FolderBoot {
   readonly #options: FolderBootOptions;
@@ -65,6 +67,20 @@ export class FolderBoot {
    */
   run(news: readonly MetaWrite[], done: (known: Known) => void): void {
     const { storage, primitives, rng, entropy, hasLosses, onUnusable, onDiskFailed } = this.#options;
+    const { settings, identity, injectedBugs = NO_INJECTED_BUGS, clock: machine } = this.#options;
+    const clock = {
+      wallMs: () => wallMsOf(machine),
+      monotonicMs: () => machine.monotonicMs(),
+      after: machine.after.bind(machine),
+    };
+    const journal = new Journal({
+      primitives,
+      storage,
+      clock,
+      settings,
+      injectedBugs,
+      partitions: identity.partitions,
+    });
     storage.getMeta(bootMetaName, (outcome) => {
       const last = decodeBoot(primitives, outcome);
       if (last === "damaged") return onUnusable("how often it was started", "its boot record");
@@ -76,9 +92,12 @@ export class FolderBoot {
       const write = (batch: Batch, then: () => void): void =>
         storage.apply(batch, (error) => (error === undefined ? then() : onDiskFailed(error)));
       const keep = (batch: Batch): void =>
-        write(batch, () => write({ meta: [counted] }, () => this.#load(boot, start, done)));
-      if (hasLosses) this.#removeSynced((more) => keep({ meta: [...meta, ...more], heard: true }));
-      else keep({ meta });
+        write(batch, () => write({ meta: [counted] }, () => this.#load(boot, start, journal, done)));
+      // The journal must note the losses before the store forgets them.
+      journal.load({ hasLosses, isFirstStart: last === undefined }, () => {
+        if (hasLosses) this.#removeSynced((more) => keep({ meta: [...meta, ...more], heard: true }));
+        else keep({ meta });
+      });
     });
   }
 
@@ -92,11 +111,11 @@ export class FolderBoot {
     Checkpoints.removals(storage, (removals) => done([nothing, ...removals]));
   }
 
-  #load(boot: BootRecord, start: number, done: (known: Known) => void): void {
+  #load(boot: BootRecord, start: number, journal: Journal, done: (known: Known) => void): void {
     this.#loadFacts(boot, start, (facts) =>
       this.#loadOfData((ofData) =>
         this.#loadOfOwners((ofOwners) =>
-          this.#loadNotes(boot, (notes) => done({ boot, start, facts, notes, ...ofData, ...ofOwners })),
+          this.#loadNotes(boot, (notes) => done({ boot, start, facts, notes, journal, ...ofData, ...ofOwners })),
         ),
       ),
     );

@@ -31,7 +31,7 @@ import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
 import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
-import { encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
+import { allProtocol3Key, encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
 import { Node } from "../node.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
@@ -217,7 +217,10 @@ export class Starter implements NetworkHandler {
     const [key, value] = [memberPrefix + membershipEventId(event), encodeMemberFact(primitives, event)];
     const problem = factProblem(primitives, key, value);
     if (problem !== undefined) return this.#options.onFatal("config", problem);
-    const facts = [FactStore.ownMeta(primitives, key, value), FactStore.ownMeta(primitives, upgradedKey, YES)];
+    const facts = [
+      FactStore.ownMeta(primitives, key, value),
+      ...[upgradedKey, allProtocol3Key].map((name) => FactStore.ownMeta(primitives, name, YES)),
+    ];
     const all = new Set(Array.from({ length: partitions }, (_, partition) => partition));
     const assignment: Assignment = { epoch: 1, from: [], to: [name], phase: 3 };
     const owners = AssignmentTable.firstMeta(

@@ -13,8 +13,6 @@ const operation = (count: number): OperationTag => ({
 /** Among n1, n2 and n3 all keys are on all. Counts what n1 sends to others, by kind. */
 function three(): { cluster: TestCluster; sent: (kind: MessageKind) => number } {
   const cluster = TestCluster.of(3);
-  // A node that has just started lets more writes take the general path.
-  cluster.timeline.run(limits.operationMemoryFreshMs);
   const counts = new Map<MessageKind, number>();
   const { endpoint } = cluster.member("n1");
   const send = endpoint?.send.bind(endpoint);

@@ -2,12 +2,10 @@
 import { expect, test, vi } from "vitest";
 import { valued } from "../../../src/versions/key-state.js";
 import { touchOf } from "../../../src/versions/touch.js";
-import { limits } from "../../../src/base/limits.js";
 import { TestCluster } from "../cluster.js";
 
 test("writes that bring their record, touches, and reads of their states take the fast path", () => {
   const cluster = TestCluster.of(3);
-  cluster.timeline.run(limits.operationMemoryFreshMs);
   cluster.put("n1", "k", "first", { w: "all" });
   const touch = touchOf(valued(cluster.stateOf(cluster.get("n1", "k"))));
   const spies = [...cluster.members.keys()].map((name) => vi.spyOn(cluster.node(name).states, "decode"));

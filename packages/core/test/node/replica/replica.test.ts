@@ -4,8 +4,10 @@
  */
 import { describe, expect, it } from "vitest";
 import { keyIdOf } from "../../../src/base/key-id.js";
+import { defaultSettings } from "../../../src/node/api/settings.js";
 import type { Batch } from "../../../src/ports/storage.js";
 import { Actors } from "../../../src/node/replica/actors.js";
+import { Journal } from "../../../src/receipts/journal.js";
 import { InFlightEpochs } from "../../../src/replication/in-flight-epochs.js";
 import { NO_INJECTED_BUGS } from "../../../src/node/api/injected-bugs.js";
 import { BucketTags } from "../../../src/node/replica/bucket-tags.js";
@@ -41,6 +43,10 @@ function replicaOn(readDelayMs: number) {
   const found: number[] = [];
   const replica = new Replica({
     hasFastPath: true,
+    journal: new Journal({
+      ...{ primitives: testPrimitives, storage, clock: timeline, partitions: 16 },
+      ...{ settings: defaultSettings, injectedBugs: NO_INJECTED_BUGS },
+    }),
     ...{ primitives: testPrimitives, storage, states, actors, stats: new PartitionStats(testPrimitives) },
     tags: new BucketTags(testPrimitives),
     entries: { changes: () => undefined },

@@ -4,7 +4,8 @@
  */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { limits } from "../../../src/base/limits.js";
-import { OperationMemory } from "../../../src/versions/operation-memory.js";
+import { Volume } from "../../../src/receipts/volume.js";
+import { encodePast } from "../../../src/versions/past-operation.js";
 import { operationsOf } from "../../../src/versions/retries.js";
 import type { OperationTag } from "../../../src/wire/messages.js";
 import type { ConflictMode } from "../../../src/versions/key-state.js";
@@ -41,10 +42,10 @@ describe.each<ConflictMode>(["siblings", "lww"])("a retry of a write that was re
     }
   });
 
-  it("changes nothing through a node that has restarted and forgotten the first attempt", () => {
+  it("changes nothing after all owners have lost their power", () => {
     const cluster = overwritten(10, conflicts);
-    cluster.kill("n3");
-    cluster.start("n3");
+    for (const name of ["n1", "n2", "n3"]) cluster.cutPower(name);
+    for (const name of ["n1", "n2", "n3"]) cluster.start(name);
     cluster.settle();
     write(cluster, "n3", "first", "first", 2);
     expect(cluster.values("n3", KEY, { r: "all" })).toEqual(["later 9"]);
@@ -70,17 +71,16 @@ it.each([
     const first = cluster.put(name, KEY, "first", { operation, w: 1 });
     cluster.put(name, KEY, `later ${name}`, { context: first.ok ? first.value.context : NOTHING, w: 1 });
   }
-  // As an answer to `recall` brings it, without the state.
-  const memory = vi.spyOn(OperationMemory.prototype, "find");
-  onTestFinished(() => memory.mockRestore());
-  memory.mockReturnValue([...operationsOf(cluster.stateOf(cluster.get(there, KEY, { local: true })))]);
+  // As a search brings it, without the state.
+  const journal = vi.spyOn(Volume.prototype, "atHand");
+  onTestFinished(() => journal.mockRestore());
+  journal.mockReturnValue([encodePast(operationsOf(cluster.stateOf(cluster.get(there, KEY, { local: true }))))]);
   write(cluster, here, "first", "first", 2);
   expect(cluster.values(here, KEY)).toEqual([`later ${here}`]);
 });
 
 it("an owner that remembers a replaced write does not show its other attempt, even before a repair", () => {
   const cluster = TestCluster.of(3, 1, { hints: false, antiEntropy: false, readRepair: false });
-  cluster.timeline.run(limits.operationMemoryFreshMs);
   for (const name of ["n1", "n2"]) cluster.cut("n3", name);
   const operation = cluster.node("n3").operationOf("first", cluster.putCommand(KEY, "first"), 1);
   expect(cluster.put("n3", KEY, "first", { operation }).ok).toBe(false);
@@ -91,37 +91,4 @@ it("an owner that remembers a replaced write does not show its other attempt, ev
 
   expect(cluster.values("n3", KEY, { local: true })).toEqual(["first"]);
   for (const name of ["n1", "n2"]) expect(cluster.values(name, KEY, { r: "all" })).toEqual(["third"]);
-});
-
-describe("after a restart", () => {
-  /** n3 holds a first attempt that the others never saw. They have replaced its second one, and then restarted. */
-  function restarted(afterMs: number) {
-    const cluster = TestCluster.of(3, 1, { hints: false, antiEntropy: false, readRepair: false });
-    cluster.timeline.run(limits.operationMemoryFreshMs);
-    for (const name of ["n1", "n2"]) cluster.cut("n3", name);
-    const operation = cluster.node("n3").operationOf("first", cluster.putCommand(KEY, "first"), 1);
-    expect(cluster.put("n3", KEY, "first", { operation }).ok).toBe(false);
-    const context = write(cluster, "n1", "second", "second", 1, write(cluster, "n1", "first", "first", 2));
-    cluster.timeline.run(afterMs);
-    for (const name of ["n1", "n2"]) cluster.kill(name);
-    for (const name of ["n1", "n2"]) cluster.start(name);
-    cluster.timeline.run(30_000);
-    const named = (): number => operationsOf(cluster.stateOf(cluster.get("n1", KEY, { local: true }))).length;
-    return { cluster, named, context: write(cluster, "n1", "third", "third", 1, context) };
-  }
-
-  it("the next write names what its coordinator has forgotten, so the other attempt does not come back", () => {
-    const { cluster } = restarted(0);
-    for (const name of ["n1", "n2"]) cluster.heal("n3", name);
-    cluster.settle();
-    expect(cluster.values("n3", KEY, { r: "all" })).toEqual(["third"]);
-  });
-
-  it("only that write is larger, and only if the key was written shortly before", () => {
-    const { cluster, named, context } = restarted(0);
-    expect(named()).toBe(3);
-    write(cluster, "n1", "fourth", "fourth", 1, context);
-    expect(named()).toBe(2);
-    expect(restarted(limits.operationMemoryMs).named()).toBe(2);
-  });
 });

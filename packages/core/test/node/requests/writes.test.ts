@@ -28,6 +28,8 @@ describe("a retry of a write (I13)", () => {
 
   it("keeps half of its time for the write while a silent owner is asked for the first attempt", () => {
     const cluster = TestCluster.of(3, 1, { gossipIntervalMs: 1_000 });
+    // A new key needs no search.
+    cluster.put("n1", "k", "earlier");
     cluster.member("n3").alive = false;
     const node = cluster.node("n1");
     const command = cluster.putCommand("k", "v", tagged(cluster, "id", "k", "v", 2));

@@ -3,7 +3,25 @@ import { reapSteps, reapAnswers } from "../../../src/base/reap-answers.js";
 import fc from "fast-check";
 import { bytes, text, byte, u16, u32, u64, natural, list, state, kind, type ByKind } from "./fields.js";
 
+const of = fc.constantFrom("dot" as const, "ballot" as const, "answer" as const);
+const aged = { atMs: u32, ageMs: u32 };
+const excerpt = {
+  pages: list(fc.record({ of, ...aged, entries: bytes() })),
+  horizons: fc.array(fc.record({ of, ...aged }), { maxLength: 3 }),
+  last: natural,
+  more: fc.boolean(),
+};
+
 export const backgroundMessages = {
+  "find-receipts": fc.record({ kind: kind("find-receipts"), id: bytes(), of, ids: list(bytes()) }),
+  "receipts-reply": fc.record({
+    kind: kind("receipts-reply"),
+    receipts: list(bytes()),
+    horizon: fc.option(fc.record(aged), { nil: undefined }),
+  }),
+  "pull-excerpt": fc.record({ kind: kind("pull-excerpt"), partition: u16, after: natural }),
+  "excerpt-reply": fc.record({ kind: kind("excerpt-reply"), ...excerpt }),
+  "store-excerpt": fc.record({ kind: kind("store-excerpt"), partition: u16, ...excerpt }),
   pull: fc.record({ kind: kind("pull"), partition: u16, epoch: natural, hashes: list(u64), bytesMax: natural }),
   pulled: fc.record({ kind: kind("pulled"), states: list(fc.record(state)), more: fc.boolean() }),
   compare: fc.record({ kind: kind("compare"), set: fc.option(bytes(), { nil: undefined }), setHash: u64, sum: u64 }),

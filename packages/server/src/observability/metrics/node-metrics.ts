@@ -186,6 +186,7 @@ export class NodeMetrics {
         (now) => now.orderBuilt,
       ],
       ["kvorum_hints_pending", "Hints that this node keeps for members that missed a write", (now) => now.hintsPending],
+      ["kvorum_journal_bytes", "Bytes of receipts in the pages of the journal", (now) => now.journalBytes],
       ["kvorum_hints_pending_bytes", "Bytes of the states that those hints name", (now) => now.hintBytes],
       ["kvorum_hints_oldest_seconds", "Age of the oldest of them", (now) => now.oldestHintAgeMs / 1_000],
     ]);
@@ -217,6 +218,11 @@ export class NodeMetrics {
       ["kvorum_tree_mismatches_total", "Hash trees that were not what the store holds", (now) => now.treeMismatches],
       ["kvorum_divergent_states_total", "States with one dot and different bytes", (now) => now.divergentStates],
       ["kvorum_sibling_warnings_total", "Writes that left a key with too many siblings", (now) => now.siblingWarnings],
+      [
+        "kvorum_uncertain_retries_total",
+        "Possible retries that ran although too few owners could rule out their first attempt",
+        (now) => now.uncertainRetries,
+      ],
       ["kvorum_retired_actors_total", "Actors dropped from vectors that grew too long", (now) => now.retiredActors],
       ["kvorum_watch_changes_total", "Changes that this node has sent to watchers", (now) => now.watch.changesSent],
       [

@@ -1,0 +1,141 @@
+/** Finds out whether a write of an available key was done already (I13). A retry asks the owners, a first attempt only this node. */
+import { equalBytes } from "../../base/bytes.js";
+import { fail } from "../../base/failure.js";
+import { stampMs } from "../../base/hlc.js";
+import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { inSeries } from "../../base/repeat.js";
+import { earlierAttempt, type EarlierAttempt } from "../../receipts/earlier-attempt.js";
+import type { Journal } from "../../receipts/journal.js";
+import { compareDots } from "../../versions/actor.js";
+import type { KeyState } from "../../versions/key-state.js";
+import type { Operation } from "../../versions/operation.js";
+import { decodePast, isPast, type PastOperation } from "../../versions/past-operation.js";
+import { operationsOf } from "../../versions/retries.js";
+import type { Message } from "../../wire/messages.js";
+import type { FindReceipts } from "../../wire/receipt-messages.js";
+import type { Request } from "../api/request.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
+import type { NoReply } from "../rpc/calls.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import type { Peers } from "../rpc/peers.js";
+import type { ReceiptService } from "./receipt-service.js";
+import { askByRecall } from "./release-0.2/recall.js";
+
+export interface DotSearchOptions {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly peers: Peers;
+  readonly membership: Pick<Membership, "seemsAlive">;
+  readonly releases: Releases;
+  readonly journal: Journal;
+  readonly receiptService: ReceiptService;
+}
+
+export interface Searched {
+  readonly receipts: readonly PastOperation[];
+  /** False if too few owners have answered that have lost no recent receipt. */
+  readonly isComplete: boolean;
+}
+
+export const NOT_SEARCHED: Searched = { receipts: [], isComplete: true };
+export const MISMATCH = fail(
+  "idempotency-mismatch",
+  "this idempotency key was used for another write; send a new key with a new write",
+);
+
+export class DotSearch {
+  /** How many possible retries have run although their first attempt could not be ruled out. */
+  uncertainRetries = 0;
+  readonly #options: DotSearchOptions;
+
+  constructor(options: DotSearchOptions) {
+    this.#options = options;
+  }
+
+  mayHave(key: KeyId, { id }: Operation): boolean {
+    return this.#options.journal.dot.mayHave(key, id);
+  }
+
+  /** Even a first attempt may arrive twice, or after its own retry. */
+  searchHere(key: KeyId, ids: readonly Uint8Array[], done: (searched: Searched) => void): void {
+    const receipts: PastOperation[] = [];
+    const search = (id: Uint8Array, next: () => void): void =>
+      this.#options.journal.dot.find(key, id, (found) => {
+        receipts.push(...found.flatMap((receipt) => decodePast(receipt)));
+        next();
+      });
+    inSeries(ids, search, () => done({ receipts, isComplete: true }));
+  }
+
+  /**
+   * Asks all owners. `reached` of them have just answered a read, and so many are awaited for half of the request's time:
+   * the write needs the rest. The others get `fallbackAfterMs`, if they seem alive.
+   */
+  searchOwners(
+    request: Request,
+    ids: readonly Uint8Array[],
+    reached: number,
+    done: (searched: Searched) => void,
+  ): void {
+    const { environment, deadlines, membership } = this.#options;
+    const { clock, self, injectedBugs } = environment;
+    const { key, placement, deadlineAtMs } = request;
+    if (injectedBugs.has("only-own-journal")) return this.searchHere(key, ids, done);
+    const waitMs = (deadlineAtMs - clock.monotonicMs()) / 2;
+    const open = new Set([self, ...placement.all]);
+    const receipts: PastOperation[] = [];
+    let [answered, whole, isPatient, isOver] = [0, 0, true, false];
+    const endIfDue = (): void => {
+      if (isOver || open.has(self) || (answered < reached && open.size > 0)) return;
+      if (isPatient && [...open].some((name) => membership.seemsAlive(name))) return;
+      isOver = true;
+      patience.cancel();
+      done({ receipts, isComplete: whole > placement.reads.length / 2 });
+    };
+    const patience = deadlines.at(clock.monotonicMs() + Math.min(waitMs, limits.fallbackAfterMs), () => {
+      isPatient = false;
+      // This node's disk may hang.
+      open.delete(self);
+      endIfDue();
+    });
+    for (const name of Array.from(open)) {
+      this.#ask(name, { kind: "find-receipts", id: key.id, of: "dot", ids }, waitMs, (reply) => {
+        open.delete(name);
+        if (reply.kind === "receipts-reply" && reply.receipts.every(isPast)) {
+          receipts.push(...reply.receipts.flatMap((receipt) => decodePast(receipt)));
+          if (placement.all.includes(name)) answered++;
+          if ((reply.horizon?.ageMs ?? Infinity) > limits.operationMemoryMs) whole++;
+        }
+        endIfDue();
+      });
+    }
+  }
+
+  /**
+   * An attempt that the state does not cover is on too few disks, so the write must run again. Receipts may have left this
+   * node's state since the search; those are still in memory.
+   */
+  earlier(key: KeyId, { id, check }: Operation, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
+    const { clock, injectedBugs } = this.#options.environment;
+    const own = this.#options.journal.dot.atHand(key, id).flatMap((receipt) => decodePast(receipt));
+    const receipts = [...operationsOf(state), ...own, ...searched.receipts]
+      .filter(({ operation }) => equalBytes(operation.id, id))
+      .sort((a, b) => compareDots(a.dot, b.dot));
+    return earlierAttempt(receipts, {
+      isSame: ({ operation }) => operation.check === check,
+      isCovered: ({ dot }) => state.vector.covers(dot) || injectedBugs.has("uncovered-receipt-counts"),
+      isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
+      isComplete: () => searched.isComplete,
+    });
+  }
+
+  #ask(name: string, question: FindReceipts, waitMs: number, done: (reply: Message | NoReply) => void): void {
+    const { environment, peers, releases, receiptService } = this.#options;
+    if (name === environment.self) receiptService.find(question, done);
+    else if (releases.isCurrent(name)) peers.askWithin(name, question, waitMs, done);
+    else askByRecall(peers, name, question, waitMs, done);
+  }
+}

@@ -1,0 +1,63 @@
+/** An owner's side of the search for an earlier attempt: it looks into the key's state, and into its journal. */
+import { equalBytes } from "../../base/bytes.js";
+import { inSeries } from "../../base/repeat.js";
+import { aged } from "../../receipts/excerpts.js";
+import type { Journal } from "../../receipts/journal.js";
+import { encodePast, isPast } from "../../versions/past-operation.js";
+import { operationsOf } from "../../versions/retries.js";
+import type { FindReceipts, ReceiptKind, ReceiptsReply } from "../../wire/receipt-messages.js";
+import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
+import { recordOf } from "../replica/held.js";
+import type { Replica } from "../replica/replica.js";
+import type { States } from "../replica/states.js";
+
+export interface ReceiptServiceOptions {
+  readonly environment: Environment;
+  readonly placements: Pick<Placements, "keyOf" | "isOwner">;
+  readonly replica: Pick<Replica, "readRaw">;
+  readonly states: States;
+  readonly journal: Journal;
+}
+
+/** Whether a receipt from another member can be decoded. */
+export function isReceipt(kind: ReceiptKind, bytes: Uint8Array): boolean {
+  return kind !== "dot" || isPast(bytes);
+}
+
+export class ReceiptService {
+  readonly #options: ReceiptServiceOptions;
+
+  constructor(options: ReceiptServiceOptions) {
+    this.#options = options;
+  }
+
+  /** The state comes first, because a receipt may move from it to the journal meanwhile. */
+  find(question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
+    const { environment, placements, replica, journal } = this.#options;
+    const key = placements.keyOf(question.id);
+    const volume = journal[question.of];
+    replica.readRaw(key, (held) => {
+      const body = environment.injectedBugs.has("state-not-searched") ? undefined : recordOf(held)?.body;
+      const receipts = body === undefined ? [] : this.#inState(question, body);
+      const isWhole = held.kind !== "unknown" && placements.isOwner(key.partition);
+      const search = (id: Uint8Array, next: () => void): void =>
+        volume.find(key, id, (found) => {
+          receipts.push(...found);
+          next();
+        });
+      inSeries(question.ids, search, () => {
+        const now = { atMs: environment.clock.wallMs(), madeByMs: environment.clock.monotonicMs() };
+        const horizon = isWhole ? volume.horizon : now;
+        answer({ kind: "receipts-reply", receipts, horizon: horizon && aged(journal, horizon) });
+      });
+    });
+  }
+
+  #inState({ of, ids }: FindReceipts, body: Uint8Array): Uint8Array[] {
+    if (of !== "dot") return [];
+    return operationsOf(this.#options.states.decode(body))
+      .filter(({ operation }) => ids.some((id) => equalBytes(id, operation.id)))
+      .map((past) => encodePast([past]));
+  }
+}

@@ -1,0 +1,78 @@
+/** Finds the receipts that a change takes out of a key's state. They go to the journal in the same batch (I588). */
+import { equalBytes, Writer } from "../../base/bytes.js";
+import type { KeyId } from "../../base/key-id.js";
+import { noText } from "../../base/no-text.js";
+import { isRegisterBody } from "../../consensus/register.js";
+import type { Entry } from "../../receipts/entries.js";
+import type { Journal } from "../../receipts/journal.js";
+import type { Addition, Volume } from "../../receipts/volume.js";
+import { encodePast } from "../../versions/past-operation.js";
+import { PlainState } from "../../versions/plain/plain-state.js";
+import { operationsLeaving } from "../../versions/retries.js";
+import type { InjectedBug } from "../api/injected-bugs.js";
+import type { Change } from "./held.js";
+import type { States } from "./states.js";
+
+export const NO_ADDITIONS: readonly Addition[] = [];
+
+export class LeavingReceipts {
+  readonly #plain = new PlainState();
+  readonly #writer = new Writer(noText);
+
+  constructor(
+    readonly journal: Journal,
+    readonly states: States,
+    readonly injectedBugs: ReadonlySet<InjectedBug>,
+  ) {}
+
+  /** For two states with one version each. */
+  ofPlain(key: KeyId, before: Uint8Array, after: Uint8Array): readonly Addition[] {
+    const plain = this.#plain;
+    plain.readToReplace(before);
+    const named = [plain.replaced, plain.past(this.#writer)];
+    if (named[0] === named[1] || this.injectedBugs.has("fast-path-skips-journal")) return NO_ADDITIONS;
+    plain.readToReplace(after);
+    const stays = plain.replaced;
+    const entries: Entry[] = [];
+    for (const receipt of named) {
+      if (receipt !== undefined && (stays === undefined || !equalBytes(receipt, stays)))
+        entries.push({ keyHash: key.hash, receipt });
+    }
+    return this.#add(this.journal.dot, key, entries);
+  }
+
+  /** For any change. It includes the receipts of arriving states that have lost the merge. */
+  of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [] }: Change): readonly Addition[] {
+    if (isRegisterBody(body) || this.injectedBugs.has("repair-skips-journal")) return NO_ADDITIONS;
+    const { states } = this;
+    const sources = merged.filter((each) => each.body === before || !this.injectedBugs.has("loser-skips-journal"));
+    if (before !== undefined && before !== body && !sources.some((each) => each.body === before))
+      sources.push(states.parse(before));
+    const replaced = sources.filter((each) => each.body !== body).map((each) => each.state);
+    if (replaced.length === 0) return NO_ADDITIONS;
+    const receipts = operationsLeaving(replaced, state ?? states.decode(body)).map((past) => encodePast([past]));
+    return this.#addNew(this.journal.dot, key, receipts);
+  }
+
+  /** An old state may arrive many times. */
+  #addNew(volume: Volume, key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
+    const news = receipts.filter((receipt) => !volume.atHand(key, receipt).some((known) => equalBytes(known, receipt)));
+    return this.#add(
+      volume,
+      key,
+      news.map((receipt) => ({ keyHash: key.hash, receipt })),
+    );
+  }
+
+  #add(volume: Volume, { partition }: KeyId, entries: readonly Entry[]): readonly Addition[] {
+    if (entries.length === 0) return NO_ADDITIONS;
+    const { journal } = this;
+    const addition = volume.add(partition, entries);
+    const isLate = this.injectedBugs.has("journal-in-later-batch");
+    if (journal.isOnDisk && !isLate) return [addition];
+    const apply = (): void => journal.records.storage.apply({ records: [addition.write] }, addition.settle);
+    if (isLate) journal.clock.after(100, apply);
+    else apply();
+    return NO_ADDITIONS;
+  }
+}

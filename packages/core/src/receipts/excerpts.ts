@@ -1,0 +1,95 @@
+/** Takes a partition's receipts out of one member's journal, and puts them into another's. */
+import { equalBytes } from "../base/bytes.js";
+import { inSeries } from "../base/repeat.js";
+import type { Aged, Excerpt, ExcerptPage } from "../wire/receipt-messages.js";
+import { entriesIn, type Entry } from "./entries.js";
+import type { Journal } from "./journal.js";
+import type { MadeBy } from "./pages.js";
+
+const EXCERPT_BYTES = 256 * 1024;
+const EXCERPT_PAGES = 1_024;
+
+/** Members' monotonic clocks have nothing in common, so a moment travels as its age. */
+export function aged({ clock }: Journal, { atMs, madeByMs }: MadeBy): Aged {
+  return { atMs: Math.floor(atMs), ageMs: Math.floor(clock.monotonicMs() - madeByMs) };
+}
+
+export function madeBy({ clock }: Journal, { atMs, ageMs }: Aged): MadeBy {
+  return { atMs, madeByMs: clock.monotonicMs() - ageMs };
+}
+
+/** The pages with numbers above `after`. The last excerpt also has the receipts that are in no page yet. */
+export function readExcerpt(
+  journal: Journal,
+  partition: number,
+  after: number,
+  done: (excerpt: Excerpt) => void,
+): void {
+  const { volumes } = journal;
+  const left = volumes
+    .flatMap((volume) =>
+      volume.pages.all
+        .filter((page) => page.partition === partition && page.number > after)
+        .map((page) => ({ volume, page })),
+    )
+    .sort((a, b) => a.page.number - b.page.number);
+  let bytes = 0;
+  const taken = left.slice(0, EXCERPT_PAGES).filter(({ page }) => (bytes += page.bytes) - page.bytes < EXCERPT_BYTES);
+  const more = taken.length < left.length;
+  const pages: ExcerptPage[] = (more ? [] : volumes).flatMap((volume) =>
+    volume
+      .chunksOf(partition)
+      .map((chunk) => ({ of: volume.kind, ...aged(journal, chunk), entries: new Uint8Array(chunk.entries) })),
+  );
+  inSeries(
+    taken,
+    ({ volume, page }, next) =>
+      volume.read(page, (entries) => {
+        pages.push({ of: volume.kind, ...aged(journal, page), entries });
+        next();
+      }),
+    () => {
+      const horizons = volumes.flatMap(({ kind, horizon }) =>
+        horizon ? [{ of: kind, ...aged(journal, horizon) }] : [],
+      );
+      done({ pages, horizons, last: taken.at(-1)?.page.number ?? after, more });
+    },
+  );
+}
+
+/** Adds the receipts that the journal lacks. When they are durable, `done` gets those of dots; undefined if the disk refuses. */
+export function addExcerpt(
+  journal: Journal,
+  partition: number,
+  { pages, horizons }: Pick<Excerpt, "pages" | "horizons">,
+  done: (dots: readonly Entry[] | undefined) => void,
+): void {
+  const { storage } = journal.records;
+  const dots: Entry[] = [];
+  let hasFailed = false;
+  const addPage = (page: ExcerptPage, nextPage: () => void): void => {
+    const volume = journal[page.of];
+    const news: Entry[] = [];
+    const lookUp = (entry: Entry, next: () => void): void =>
+      volume.find({ partition, hash: entry.keyHash }, entry.receipt, (known) => {
+        if (!known.some((receipt) => equalBytes(receipt, entry.receipt))) news.push(entry);
+        next();
+      });
+    inSeries(entriesIn(page.of, page.entries), lookUp, () => {
+      if (news.length === 0) return nextPage();
+      if (page.of === "dot") for (const entry of news) dots.push(entry);
+      const { write, settle } = volume.add(partition, news, madeBy(journal, page));
+      // A copy must leave the reserve of a full disk to deletes.
+      storage.apply({ records: [{ ...write, reserve: undefined }] }, (error) => {
+        hasFailed ||= error !== undefined;
+        settle(error);
+      });
+      nextPage();
+    });
+  };
+  if (pages.length + horizons.length === 0) return done(dots);
+  inSeries(pages, addPage, () => {
+    for (const horizon of horizons) journal[horizon.of].lose(madeBy(journal, horizon));
+    storage.apply({}, (error) => done(hasFailed || error !== undefined ? undefined : dots));
+  });
+}

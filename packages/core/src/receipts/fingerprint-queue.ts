@@ -1,0 +1,73 @@
+/**
+ * The journal's index: a queue of fingerprints that can be searched. Entries are numbered as they come, and leave in that
+ * order. So a hash chain simply ends at the first entry that has left, and nothing is ever unlinked.
+ */
+
+/** The fingerprint, the link, and a quarter of a chain's head. */
+export const BYTES_PER_FINGERPRINT = 10;
+const CHAIN_LENGTH = 4;
+const CAPACITY_MIN = 64;
+const NONE: readonly number[] = [];
+
+export class FingerprintQueue {
+  #fingerprints = new Uint32Array(CAPACITY_MIN);
+  /** How far back the next entry of the chain is; 0 at its end. */
+  #links = new Uint32Array(CAPACITY_MIN);
+  #heads = new Float64Array(CAPACITY_MIN / CHAIN_LENGTH);
+  #first = 1;
+  #end = 1;
+
+  /** The queue leaves little room to spare beyond `usualMax` entries. */
+  constructor(readonly usualMax: number) {}
+
+  get size(): number {
+    return this.#end - this.#first;
+  }
+
+  get memoryBytes(): number {
+    return this.#links.length * BYTES_PER_FINGERPRINT;
+  }
+
+  /** Returns the number behind the last of them. */
+  push(fingerprints: ArrayLike<number>): number {
+    const needed = this.size + fingerprints.length;
+    if (needed > this.#links.length) this.#resize(Math.max(needed * 1.05, Math.min(needed * 2, this.usualMax)));
+    for (let at = 0; at < fingerprints.length; at++) this.#link(this.#end++, fingerprints[at] as number);
+    return this.#end;
+  }
+
+  dropBefore(number: number): void {
+    this.#first = number;
+    if (this.#links.length > CAPACITY_MIN && this.size < this.#links.length / 4) this.#resize(this.size * 2);
+  }
+
+  /** The numbers of the entries with this fingerprint. */
+  find(fingerprint: number): readonly number[] {
+    let found: number[] | undefined;
+    for (let number = this.#heads[fingerprint % this.#heads.length] as number; number >= this.#first;) {
+      const slot = number % this.#links.length;
+      if (this.#fingerprints[slot] === fingerprint) (found ??= []).push(number);
+      number -= this.#links[slot] || number;
+    }
+    return found ?? NONE;
+  }
+
+  #link(number: number, fingerprint: number): void {
+    const slot = number % this.#links.length;
+    const chain = fingerprint % this.#heads.length;
+    const older = this.#heads[chain] as number;
+    this.#fingerprints[slot] = fingerprint;
+    this.#links[slot] = older < this.#first ? 0 : number - older;
+    this.#heads[chain] = number;
+  }
+
+  #resize(wanted: number): void {
+    const before = this.#fingerprints;
+    const capacity = Math.max(CAPACITY_MIN, Math.ceil(wanted));
+    this.#fingerprints = new Uint32Array(capacity);
+    this.#links = new Uint32Array(capacity);
+    this.#heads = new Float64Array(Math.ceil(capacity / CHAIN_LENGTH));
+    for (let number = this.#first; number < this.#end; number++)
+      this.#link(number, before[number % before.length] as number);
+  }
+}
