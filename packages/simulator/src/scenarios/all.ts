@@ -10,6 +10,7 @@ import { order } from "./order.js";
 import { outsiders } from "./outsiders.js";
 import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
+import { receipts } from "./receipts.js";
 import { registers } from "./registers.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
@@ -32,6 +33,7 @@ export const scenarios: readonly Scenario[] = [
   ...outsiders,
   ...ranges,
   ...reaping,
+  ...receipts,
   ...registers,
   ...repair,
   ...rings,

@@ -129,7 +129,7 @@ export const rings: readonly Scenario[] = [
     play: (scene) => {
       const keys = Array.from({ length: 16 }, (_, i) => `k${i}`).filter((key) => scene.owners(key)[0] === "n2");
       // n1 forwards each write, hears nothing, and coordinates it again as a fallback.
-      const kinds = ["fetch", "digest", "recall", "store"] as const;
+      const kinds = ["fetch", "digest", "find-receipts", "store"] as const;
       const holds = [
         scene.hold({ to: "n1", kind: "put-done" }),
         ...kinds.map((kind) => scene.hold({ from: "n1", kind })),

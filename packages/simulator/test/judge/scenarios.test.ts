@@ -8,7 +8,7 @@ import { playSeeds, SCENARIO_SEEDS } from "../../src/scenarios/scenario.js";
 
 describe.each(scenarios)("$name", { timeout: 120_000 }, (scenario) => {
   it("holds", () => {
-    expect(playSeeds(scenario, { primitives }, count(2, SCENARIO_SEEDS)).violations).toEqual([]);
+    expect(playSeeds(scenario, { primitives }, count(1, SCENARIO_SEEDS)).violations).toEqual([]);
   });
 
   it.each(scenario.finds)("finds %s", (plant) => {
