@@ -146,9 +146,10 @@ module.exports = {
     },
     {
       name: "simulator-imports-only-core-and-store",
+      comment: "except where it runs DynamoDB's door, which needs the server and Node.js",
       severity: "error",
-      from: { path: "^packages/simulator/src" },
-      to: { path: "^packages/", pathNot: "^packages/(simulator|core|store)/src" },
+      from: { path: "^packages/simulator/src/(?!retrying/)" },
+      to: { pathNot: "^packages/(simulator|core|store)/src" },
     },
     {
       name: "console-imports-only-types",

@@ -10,6 +10,7 @@ export * from "./run/large.js";
 export * from "./run/lull.js";
 export * from "./run/plan.js";
 export type * from "./run/result.js";
+export * from "./run/retrying.js";
 export * from "./run/runner.js";
 export * from "./run/script.js";
 export * from "./scenarios/all.js";

@@ -15,7 +15,11 @@ export interface Regression {
 }
 
 /** Runs the script on today's code, where it must violate nothing. With `isPlanted`, the injected bug is active and must violate the invariant. */
-export function replay(regression: Regression, options: Omit<RunOptions, "plants">, isPlanted = false): RunResult {
+export function replay(
+  regression: Regression,
+  options: Omit<RunOptions, "plants">,
+  isPlanted = false,
+): Promise<RunResult> {
   const { plant, script } = regression;
   return run(script, { ...options, plants: new Set(isPlanted && plant !== undefined ? [plant] : []) });
 }

@@ -18,40 +18,40 @@ export interface Shrunk {
 }
 
 /** Returns undefined if the script violates nothing. */
-export function shrink(script: Script, options: ShrinkOptions): Shrunk | undefined {
-  const [first] = run(script, options).violations;
+export async function shrink(script: Script, options: ShrinkOptions): Promise<Shrunk | undefined> {
+  const [first] = (await run(script, options)).violations;
   if (first === undefined) return undefined;
   const { invariant } = first;
   let runs = 1;
-  const fails = (smaller: Script): boolean => {
+  const fails = async (smaller: Script): Promise<boolean> => {
     if (runs >= options.runsMax) return false;
     runs++;
-    return run(smaller, options).violations.some((violation) => violation.invariant === invariant);
+    return (await run(smaller, options)).violations.some((violation) => violation.invariant === invariant);
   };
-  let least = calmer(script, fails);
+  let least = await calmer(script, fails);
   // With fewer steps, more faults become unnecessary, and vice versa. So repeat both.
   for (let size = Infinity; sizeOf(least) < size;) {
     size = sizeOf(least);
-    least = withFewerFaults(least, fails);
-    least = withFewerSteps(least, fails);
+    least = await withFewerFaults(least, fails);
+    least = await withFewerSteps(least, fails);
   }
   return { script: least, invariant, runs };
 }
 
-type Fails = (script: Script) => boolean;
+type Fails = (script: Script) => Promise<boolean>;
 
-function calmer(script: Script, fails: Fails): Script {
+async function calmer(script: Script, fails: Fails): Promise<Script> {
   if (!script.config.lateJoin) return script;
   const calm = { ...script, config: { ...script.config, lateJoin: false } };
-  return fails(calm) ? calm : script;
+  return (await fails(calm)) ? calm : script;
 }
 
-function withFewerFaults(script: Script, fails: Fails): Script {
+async function withFewerFaults(script: Script, fails: Fails): Promise<Script> {
   const withFaults = (faults: Script["plan"]["faults"]): Script => ({ ...script, plan: { ...script.plan, faults } });
-  return withFaults(minimise(script.plan.faults, (faults) => fails(withFaults(faults))));
+  return withFaults(await minimise(script.plan.faults, (faults) => fails(withFaults(faults))));
 }
 
-function withFewerSteps(script: Script, fails: Fails): Script {
+async function withFewerSteps(script: Script, fails: Fails): Promise<Script> {
   const withClients = (clients: readonly ClientPlan[]): Script => ({
     ...script,
     workload: { ...script.workload, clients },
@@ -64,7 +64,7 @@ function withFewerSteps(script: Script, fails: Fails): Script {
       .map(({ name, steps: own }) => ({ name, steps: keepTime(own, kept) }))
       .filter(({ steps: own }) => own.length > 0);
   };
-  return withClients(keeping(minimise(all, (steps) => fails(withClients(keeping(steps))))));
+  return withClients(keeping(await minimise(all, (steps) => fails(withClients(keeping(steps))))));
 }
 
 /** Keeps the time of each remaining step: adds the pauses of the removed steps before it to its own. */
@@ -85,12 +85,15 @@ function sizeOf({ plan, workload }: Script): number {
 }
 
 /** Returns a smaller list that still fails, from which no tried chunk can be removed. */
-export function minimise<T>(items: readonly T[], fails: (items: readonly T[]) => boolean): readonly T[] {
+export async function minimise<T>(
+  items: readonly T[],
+  fails: (items: readonly T[]) => Promise<boolean>,
+): Promise<readonly T[]> {
   let least = items;
   for (let chunk = Math.ceil(items.length / 2); chunk >= 1; chunk = chunk === 1 ? 0 : Math.ceil(chunk / 2)) {
     for (let at = 0; at < least.length;) {
       const without = [...least.slice(0, at), ...least.slice(at + chunk)];
-      if (fails(without)) least = without;
+      if (await fails(without)) least = without;
       else at += chunk;
     }
   }

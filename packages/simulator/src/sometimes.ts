@@ -8,6 +8,8 @@ export const rarePaths = [
   "a merge was judged",
   "retried",
   "sent again after it was done",
+  "a write was retried after all members had restarted",
+  "a call of an SDK was retried after all members had restarted",
   "a repeat found its first attempt",
   "a write of unknown outcome appeared",
   "one write was minted twice",

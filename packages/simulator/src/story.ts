@@ -33,6 +33,11 @@ export class Story {
     if (isFollowed) this.line(`${clock(call.endMs)} ${described(call)}`);
   }
 
+  /** An attempt of a client that retries late. */
+  tellAttempt(nowMs: number, text: string): void {
+    if (text.includes(this.options.key ?? "")) this.line(`${clock(nowMs)} ${text}`);
+  }
+
   #tell(world: World, event: WorldEvent): string | undefined {
     const nameOf = (id: Uint8Array): string => world.primitives.text.decode(id, 0, id.length);
     const { isDetailed = false, hasFlushes = false, key } = this.options;

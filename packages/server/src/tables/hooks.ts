@@ -6,7 +6,7 @@ import { recorderOf } from "../dynamodb/streams/records.js";
 import type { Catalogue } from "./catalogue.js";
 
 export function tableHooks(
-  catalogue: Catalogue,
+  catalogue: Pick<Catalogue, "ofBucket" | "find">,
 ): Pick<StartOptions, "functions" | "indexesOf" | "recorderOf" | "tables"> {
   return {
     functions: tableFunctions,

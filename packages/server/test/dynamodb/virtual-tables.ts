@@ -1,12 +1,14 @@
 /** Tables on whole nodes in virtual time. */
 import { ampleMemory, tableBucket, type Clock, type NodeSettings, type Outcome } from "@kvorum/core";
 import { TestCluster } from "../../../core/test/node/cluster.js";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
 import type { Table } from "../../src/dynamodb/table.js";
 import { ReadRoom } from "../../src/http/reading.js";
 import { NodeFailure } from "../../src/node-failure.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
-import { type Answer, ask, type Attempt, HELD_MS, tableOptions } from "./virtual-door.js";
+import { tableHooks } from "../../src/tables/hooks.js";
+import { type Answer, ask, type Attempt, HELD_MS } from "../../src/testing/virtual-door.js";
 
 export type { Answer };
 
@@ -29,7 +31,10 @@ export class VirtualTables {
     this.cluster = new TestCluster(1, settings);
     const { cluster, catalogue } = this;
     const { timeline } = cluster;
-    const optionsOf = (member: string) => tableOptions(() => this.#catalogues.get(member) ?? catalogue);
+    const optionsOf = (member: string) => {
+      const own = (): Catalogue => this.#catalogues.get(member) ?? catalogue;
+      return tableHooks({ ofBucket: (bucket) => own().ofBucket(bucket), find: (name) => own().find(name) });
+    };
     for (let n = 1; n <= members; n++) {
       cluster.more = optionsOf(`n${n}`);
       cluster.start(`n${n}`);
@@ -81,7 +86,7 @@ export class VirtualTables {
   begin(operation: string, request: object, { at = "n1", ...sent }: Sent = {}): Promise<Answer> {
     const { clock, reads } = this;
     const catalogue = this.#catalogues.get(at) ?? this.catalogue;
-    return ask({ node: this.cluster.node(at), clock, catalogue, reads }, operation, request, sent);
+    return ask({ node: this.cluster.node(at), primitives, clock, catalogue, reads }, operation, request, sent);
   }
 
   /** Lets time pass until the promise is settled. */

@@ -1,6 +1,6 @@
 /** Parses the command line of the simulator. */
 import { parseArgs } from "node:util";
-import { LARGE_NODES_MIN, NODES_MAX, allPlants, type Plant } from "@kvorum/simulator";
+import { LARGE_NODES_MIN, NODES_MAX, allPlants, type Plant, type Retried, retriedKinds } from "@kvorum/simulator";
 
 export interface Arguments {
   readonly mode: "help" | "plants" | "scenarios" | "replay" | "story" | "shrink" | "seeds";
@@ -22,6 +22,8 @@ export interface Arguments {
   readonly contending: boolean;
   /** Every run is mainly about the order. */
   readonly ordering: boolean;
+  /** What further clients write and retry in every run. */
+  readonly retrying: Retried | undefined;
   /** Whether each run has long outages. */
   readonly longOutages: boolean;
   /** Whether each run has long outages and a lull. */
@@ -53,6 +55,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
   --contending     in each run, many clients use a consistent bucket, and few the available ones
   --ordering       in each run, clients use ordered buckets and indexes in a small cluster; half of the runs have the real log
+  --retrying WHAT  in each run, clients retry late and all members restart: ${retriedKinds.join(", ")}
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --workers N      threads (default 2)
@@ -81,6 +84,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     erring: values.erring,
     contending: values.contending,
     ordering: values.ordering,
+    retrying: retriedIn(values),
     longOutages: values["long-outages"],
     lull: values.lull,
     workers: wholeNumber("workers", values.workers),
@@ -96,6 +100,21 @@ function modeOf(values: ReturnType<typeof parse>["values"]): Arguments["mode"] {
   if (values.replay !== undefined) return "replay";
   if (values.seed === undefined) return "seeds";
   return values.shrink ? "shrink" : "story";
+}
+
+function retriedIn({
+  retrying,
+  erring,
+  contending,
+  ordering,
+  lull,
+}: ReturnType<typeof parse>["values"]): Retried | undefined {
+  if (retrying === undefined) return undefined;
+  if (erring || contending || ordering || lull)
+    throw new UsageError("--retrying excludes --erring, --contending, --ordering and --lull");
+  const retried = retriedKinds.find((kind) => kind === retrying);
+  if (retried === undefined) throw new UsageError(`--retrying is one of ${retriedKinds.join(", ")}, not ${retrying}`);
+  return retried;
 }
 
 function parse(argv: readonly string[]) {
@@ -120,6 +139,7 @@ function parse(argv: readonly string[]) {
         contending: { type: "boolean", default: false },
         "long-outages": { type: "boolean", default: false },
         ordering: { type: "boolean", default: false },
+        retrying: { type: "string" },
         lull: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },

@@ -65,7 +65,7 @@ async function tell(given: Arguments, script: Script): Promise<number> {
   });
   if (!given.json) console.log(`seed ${script.seed}: ${JSON.stringify(script.config)}`);
   if (!given.json) for (const planned of script.plan.faults) console.log(`  planned: ${JSON.stringify(planned)}`);
-  const result = run(script, {
+  const result = await run(script, {
     primitives,
     plants: planted(given.plant),
     ...(!given.json && { story }),
@@ -79,7 +79,7 @@ async function tell(given: Arguments, script: Script): Promise<number> {
 async function keepSmallest(given: Arguments): Promise<number> {
   const { first, plant } = given;
   const primitives = await createPrimitives();
-  const shrunk = shrink(scriptOf(given), { primitives, plants: planted(plant), runsMax: SHRINK_RUNS_MAX });
+  const shrunk = await shrink(scriptOf(given), { primitives, plants: planted(plant), runsMax: SHRINK_RUNS_MAX });
   if (shrunk === undefined) {
     console.error(`seed ${first} violates nothing`);
     return 1;
@@ -148,22 +148,24 @@ function scriptOf(given: Arguments): Script {
   return drawScript(given.first, configOf(given));
 }
 
-function configOf({ nodes, erring, contending, ordering, longOutages, lull }: Arguments): Partial<RunConfig> {
+function configOf({ nodes, erring, contending, ordering, retrying, longOutages, lull }: Arguments): Partial<RunConfig> {
   return {
     ...(nodes !== undefined && { nodes }),
     ...(contending && MUCH_CONTENTION),
     ...(ordering && { ordering }),
+    ...(retrying && { retrying }),
     ...(erring && { errs: true }),
     ...(longOutages && { longOutages }),
     ...(lull && WITH_LULL),
   };
 }
 
-function optionsOf({ nodes, erring, contending, ordering, longOutages, lull }: Arguments): string[] {
+function optionsOf({ nodes, erring, contending, ordering, retrying, longOutages, lull }: Arguments): string[] {
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
     ordering && "--ordering",
+    retrying !== undefined && `--retrying ${retrying}`,
     erring && "--erring",
     longOutages && "--long-outages",
     lull && "--lull",

@@ -1,5 +1,6 @@
 /** A worker thread: receives seeds one by one, runs each and sends back its result. */
-import { parentPort, workerData } from "node:worker_threads";
+import { on } from "node:events";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { createPrimitives } from "@kvorum/client/internal";
 import { drawScript, run, type RunConfig, type Plant } from "@kvorum/simulator";
 
@@ -11,11 +12,11 @@ export interface WorkerSetup {
 
 const { plants, given } = workerData as WorkerSetup;
 const primitives = await createPrimitives();
-parentPort?.on("message", (seed: number) => {
+for await (const [seed] of on(parentPort as MessagePort, "message") as AsyncIterable<[number]>) {
   try {
-    parentPort?.postMessage(run(drawScript(seed, given), { primitives, plants: new Set(plants) }));
+    parentPort?.postMessage(await run(drawScript(seed, given), { primitives, plants: new Set(plants) }));
   } catch (error) {
     // An exception of the simulator itself is not a finding. Name the seed, so that it can be debugged.
     throw new Error(`seed ${seed} broke the simulation`, { cause: error });
   }
-});
+}

@@ -11,8 +11,7 @@ import {
   spanUnder,
   valuesToIndex,
 } from "@kvorum/core";
-import type { Image, Node, Primitives } from "@kvorum/core";
-import { BY_COLOUR } from "../world/ordered.js";
+import type { Image, IndexDefinition, Node, Primitives } from "@kvorum/core";
 
 /** Both as text for people. */
 export interface Differences {
@@ -20,7 +19,12 @@ export interface Differences {
   readonly surplus: string[];
 }
 
-export function compareOrder(states: Node["states"], partitions: number, image: Image): Differences {
+export function compareOrder(
+  states: Node["states"],
+  partitions: number,
+  image: Image,
+  definitionOf: (bucket: string, index: string) => IndexDefinition | undefined,
+): Differences {
   const { primitives } = states;
   const under = (...head: number[]): Uint8Array[] => image.order.take(spanUnder(Uint8Array.from(head)), Infinity);
   const builds = buildsIn(primitives, under(spaces.build));
@@ -31,13 +35,17 @@ export function compareOrder(states: Node["states"], partitions: number, image: 
       .map(textOf),
   );
   const missing: string[] = [];
+  const undefinedBuilds = new Set<Build>();
   for (const { partition, hash, key: id, value } of image.records()) {
     // The partition behind the ring's holds overwritten values.
     const record = partition < partitions ? decodeRecord(primitives, hash, value) : undefined;
     if (record === undefined) continue;
     for (const build of builds) {
       if (build.retired !== "no" || (build.counted !== "" && build.counted !== names.countedAs(id))) continue;
-      const kept = [{ head: build.head, definition: BY_COLOUR }];
+      const definition = definitionOf(names.of(id), build.index);
+      // A member that starts may have lost the fact that defines a table's index.
+      if (definition === undefined && build.counted !== "") undefinedBuilds.add(build);
+      const kept = definition === undefined ? [] : [{ head: build.head, definition }];
       const entries =
         build.counted === ""
           ? entriesOf(states, { partition, hash, id }, record)
@@ -46,8 +54,9 @@ export function compareOrder(states: Node["states"], partitions: number, image: 
       for (const entry of new Set(entries.map(textOf))) if (!unexplained.delete(entry) && isDue) missing.push(entry);
     }
   }
-  for (const { retired, head } of builds)
-    if (retired !== "no") for (const entry of under(...head)) unexplained.delete(textOf(entry));
+  for (const build of builds)
+    if (build.retired !== "no" || undefinedBuilds.has(build))
+      for (const entry of under(...build.head)) unexplained.delete(textOf(entry));
   return { missing: missing.map(shown), surplus: [...unexplained].map(shown) };
 }
 

@@ -1,4 +1,5 @@
 /** Each member's order agrees with its records, at each start and at the end (I555, I585). It is lost only by damage or a full disk (I556). */
+import { BY_COLOUR, orderedBuckets } from "../world/ordered.js";
 import type { Bench, Checker } from "./checker.js";
 import { compareOrder } from "./order-entries.js";
 
@@ -23,7 +24,9 @@ export function order(bench: Bench): Checker {
     const [node, image] = [world.node(name), world.withOrder(name)];
     if (node === undefined) return;
     if (image.order.size === 0 && built.has(name) && !hasSuffered(name, ORDER_DAMAGE)) lost(name);
-    const { missing, surplus } = compareOrder(node.states, world.shape.partitions, image);
+    const { missing, surplus } = compareOrder(node.states, world.shape.partitions, image, (bucket, index) =>
+      bucket in orderedBuckets ? BY_COLOUR : world.tableIndexes(name, bucket).find(({ id }) => id === index),
+    );
     for (const entry of missing) bench.report("the-order-lacks-nothing", `${name} lacks ${entry} ${when}`);
     if (hasSuffered(name, RECORD_DAMAGE)) return;
     for (const entry of surplus) bench.report("no-entry-is-left-behind", `${name} has ${entry} ${when}`);

@@ -1,6 +1,17 @@
 /** Each hash tree agrees with the data on disk (known disaster 24): the checker computes the roots again from the records alone. */
-import { decodeRecord, kindOfId, NO_DIGEST, shareOf, Sum, treeDigest, WRONG_TREE, type KeyId } from "@kvorum/core";
+import {
+  decodeRecord,
+  kindOfId,
+  namesOf,
+  NO_DIGEST,
+  shareOf,
+  Sum,
+  treeDigest,
+  WRONG_TREE,
+  type KeyId,
+} from "@kvorum/core";
 import { DOCUMENT_KEYS } from "../workload/documents.js";
+import { PATCHED } from "../world/world.js";
 import type { Bench, Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
 
@@ -49,8 +60,10 @@ function byPartition({ world }: Bench, name: string, keys: readonly Named[]): Ma
     key: world.keyOf(bucket, key),
     bytes: world.stored(name, bucket, key),
   }));
+  const isOfOthers = (id: Uint8Array): boolean =>
+    kindOfId(id) !== "plain" || namesOf(world.primitives, id).bucket === PATCHED;
   const found = new Map<number, Held[]>();
-  for (const held of [...plain, ...world.records(name, (id) => kindOfId(id) !== "plain")]) {
+  for (const held of [...plain, ...world.records(name, isOfOthers)]) {
     found.set(held.key.partition, [...(found.get(held.key.partition) ?? []), held]);
   }
   return found;

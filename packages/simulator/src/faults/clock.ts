@@ -19,10 +19,10 @@ const ERRORS_MS = [5, 1_000, 50_000, 90_000, 2 * HOUR_MS, 2 * HOUR_MS, 72 * HOUR
 
 export const clock: Family<SkewFault> = {
   bites: ["skew"],
-  draw: ({ rng, name, forMs }) => ({
+  draw: ({ rng, name, forMs }, { skewMsMax = Infinity }) => ({
     kind: "skew",
     target: name(),
-    byMs: Math.round((rng.float() * 2 - 1) * rng.pick(ERRORS_MS)),
+    byMs: Math.round((rng.float() * 2 - 1) * Math.min(skewMsMax, rng.pick(ERRORS_MS))),
     ...(rng.chance(0.15) && { isEverywhere: true }),
     ...(rng.chance(0.5) && { forMs }),
   }),

@@ -18,6 +18,7 @@ export interface FaultShape {
   readonly nodes: number;
   readonly clients: number;
   readonly activeMs: number;
+  readonly skewMsMax?: number;
 }
 
 /** Values that are drawn for every fault before its family draws its own. */

@@ -6,6 +6,9 @@ import type { Contention } from "../workload/consistent/programs.js";
 import { healerNames, type Healers } from "../world/healers.js";
 import type { WorldShape } from "../world/shape.js";
 
+export const retriedKinds = ["keys", "lax-keys", "consistent-table", "available-table", "table-changes"] as const;
+export type Retried = (typeof retriedKinds)[number];
+
 export interface RunConfig extends WorldShape {
   readonly families: readonly FaultFamily[];
   /** In which faults begin, from the first request on; about as long as the clients take on a fair day. */
@@ -39,6 +42,10 @@ export interface RunConfig extends WorldShape {
   readonly readBackShare?: number;
   /** The run is mainly about the order (run/ordering.ts). */
   readonly ordering?: boolean;
+  /** What further clients write and retry, while all members restart (run/retrying.ts). */
+  readonly retrying?: Retried;
+  /** The most by which a fault sets a clock. Default: a year. */
+  readonly skewMsMax?: number;
   /** How many clients watch keys meanwhile (workload/watchers.ts). */
   readonly watchers?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */

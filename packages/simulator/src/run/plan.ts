@@ -35,7 +35,8 @@ const THROUGH_LULL_SHARE = 0.25;
 
 export function drawPlan(rng: Rng, config: RunConfig): Plan {
   const faults = config.lull === true ? drawAroundLull(rng, config) : drawFaults(rng, config);
-  return { faults: [...faults, ...drawChurn(rng.fork("churn"), config)].map((each, at) => ({ id: at + 1, ...each })) };
+  faults.push(...drawChurn(rng.fork("churn"), config), ...drawRestarts(rng.fork("restarts"), config));
+  return { faults: faults.map((each, at) => ({ id: at + 1, ...each })) };
 }
 
 /** Each half of the run has faults of its own. Some of the first half last through the lull. */
@@ -80,6 +81,15 @@ function drawChurn(rng: Rng, config: RunConfig): Drawn[] {
       fault: families.includes("ring") ? { kind: "join-and-leave", target: names.at(-1 - at) ?? "" } : { kind: "join" },
     },
   ]);
+}
+
+/** Where clients retry late, all members restart in the second half, and in some runs one joins. */
+function drawRestarts(rng: Rng, { retrying, activeMs }: RunConfig): Drawn[] {
+  if (retrying === undefined) return [];
+  const late = (): When => ({ at: "time", ms: Math.round((0.5 + 0.3 * rng.float()) * activeMs) });
+  const fault: Fault = { kind: "restart-all", isRolling: rng.chance(0.5), pauseMs: 30 + rng.below(200) };
+  const restart: Drawn = { family: "crash", when: late(), fault };
+  return rng.chance(0.2) ? [restart, { family: "ring", when: late(), fault: { kind: "join" } }] : [restart];
 }
 
 function drawCommon(rng: Rng, config: RunConfig, longerMs: number): Draw {

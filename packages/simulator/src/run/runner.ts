@@ -10,6 +10,10 @@ import { judgeFeed } from "../check/feed.js";
 import { Judge } from "../check/judge.js";
 import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
 import { awaitNoStatesInFlight } from "../check/quiet.js";
+import { continuations, Retriers } from "../retrying/retriers.js";
+import { seeded } from "../retrying/seeded.js";
+import type { Stage } from "../retrying/stage.js";
+import { Doors } from "../retrying/tables/doors.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
@@ -20,13 +24,14 @@ import type { Watcher } from "../workload/watcher.js";
 import { startWatchers } from "../workload/watchers.js";
 import { Collections } from "../workload/ordered/collections.js";
 import { Collectors } from "../workload/ordered/collectors.js";
-import { SimulatedWorld } from "../world/simulated-world.js";
+import { SETTLED_LOOK_MS, SimulatedWorld } from "../world/simulated-world.js";
 import { REGISTERS } from "../world/world.js";
 import { Atlas } from "./atlas.js";
 import { ErringMember } from "./erring.js";
 import { Injector } from "./injector.js";
 import { lullEndMs } from "./lull.js";
 import type { RunResult } from "./result.js";
+import { hasTables } from "./retrying.js";
 import { isSloppy, leastCopies, type Script } from "./script.js";
 import { Violations } from "./violations.js";
 import type { Plant } from "../world/plants.js";
@@ -52,8 +57,10 @@ const SPOILED_QUIET_MS = 10_000;
 /** No member waits longer than this for the confirmation of a state that it sent. */
 const GIVEN_UP_MS = limits.repairAnswerMs + 1_000;
 
-export function run(script: Script, options: RunOptions): RunResult {
-  return new Run(script, options).result();
+/** A thread must make its runs one after the other. */
+export function run(script: Script, options: RunOptions): Promise<RunResult> {
+  const play = (): Promise<RunResult> => new Run(script, options).result().finally(continuations);
+  return hasTables(script.config.retrying) ? seeded(script.seed, play) : play();
 }
 
 class Run {
@@ -66,6 +73,7 @@ class Run {
   readonly #editors: Editors;
   readonly #contenders: Contenders;
   #collectors: Collectors | undefined;
+  readonly #retriers: Retriers | undefined;
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
   #watchers: readonly Watcher[] = [];
@@ -76,7 +84,9 @@ class Run {
   ) {
     const { seed, config, workload, plan } = script;
     const { primitives, plants = new Set() } = options;
-    this.world = new SimulatedWorld({ seed, primitives, plants, shape: config });
+    const doors = new Doors(primitives);
+    const extend = hasTables(config.retrying) ? doors.extend : undefined;
+    this.world = new SimulatedWorld({ seed, primitives, plants, extend, shape: config });
     watchForBugs(this.world, ({ invariant, what }) => this.violations.report(invariant, what));
     this.#isFounded = this.world.found();
     options.story?.follow(this.world);
@@ -87,14 +97,16 @@ class Run {
       this.#administrators = new Administrators(this.world, (...violation) => this.violations.report(...violation));
     this.#editors = new Editors(this.clients, (...violation) => this.violations.report(...violation));
     this.#contenders = new Contenders(new Callers(this.clients, (call) => options.story?.tellCall(call)));
+    this.#retriers = config.retrying && new Retriers(this.#stage(), doors, config.retrying);
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
     this.injector = new Injector(this.world, plan, new Atlas(this.world, leastCopies(script), isSloppy(script)));
   }
 
-  result(): RunResult {
+  async result(): Promise<RunResult> {
     if (this.#isFounded) {
-      this.#act();
-      this.#heal();
+      await this.#act();
+      await this.#heal();
+      await this.#retriers?.judge();
       this.#judge();
     } else {
       this.violations.report("founding-settles", unsettled(this.world));
@@ -110,6 +122,7 @@ class Run {
         acknowledged +
         (spoiled?.acknowledged ?? 0) +
         callers.writes("done") +
+        (this.#retriers?.workload.acknowledged ?? 0) +
         (this.#collectors?.collections.acknowledged ?? 0),
       unknown: unknown + (spoiled?.unknown ?? 0) + callers.writes("unknown"),
       faults: Object.fromEntries(world.faults),
@@ -119,9 +132,23 @@ class Run {
     };
   }
 
-  #act(): void {
+  #stage(): Stage {
+    const { world, clients, options, violations } = this;
+    const tell = (text: string): void => {
+      world.digest.text(text);
+      options.story?.tellAttempt(world.nowMs, text);
+    };
+    return { world, lens: clients.lens, taken: clients.taken, tell, report: (...found) => violations.report(...found) };
+  }
+
+  async #until(condition: () => boolean, limitMs: number, everyMs?: number): Promise<boolean> {
+    return (this.#retriers ?? this.world).until(condition, limitMs, everyMs);
+  }
+
+  async #act(): Promise<void> {
     // Writes set off faults, so no client begins before all buckets exist.
     this.#prepareCollectors();
+    await this.#retriers?.start(this.script.config.activeMs);
     this.#contend();
     this.#collectors?.start(this.script.config);
     this.clients.start();
@@ -140,7 +167,7 @@ class Run {
       this.#contenders.finished &&
       this.#collectors?.finished !== false &&
       this.#erring?.clients.finished !== false;
-    if (!this.world.until(isOver, activeMs + lullEndMs(this.script.config) + CLIENTS_END_MS)) {
+    if (!(await this.#until(isOver, activeMs + lullEndMs(this.script.config) + CLIENTS_END_MS))) {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
     }
     stopListing();
@@ -164,18 +191,19 @@ class Run {
     this.#collectors = new Collectors(this.clients, collections);
   }
 
-  #heal(): void {
+  async #heal(): Promise<void> {
     const { world } = this;
+    const settles = (): Promise<boolean> => this.#until(() => world.settled, SETTLE_MS, SETTLED_LOOK_MS);
     this.injector.stop();
     this.#erring?.stop();
     this.#administrators?.stop();
     world.healAll();
     if (world.roster.absent.size > 0) this.#goOnWithoutAbsent();
     for (const name of world.standing) world.start(name);
-    if (!world.untilSettled(SETTLE_MS)) this.violations.report("settles", unsettled(world));
+    if (!(await settles())) this.violations.report("settles", unsettled(world));
     if (!this.script.config.lateJoin) return;
     world.start(`n${world.names.length + 1}`);
-    if (!world.untilSettled(SETTLE_MS)) this.violations.report("join-settles", unsettled(world));
+    if (!(await settles())) this.violations.report("join-settles", unsettled(world));
   }
 
   /** Everything else is healed. The absent members may return only when the others have made the progress that does not depend on them. */

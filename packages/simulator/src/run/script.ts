@@ -9,6 +9,7 @@ import { withLargeWorld } from "./large.js";
 import { withLongOutages } from "./long-outages.js";
 import { withOrdering } from "./ordering.js";
 import { drawPlan, type Plan } from "./plan.js";
+import { drawRetried, takesOneCopy, withRetrying } from "./retrying.js";
 
 export interface Script {
   readonly seed: number;
@@ -26,7 +27,10 @@ export function drawScript(seed: number, given: Partial<RunConfig> = {}): Script
   const erring = withErringMember(rng.fork("erring"), usual);
   // What an erring member may spoil is defined for a ring that does not change.
   const sized = erring.errs === true ? erring : { ...withLargeWorld(rng.fork("large"), usual, nodes), ...given };
-  const config = withLongOutages(rng.fork("long-outages"), sized);
+  // These clients change much of the configuration, so they are drawn only if none of it is given.
+  const retried = Object.keys(given).length === 0 ? drawRetried(rng.fork("retried"), sized) : given.retrying;
+  const shaped = retried === undefined ? sized : { ...withRetrying(rng.fork("retrying"), usual, retried), ...given };
+  const config = withLongOutages(rng.fork("long-outages"), shaped);
   const drawn = drawWorkload(rng.fork("workload"), config);
   const losing: readonly FaultFamily[] = ["loss", "copy", "ring"];
   const losesTwo = config.families.includes("removals") && config.replicas >= REMOVALS_REPLICAS;
@@ -48,6 +52,7 @@ function withFullWrites(workload: Workload): Workload {
 
 /** The smallest number of disks on which an acknowledged write of this script may be. */
 export function leastCopies({ config, workload }: Script): number {
+  if (takesOneCopy(config.retrying)) return 1;
   const replicas = Math.min(config.replicas, config.nodes);
   const majority = Math.floor(replicas / 2) + 1;
   const writes = workload.clients.flatMap(({ steps }) => steps.filter(({ kind }) => kind !== "get"));

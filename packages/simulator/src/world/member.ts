@@ -8,6 +8,7 @@ import {
   type Node,
   type RecordKey,
   type Rng,
+  type StartOptions,
   type Storage,
 } from "@kvorum/core";
 import { reporting } from "./batch-answers.js";
@@ -27,12 +28,20 @@ import { WallClock } from "./wall-clock.js";
 import type { CrashKind } from "./world.js";
 import { bugsIn, mistakeIn, type Plant } from "./plants.js";
 
+/** What a process runs beside its node. */
+export interface Extension {
+  readonly options: Partial<StartOptions>;
+  onNode(node: Node): void;
+  onEnd(): void;
+}
+
 /** What a member knows of the world. */
 export interface Surroundings {
   readonly network: SimNetwork;
   readonly shape: WorldShape;
   readonly plants: ReadonlySet<Plant>;
   readonly chronicle: Chronicle;
+  readonly extend?: ((name: string, process: Process) => Extension) | undefined;
 }
 
 const BELIEVED = "no other member could say";
@@ -43,6 +52,8 @@ export class Member {
   readonly disk: Disk;
   readonly wall: WallClock;
   readonly indexes = new KnownIndexes();
+  extension: Extension | undefined;
+  startedAtMs = 0;
   #address: string;
   /** The member should run: if its process ends by itself, it is started again. */
   #wanted = false;
@@ -117,6 +128,8 @@ export class Member {
     this.#boots++;
     const process = new Process(this.world.network.timeline, this.wall, (error) => this.#threw(process, error));
     this.#process = process;
+    this.startedAtMs = process.timeline.nowMs;
+    this.extension = this.world.extend?.(this.name, process);
     this.#compose(process);
   }
 
@@ -155,6 +168,7 @@ export class Member {
     const process = this.#process;
     if (process === undefined) return;
     process.end();
+    this.extension?.onEnd();
     this.#endpoint?.vanish(isPowerCut);
     const before = this.disk.unflushedBatches;
     if (isPowerCut) this.#powerGone();
@@ -270,6 +284,7 @@ export class Member {
       injectedBugs: bugsIn(world.plants),
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
       ...(shape.ordered === true && { indexesOf: this.indexes.of }),
+      ...this.extension?.options,
       rng,
       entropy: (count) => Uint8Array.from({ length: count }, () => rng.below(256)),
       network: {
@@ -288,6 +303,7 @@ export class Member {
       replicas: boot === 1 ? shape.replicas : undefined,
       onNode: (node, begin) => {
         this.#node = node;
+        this.extension?.onNode(node);
         begin({ address, http: `${name}:7400` });
         world.chronicle.tell({ kind: "up", node: name, boot });
       },

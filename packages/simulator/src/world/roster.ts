@@ -30,6 +30,10 @@ export class Roster {
     return this.member(name).node !== undefined;
   }
 
+  haveAllStartedSince(sinceMs: number): boolean {
+    return this.standing.every((name) => this.member(name).startedAtMs > sinceMs);
+  }
+
   /** Marks a member as leaving, or no longer. The world is not settled while a member is leaving. */
   expectLeave(name: string, isExpected = true): void {
     if (isExpected) this.#leaving.add(name);

@@ -43,7 +43,7 @@ export interface WorldShape {
   /** There are two ordered buckets with an index, and in a run, clients that use them (workload/ordered/). */
   readonly ordered?: boolean;
   /** One member has a wrong clock from its very first start on; `place` 0 is the founder. */
-  readonly wrongFromStart?: { readonly place: number; readonly byMs: number };
+  readonly wrongFromStart?: { readonly place: number; readonly byMs: number } | undefined;
 }
 
 /** Three healthy members: the starting point of every scenario. */

@@ -21,7 +21,7 @@ import { RunDigest } from "../digest.js";
 import { Chronicle } from "./chronicle.js";
 import { ClientHost } from "./client-host.js";
 import { Distortion } from "./distortion.js";
-import type { Member } from "./member.js";
+import type { Member, Surroundings } from "./member.js";
 import { SimNetwork } from "./network.js";
 import { Operator } from "./operator.js";
 import { OwnersSoFar } from "./owners-so-far.js";
@@ -29,7 +29,7 @@ import type { Weather } from "./path.js";
 import { Roster } from "./roster.js";
 import type { WorldShape } from "./shape.js";
 import { Timeline } from "./timeline.js";
-import { REGISTERS, type CrashKind, type World, type WorldListener } from "./world.js";
+import { REGISTERS, TOTALS, type CrashKind, type World, type WorldListener } from "./world.js";
 import type { Plant } from "./plants.js";
 
 export interface WorldOptions {
@@ -38,13 +38,14 @@ export interface WorldOptions {
   readonly shape: WorldShape;
   /** Bugs to inject into the nodes. */
   readonly plants?: ReadonlySet<Plant>;
+  readonly extend?: Surroundings["extend"];
 }
 
 const DIAL_TIMEOUT_MS = 1_000;
 const STALL_MS = 1_500;
 const SETTLE_MS = 60_000;
 /** How often the members' agreement is checked, since each check takes some time. */
-const SETTLED_LOOK_MS = 50;
+export const SETTLED_LOOK_MS = 50;
 
 export class SimulatedWorld implements World {
   readonly digest = new RunDigest();
@@ -53,6 +54,7 @@ export class SimulatedWorld implements World {
   readonly primitives: Primitives;
   readonly shape: WorldShape;
   readonly plants: ReadonlySet<Plant>;
+  readonly extend: Surroundings["extend"];
   readonly network: SimNetwork;
   readonly roster: Roster;
   readonly ownersSoFar = new OwnersSoFar();
@@ -70,6 +72,7 @@ export class SimulatedWorld implements World {
     this.primitives = options.primitives;
     this.shape = options.shape;
     this.plants = options.plants ?? new Set();
+    this.extend = options.extend;
     this.#rng = new Rng(options.seed);
     this.digest.word(options.seed);
     this.roster = new Roster(this, (meaning) => this.rng(meaning));
@@ -186,7 +189,7 @@ export class SimulatedWorld implements World {
       this.shape.partitions,
       bucket,
       key,
-      bucket === REGISTERS ? "consistent" : "plain",
+      bucket === REGISTERS || bucket === TOTALS ? "consistent" : "plain",
     );
     keys.set(key, made);
     return made;
@@ -218,6 +221,10 @@ export class SimulatedWorld implements World {
 
   withOrder(name: string): Image {
     return this.member(name).disk.withOrder();
+  }
+
+  tableIndexes(name: string, bucket: string): ReturnType<World["tableIndexes"]> {
+    return this.member(name).extension?.options.indexesOf?.(bucket) ?? [];
   }
 
   // ── Clients ──

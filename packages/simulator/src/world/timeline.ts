@@ -39,7 +39,7 @@ export class Timeline {
   /** Runs all events of the next `forMs`. */
   run(forMs: number): void {
     const untilMs = this.nowMs + forMs;
-    while (this.#step(untilMs));
+    while (this.step(untilMs));
     this.nowMs = untilMs;
   }
 
@@ -52,14 +52,14 @@ export class Timeline {
         if (condition()) return true;
         lookAtMs = this.nowMs + everyMs;
       }
-      if (!this.#step(endMs)) break;
+      if (!this.step(endMs)) break;
     }
     this.nowMs = endMs;
     return condition();
   }
 
   /** Runs the next event, unless it comes after `untilMs`. */
-  #step(untilMs: number): boolean {
+  step(untilMs: number): boolean {
     const first = this.#heap[0];
     if (first === undefined || first.atMs > untilMs) return false;
     this.#pop();

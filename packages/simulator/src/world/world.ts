@@ -7,6 +7,7 @@ import type {
   ClientWatch,
   GetCommand,
   Image,
+  IndexDefinition,
   KeyId,
   Message,
   Node,
@@ -19,8 +20,11 @@ import type { Weather } from "./path.js";
 import type { WorldShape } from "./shape.js";
 import type { Plant } from "./plants.js";
 
-/** The consistent bucket. All others are available. */
+/** The consistent buckets: of the clients that compete, and of those that retry late. */
 export const REGISTERS = "registers";
+export const TOTALS = "totals";
+/** The available bucket of the clients that retry late. */
+export const PATCHED = "patched";
 
 /** `kill`: the process ends, and what it has written remains. `power`: of what was not flushed, only a random first part remains. */
 export type CrashKind = "kill" | "power";
@@ -116,6 +120,8 @@ export interface World {
   records(name: string, matches: (id: Uint8Array) => boolean): ReturnType<World["registers"]>;
   /** All records of a member, and its order. */
   withOrder(name: string): Image;
+  /** The indexes of a table of which a running member has heard. */
+  tableIndexes(name: string, bucket: string): readonly IndexDefinition[];
 
   /**
    * Sends a client's request to a member over a simulated connection. Calls `done` once: with the reply, or with undefined if the connection broke or

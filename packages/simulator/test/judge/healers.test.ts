@@ -25,11 +25,11 @@ describe.each(["readRepair", "antiEntropy"] as const)("%s alone", { timeout: 600
     expect(makeEqual(healers)).toBe(true);
   });
 
-  it.each(nodes)("makes the replicas of %i members equal after any faults", (members) => {
+  it.each(nodes)("makes the replicas of %i members equal after any faults", async (members) => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + count(2, 60); seed++) {
       const given = { healers, nodes: members, replicas: Math.min(3, members), operations: count(120, 300) };
       const script = drawScript(seed, given);
-      expect({ seed, violations: run(script, { primitives }).violations }).toEqual({ seed, violations: [] });
+      expect({ seed, violations: (await run(script, { primitives })).violations }).toEqual({ seed, violations: [] });
     }
   });
 });

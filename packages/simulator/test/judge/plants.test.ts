@@ -66,21 +66,21 @@ const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) => ![...common, ...costly, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
 );
 
-function firstSeedThatFinds(plant: InjectedBug, seedsMax: number): number | undefined {
+async function firstSeedThatFinds(plant: InjectedBug, seedsMax: number): Promise<number | undefined> {
   for (let seed = 1; seed <= seedsMax; seed++) {
-    const { violations } = run(drawScript(seed), { primitives, plants: new Set([plant]) });
+    const { violations } = await run(drawScript(seed), { primitives, plants: new Set([plant]) });
     if (violations.length > 0) return seed;
   }
   return undefined;
 }
 
 describe("injected bugs", () => {
-  it.each(common)("%s is found by one of the first seeds", { timeout: 120_000 }, (plant) => {
-    expect(firstSeedThatFinds(plant, 10)).toBeDefined();
+  it.each(common)("%s is found by one of the first seeds", { timeout: 120_000 }, async (plant) => {
+    expect(await firstSeedThatFinds(plant, 10)).toBeDefined();
   });
 
-  it.each(count(0, 1) ? others : [])("%s is found within 200 seeds", { timeout: 900_000 }, (plant) => {
-    expect(firstSeedThatFinds(plant, 200)).toBeDefined();
+  it.each(count(0, 1) ? others : [])("%s is found within 200 seeds", { timeout: 900_000 }, async (plant) => {
+    expect(await firstSeedThatFinds(plant, 200)).toBeDefined();
   });
 
   it("are each found by seeds or by a scenario directed at them", () => {

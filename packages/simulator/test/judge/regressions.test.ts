@@ -13,19 +13,21 @@ const regressions = readdirSync(folder)
   .map((file) => ({ file, regression: decodeRegression(readFileSync(new URL(file, folder), "utf8")) }));
 
 describe.each(regressions)("$file: $regression.name", { timeout: 60_000 }, ({ regression }) => {
-  it("does not happen", () => {
-    expect(replay(regression, { primitives }).violations).toEqual([]);
+  it("does not happen", async () => {
+    expect((await replay(regression, { primitives })).violations).toEqual([]);
   });
 
   if (regression.plant === undefined) return;
-  it("happens with its injected bug", () => {
+  it("happens with its injected bug", async () => {
     const { script } = regression;
-    const happens = (more: number): boolean => {
+    const happens = async (more: number): Promise<boolean> => {
       const delayed = { ...regression, script: { ...script, seed: script.seed + more } };
-      return replay(delayed, { primitives }, true).violations.some(
+      return (await replay(delayed, { primitives }, true)).violations.some(
         ({ invariant }) => invariant === regression.invariant,
       );
     };
-    expect(Array.from({ length: SEEDS_TRIED }, (_, more) => more).some(happens)).toBe(true);
+    let more = 0;
+    while (more < SEEDS_TRIED && !(await happens(more))) more++;
+    expect(more).toBeLessThan(SEEDS_TRIED);
   });
 });

@@ -8,14 +8,14 @@ import { run } from "../../src/run/runner.js";
 
 afterEach(() => vi.restoreAllMocks());
 
-it("is reported with what should have been true", () => {
+it("is reported with what should have been true", async () => {
   const receive = Object.getOwnPropertyDescriptor(Starter.prototype, "receive")?.value as Starter["receive"];
   let calls = 0;
   vi.spyOn(Starter.prototype, "receive").mockImplementation(function (this: Starter, envelope, link) {
     if (++calls === 1_000) broken("messages are fewer than a thousand");
     receive.call(this, envelope, link);
   });
-  const { violations } = run(drawScript(1), { primitives });
+  const { violations } = await run(drawScript(1), { primitives });
   expect(violations).toHaveLength(1);
   expect(violations[0]?.invariant).toBe("no-exception");
   expect(violations[0]?.what).toContain("messages are fewer than a thousand");

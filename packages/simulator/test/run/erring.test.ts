@@ -16,8 +16,8 @@ describe("a member that errs", () => {
 
   it.each([1029, 1033, 5219])(
     "harms no partition of others, and what it has spoiled can be replaced (seed %i)",
-    (seed) => {
-      const { faults, violations } = run(drawScript(seed, { errs: true }), { primitives });
+    async (seed) => {
+      const { faults, violations } = await run(drawScript(seed, { errs: true }), { primitives });
       expect(violations).toEqual([]);
       expect(faults["lie"]).toBeGreaterThan(0);
       expect(faults["refused-lie"]).toBeGreaterThan(0);

@@ -11,7 +11,7 @@ import type { World } from "../../src/world/world.js";
 
 const small = { nodes: 3, replicas: 3, partitions: 64, engine: "image", watchers: 0, ordered: false } as const;
 
-it("registers are reaped while the clients of the second half work, and its faults strike then", () => {
+it("registers are reaped while the clients of the second half work, and its faults strike then", async () => {
   const script = drawScript(18, { ...MUCH_CONTENTION, ...WITH_LULL, ...small, families: ["pause"] });
   let world: World;
   let held = new Set<bigint>();
@@ -29,7 +29,7 @@ it("registers are reaped while the clients of the second half work, and its faul
       for (const hash of before) if (!held.has(hash)) reapedAtMs.push(world.nowMs);
     },
   };
-  expect(run(script, { primitives, story: watching as Story }).violations).toEqual([]);
+  expect((await run(script, { primitives, story: watching as Story })).violations).toEqual([]);
   const afterLull = (times: number[]) => times.filter((atMs) => atMs > lullEndMs(script.config));
   expect(afterLull(reapedAtMs).length).toBeGreaterThan(3);
   expect(afterLull(faultsAtMs)).not.toEqual([]);

@@ -6,6 +6,7 @@ import { calmShape } from "../../src/world/shape.js";
 import { SimulatedWorld } from "../../src/world/simulated-world.js";
 import { Atlas } from "../../src/run/atlas.js";
 import { families, faultFamilies } from "../../src/faults/all.js";
+import { takesOneCopy } from "../../src/run/retrying.js";
 import { drawScript, leastCopies } from "../../src/run/script.js";
 
 const scripts = Array.from({ length: 300 }, (_, i) => drawScript(i + 1));
@@ -24,7 +25,7 @@ describe("what seeds draw", () => {
       const kinds = new Set(plan.faults.map(({ fault }) => fault.kind));
       if (!config.families.includes("loss")) expect([...kinds]).not.toContain("wipe");
       if (!config.families.includes("power")) expect([...kinds]).not.toContain("blackout");
-      if (config.families.length === 0) expect(plan.faults).toEqual([]);
+      if (config.families.length === 0 && config.retrying === undefined) expect(plan.faults).toEqual([]);
     }
   });
 
@@ -36,7 +37,7 @@ describe("what seeds draw", () => {
 
   it("writes no single copies if a disk may be lost", () => {
     for (const script of scripts) {
-      if (!script.config.families.includes("loss")) continue;
+      if (!script.config.families.includes("loss") || takesOneCopy(script.config.retrying)) continue;
       expect(leastCopies(script)).toBeGreaterThanOrEqual(Math.min(2, script.config.replicas, script.config.nodes));
     }
   });

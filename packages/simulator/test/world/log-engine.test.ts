@@ -94,12 +94,12 @@ async function living(disk: LogDisk, during: (storage: LogDiskStorage, turn: () 
 }
 
 describe("a cluster on the log", () => {
-  it("violates no invariant in any seed, and gives the same run each time", () => {
+  it("violates no invariant in any seed, and gives the same run each time", async () => {
     for (let seed = 1; seed <= count(6, 300); seed++) {
       const script = drawScript(seed, { engine: "log", operations: 80, activeMs: 2_000 });
-      const result = run(script, { primitives });
+      const result = await run(script, { primitives });
       expect(result.violations, `seed ${seed}`).toEqual([]);
-      if (seed === 1) expect(run(script, { primitives }).digest).toBe(result.digest);
+      if (seed === 1) expect((await run(script, { primitives })).digest).toBe(result.digest);
     }
   });
 });

@@ -4,6 +4,7 @@ import { lostRegisters } from "../../heal/records.js";
 import { nameOf } from "../../history.js";
 import type { Callers } from "../../workload/consistent/callers.js";
 import { AUDIT, BANK, type Asked } from "../../workload/consistent/programs.js";
+import type { World } from "../../world/world.js";
 import type { Bench } from "../checker.js";
 import { awaitNoStatesInFlight } from "../quiet.js";
 import { contradictions } from "./all.js";
@@ -66,13 +67,13 @@ function useEveryKey(bench: Bench, callers: Callers): void {
 
 /** No client touches the keys meanwhile, so the members must find the intents and outboxes by themselves. */
 function awaitNoIntents(bench: Bench): void {
-  if (bench.world.until(() => intentsOf(bench).length === 0, INTENTS_END_MS, LOOK_MS)) return;
-  bench.report("no-intent-remains", `after healing, these hold an intent or an outbox: ${intentsOf(bench).join(", ")}`);
+  const open = (): string[] => intentsOf(bench.world, isStreamKept(bench));
+  if (bench.world.until(() => open().length === 0, INTENTS_END_MS, LOOK_MS)) return;
+  bench.report("no-intent-remains", `after healing, these hold an intent or an outbox: ${open().join(", ")}`);
 }
 
 /** The record of an unfinished transaction has an intent too. Only each key's latest state counts, because repair may be switched off. */
-function intentsOf(bench: Bench): string[] {
-  const { world } = bench;
+export function intentsOf(world: World, withOutboxes: boolean): string[] {
   const { primitives } = world;
   const latest = new Map<string, Uint8Array>();
   for (const { key, bytes } of world.standing.flatMap((name) => world.registers(name))) {
@@ -83,7 +84,7 @@ function intentsOf(bench: Bench): string[] {
   }
   return [...latest].flatMap(([name, body]) => {
     const { content, outbox } = decodeRegister(primitives.text, body);
-    return content.intent !== undefined || (outbox.length > 0 && isStreamKept(bench)) ? name : [];
+    return content.intent !== undefined || (outbox.length > 0 && withOutboxes) ? name : [];
   });
 }
 

@@ -35,7 +35,7 @@ interface Sight {
 export const keyOf = (item: Item): string => `${item["pk"]?.S}/${item["sk"]?.S}`;
 const writerOf = (state: State): string | undefined => state?.["by"]?.S;
 const nameOf = ({ id, operation, outcome, startMs, endMs }: Call): string =>
-  `${id} (${operation}, ${startMs}–${endMs} ms, ${outcome})`;
+  `${id} (${operation}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${outcome})`;
 
 export class History {
   readonly #writes: { readonly call: Call; readonly writes: readonly Write[]; readonly isAtomic: boolean }[] = [];

@@ -1,9 +1,8 @@
 /** What the clients of a consistent table do. They tell the history what they have asked and got. */
 import type { Rng } from "@kvorum/core";
-import { N, S } from "../virtual-tables.js";
 import { type History, type Item, keyOf, type State, type Write } from "./history.js";
 import type { Call, Sdk } from "./sdk.js";
-import { anyExpiry, GROUPS, INDEXES, isIn, NEVER, TableName } from "./table.js";
+import { anyExpiry, GROUPS, INDEXES, isIn, NEVER, N, S, TableName } from "./table.js";
 
 export interface Client {
   readonly sdk: Sdk;

@@ -1,7 +1,7 @@
 /** Clients that create, tag, fill and delete tables of a few names, and what the members must have in the end (I446, I447). */
 import type { Rng } from "@kvorum/core";
-import { S } from "../virtual-tables.js";
 import type { Call, Sdk } from "./sdk.js";
+import { S } from "./table.js";
 
 interface Description {
   readonly TableId: string;
@@ -11,17 +11,13 @@ interface Description {
 const NAMES = ["first", "second"];
 const EXPECTED = ["ResourceInUseException", "ResourceNotFoundException"];
 
-const idIn = ({ answer }: Call): string => (answer["TableDescription"] as Description).TableId;
+export const idIn = ({ answer }: Call): string => (answer["TableDescription"] as Description).TableId;
 const arnOf = (name: string): string => `arn:aws:dynamodb:local:000000000000:table/${name}`;
 
 export class Administrators {
   readonly #calls: (Call & { readonly name: string })[] = [];
 
   constructor(readonly sdk: Sdk) {}
-
-  get changes(): number {
-    return this.#calls.filter(({ outcome }) => outcome === "done").length;
-  }
 
   async step(rng: Rng): Promise<void> {
     const [TableName, id] = [rng.pick(NAMES), this.sdk.newId()];

@@ -1,8 +1,11 @@
 /** The table of a run. It has a TTL and an index, and gets a second index during the faults. */
 import type { Rng } from "@kvorum/core";
-import { N, S } from "../virtual-tables.js";
+import { EPOCH_MS } from "../../world/wall-clock.js";
 import type { Item } from "./history.js";
 import type { Sdk } from "./sdk.js";
+
+export const S = (text: string): { S: string } => ({ S: text });
+export const N = (number: number): { N: string } => ({ N: String(number) });
 
 export const TableName = "orders";
 export const GROUPS = ["red", "green"];
@@ -11,8 +14,8 @@ export const INDEXES = ["first", "later"] as const;
 /** An expiry that the run does not reach. */
 export const NEVER = 1_800_000_000;
 
-export const anyExpiry = ({ doors }: Sdk, rng: Rng): { N: string } =>
-  N(rng.pick([NEVER, 1_700_000_000 + Math.floor(doors.nowMs / 1_000) + rng.below(3)]));
+export const anyExpiry = ({ nowMs }: Sdk, rng: Rng): { N: string } =>
+  N(rng.pick([NEVER, Math.floor((EPOCH_MS + nowMs) / 1_000) + rng.below(3)]));
 export const isDue = (item: Item): boolean => Number(item["ends"]?.N ?? NEVER) < NEVER;
 
 const attribute = (AttributeName: string): object => ({ AttributeName, AttributeType: "S" });
@@ -59,5 +62,5 @@ export async function addIndex(sdk: Sdk): Promise<void> {
       ?.GlobalSecondaryIndexes;
     return indexes?.[1]?.IndexStatus === "ACTIVE";
   };
-  while (!(await isActive())) await sdk.doors.sleep(1_000);
+  while (!(await isActive())) await sdk.sleep(1_000);
 }

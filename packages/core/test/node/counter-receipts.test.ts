@@ -1,7 +1,6 @@
 /** An increment counts once, however often it is retried and applied (I292), and what that takes stays bounded (I293). */
 import { expect, it } from "vitest";
 import { limits } from "../../src/base/limits.js";
-import { Rng } from "../../src/base/rng.js";
 import { count } from "../counts.js";
 import type { TestCluster } from "./cluster.js";
 import { beginPatch, clusterWithRules, KEY, merged, ONE_MORE, patch, split } from "./patching.js";
@@ -75,72 +74,3 @@ it("an owner that has missed an increment recognises its retry after the receipt
   split(cluster, ["n3"], "cut");
   expect(patch(cluster, "n3", ONE_MORE, { name: "late", patch: { r: 1 }, w: 1 })).toBe('{"n":702}');
 });
-
-const INCREMENTS = count(700, 10_000);
-const SETTINGS = [
-  { members: 3, quorum: "one" },
-  { members: 3, quorum: "quorum" },
-  { members: 5, quorum: "quorum" },
-] as const;
-const runs = Array.from({ length: count(1, 18) }, (_, at) => ({ seed: at + 1, ...SETTINGS[at % SETTINGS.length]! }));
-
-it.each(runs)(
-  `${INCREMENTS} increments with splits, kills and retries add up: $members members, r = w = $quorum, seed $seed`,
-  ({ seed, members, quorum }) => {
-    const rng = new Rng(seed);
-    const cluster = clusterWithRules(members, { r: quorum, w: quorum }, seed);
-    const { timeline } = cluster;
-    const names = [...cluster.members.keys()];
-    let [begun, done, total] = [0, 0, 0];
-
-    /** A client gives up on an attempt after some time, and loses some answers. */
-    const attempt = (name: string, text: string, pauseMs = 20): void => {
-      let isOver = false;
-      const again = (): void => {
-        if (!isOver) timeline.after(rng.below(pauseMs), () => attempt(name, text, Math.min(500, pauseMs * 2)));
-        isOver = true;
-      };
-      const node = rng.pick(names);
-      if (!cluster.member(node).alive || cluster.member(node).node === undefined) return again();
-      timeline.after(rng.pick([3, 300, 300, 2_500]), again);
-      const answered = (isDone: boolean): void => {
-        if (isOver || !isDone || rng.chance(0.2)) return again();
-        isOver = true;
-        done++;
-        timeline.after(rng.below(30), next);
-      };
-      beginPatch(cluster, node, text, ({ ok }) => answered(ok), { name });
-    };
-    const next = (): void => {
-      if (begun === INCREMENTS) return;
-      const by = rng.pick([1, 1, 2, -3, 1_000]);
-      total += by;
-      attempt(`${begun++}`, `{"increment":{"/n":${by}}}`);
-    };
-    for (let client = 0; client < 16; client++) next();
-
-    const some = (): void => {
-      const target = Math.min(INCREMENTS, done + rng.below(INCREMENTS / 10));
-      const endMs = timeline.nowMs + 4_000;
-      timeline.until(() => done >= target || timeline.nowMs >= endMs, 5_000, "some increments");
-    };
-    while (done < INCREMENTS) {
-      const side = rng.shuffle(names).slice(0, members >> 1);
-      const victim = rng.pick(names);
-      const faults = [
-        () => split(cluster, side, "cut"),
-        () => (rng.chance(0.5) ? cluster.kill(victim) : cluster.cutPower(victim)),
-      ];
-      const repairs = [() => split(cluster, side, "heal"), () => cluster.restart(victim)];
-      for (const step of [...rng.shuffle(faults), ...rng.shuffle(repairs)]) {
-        some();
-        step();
-      }
-      cluster.settle();
-    }
-    // Fallbacks hand over what they keep.
-    timeline.run(10_000);
-    expect(merged(cluster)).toEqual({ n: total });
-  },
-  600_000,
-);

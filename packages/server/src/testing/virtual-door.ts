@@ -1,21 +1,15 @@
 /** DynamoDB's door at a node in virtual time. Requests go straight to the operations, without HTTP. */
 import { everyone, limits } from "@kvorum/core";
-import type { TestCluster } from "../../../core/test/node/cluster.js";
-import { testPrimitives as primitives } from "../../../core/test/primitives.js";
-import { type Context, type Operation, perform } from "../../src/doors/dynamodb/operation.js";
-import { operations, streamOperations } from "../../src/doors/dynamodb/operations/all.js";
-import { parseArn } from "../../src/dynamodb/arn.js";
-import { DynamoError, Denial } from "../../src/dynamodb/errors.js";
-import { indexDefinitionsOf } from "../../src/dynamodb/items/index-keys.js";
-import { tableFunctions } from "../../src/dynamodb/items/write-function.js";
-import { recorderOf } from "../../src/dynamodb/streams/records.js";
-import { Reading, type ReadRoom } from "../../src/http/reading.js";
-import { NodeFailure } from "../../src/node-failure.js";
-import type { Catalogue } from "../../src/tables/catalogue.js";
+import { type Context, type Operation, perform } from "../doors/dynamodb/operation.js";
+import { operations, streamOperations } from "../doors/dynamodb/operations/all.js";
+import { parseArn } from "../dynamodb/arn.js";
+import { DynamoError, Denial } from "../dynamodb/errors.js";
+import { Reading, type ReadRoom } from "../http/reading.js";
+import { NodeFailure } from "../node-failure.js";
 
 /** Only the operations on tables need `registry` and `sizes`. */
 export interface Door
-  extends Pick<Context, "node" | "clock" | "catalogue">, Partial<Pick<Context, "registry" | "sizes">> {
+  extends Pick<Context, "node" | "primitives" | "clock" | "catalogue">, Partial<Pick<Context, "registry" | "sizes">> {
   readonly reads: ReadRoom;
 }
 
@@ -29,15 +23,6 @@ export interface Attempt {
 export type Answer = Record<string, unknown>;
 
 export const HELD_MS = 20_000;
-
-/** What a member needs at its start to keep the tables of a catalogue. */
-export function tableOptions(catalogue: () => Catalogue): TestCluster["more"] {
-  return {
-    functions: tableFunctions,
-    recorderOf: (bucket) => recorderOf(catalogue().ofBucket(bucket)),
-    indexesOf: (bucket) => indexDefinitionsOf(catalogue().ofBucket(bucket)),
-  };
-}
 
 export async function ask(door: Door, operation: string, request: object, sent: Attempt): Promise<Answer> {
   const body = Buffer.from(JSON.stringify(request));
@@ -62,7 +47,7 @@ const nameIn = (nameOrArn: string): string => parseArn(nameOrArn)?.table ?? name
 function contextOf(door: Door, operation: string, body: Uint8Array, { id, attempt = 1 }: Attempt): Context {
   const { clock, catalogue } = door;
   const context: Partial<Context> = {
-    ...{ ...door, primitives, caller: everyone, operation, body },
+    ...{ ...door, caller: everyone, operation, body },
     ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
     options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
     ...{ region: "local", account: "0".repeat(12), accounts: ["0".repeat(12)], provided: [], allowed: nameIn },

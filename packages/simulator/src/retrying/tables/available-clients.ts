@@ -1,8 +1,7 @@
 /** What the clients of an available table do, and what its items must hold in the end (I471). */
 import type { Rng } from "@kvorum/core";
-import { N, S } from "../virtual-tables.js";
 import type { Call, Sdk } from "./sdk.js";
-import { anyExpiry, GROUPS, TableName } from "./table.js";
+import { anyExpiry, GROUPS, N, S, TableName } from "./table.js";
 
 type Item = Readonly<Record<string, { readonly S?: string; readonly N?: string; readonly SS?: readonly string[] }>>;
 type Change = "count" | "attribute" | "member";
@@ -15,18 +14,20 @@ const PASSING = ["w", "x", "y", "z"];
 const keyOf = (pk: string): Item => ({ pk: S(pk), sk: S("1") });
 
 export class AvailableClients {
-  readonly #changes: { readonly pk: string; readonly change: Change; readonly call: Call }[] = [];
+  readonly #changes: { readonly pk: string; readonly change: Change; call: Call }[] = [];
   readonly #refusals: string[] = [];
 
   constructor(readonly sdk: Sdk) {}
 
-  get changes(): number {
-    return this.#changes.length;
-  }
-
   async step(rng: Rng): Promise<void> {
     const call = await (rng.chance(0.6) ? this.#grow(rng) : this.#pass(rng));
     if (call.outcome === "refused") this.#refusals.push(`${call.id} has got ${JSON.stringify(call.answer)}`);
+  }
+
+  /** Retries the calls that were given up, so that each counter has only one right value. */
+  async finish(): Promise<void> {
+    for (const change of this.#changes)
+      if (change.call.outcome === "unknown") change.call = await this.sdk.retry(change.call);
   }
 
   judge(items: readonly Item[]): string[] {

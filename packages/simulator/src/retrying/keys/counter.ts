@@ -1,0 +1,90 @@
+/** Clients increment one key, of an available or a consistent bucket. In the end each increment counts once (I292, I348). */
+import { mergeVersions, type Rng } from "@kvorum/core";
+import { TOTALS } from "../../world/world.js";
+import { lasting, mayHaveLostReceipts, someOld } from "../stage.js";
+import { type NamedWrite, type NamedWrites, patchOf, type Place, putOf } from "./named-writes.js";
+
+export const RULES = { "/n": "sum" } as const;
+const AMOUNTS = [1, 1, 2, -3, 1_000];
+const AT_ONCE = 70;
+/** So many receipts stay in an available counter's value, also if the journals lose theirs. */
+const RECEIPTS_KEPT = 300;
+
+export class Counter {
+  readonly #amounts = new Map<NamedWrite, number>();
+  /** Puts that demand a register's absence, while it exists. */
+  readonly #claims: NamedWrite[] = [];
+
+  constructor(
+    readonly writes: NamedWrites,
+    readonly place: Place,
+  ) {}
+
+  async step(rng: Rng): Promise<unknown> {
+    const { writes, place } = this;
+    const done = this.#with("done");
+    if (done.length === 0 || rng.chance(0.7)) return writes.send(rng, this.#increment(rng.pick(AMOUNTS)));
+    if (place.bucket !== TOTALS || rng.chance(0.5)) return writes.send(rng, rng.pick(done));
+    const claim = writes.create(place, () => ({ ...putOf({}), ifAbsent: true }));
+    this.#claims.push(claim);
+    await writes.send(rng, claim);
+    return writes.send(rng, claim);
+  }
+
+  /** Pushes earlier writes out of the key's state. Increments that arrive together share a round, which is cheap. */
+  async burst(rng: Rng, count: number): Promise<void> {
+    for (let left = count; left > 0; left -= AT_ONCE) {
+      // Waits for a time at which writes succeed.
+      await this.writes.send(rng, this.#increment(1), 12);
+      const member = this.writes.anyMember(rng);
+      await Promise.all(Array.from({ length: AT_ONCE }, () => this.writes.attempt(this.#increment(1), member)));
+    }
+  }
+
+  async judge(rng: Rng): Promise<void> {
+    const { writes } = this;
+    const { world, report } = writes.stage;
+    const retried = [...this.#with("unknown"), ...someOld(rng, this.#with("done"))];
+    await Promise.all(retried.map((write) => writes.demand(rng, write)));
+    for (const found of await lasting(world, () => this.#compare(rng))) report(...found);
+    const refused = this.#claims.filter(({ outcome }) => outcome === "refused");
+    if (refused.length === 0) return;
+    // Their condition holds from now on.
+    await writes.demand(
+      rng,
+      writes.create(this.place, () => ({})),
+    );
+    for (const claim of refused) await writes.demand(rng, claim);
+  }
+
+  async #compare(rng: Rng): Promise<[invariant: string, what: string][]> {
+    const { writes, place } = this;
+    const { world } = writes.stage;
+    const { versions } = await writes.readAll(rng, place);
+    const merge = versions.length === 0 ? undefined : mergeVersions(versions, RULES, world.primitives);
+    const { n = 0 } = (merge?.value ?? {}) as { n?: number };
+    const mayRunAgain = place.bucket !== TOTALS && this.#amounts.size > RECEIPTS_KEPT && mayHaveLostReceipts(world);
+    let [least, most] = [0, 0];
+    for (const [{ outcome, attempts }, amount] of this.#amounts) {
+      if (outcome === "not-done") continue;
+      const bounds = [outcome === "done" ? amount : 0, mayRunAgain ? attempts * amount : amount];
+      least += Math.min(...bounds);
+      most += Math.max(...bounds);
+    }
+    const name = `${place.bucket}/${place.key}`;
+    if (merge !== undefined && merge.open.length > 0) return [["a-sum-is-exact", `${name} has a conflict`]];
+    const what = `${name} counts ${n} instead of ${least} to ${most}`;
+    if (n > most) return [["nothing-takes-effect-twice", what]];
+    return n < least ? [["no-acknowledged-write-lost", what]] : [];
+  }
+
+  #increment(amount: number): NamedWrite {
+    const write = this.writes.create(this.place, () => patchOf(this.place, { increment: { "/n": amount } }));
+    this.#amounts.set(write, amount);
+    return write;
+  }
+
+  #with(outcome: NamedWrite["outcome"]): NamedWrite[] {
+    return [...this.#amounts.keys()].filter((write) => write.outcome === outcome);
+  }
+}
