@@ -83,7 +83,10 @@ describe("two of three owners killed", () => {
     await cluster().settled();
     await hintsDrained(nodes);
     for (const key of hit) {
-      const { agree, replicas } = await (up[0] as KvorumNode).http.json<Explanation>(`${kv(BUCKET, key)}/explain`);
+      const { agree, replicas } = await until(`no fallback has ${key}`, async () => {
+        const explained = await (up[0] as KvorumNode).http.json<Explanation>(`${kv(BUCKET, key)}/explain`);
+        return explained.replicas.length === 3 && explained;
+      });
       expect([key, agree, replicas.map(({ role, reply }) => `${role} ${reply}`)]).toEqual([
         key,
         true,
@@ -114,6 +117,10 @@ describe("two of three owners killed", () => {
       const { siblings } = await owner.http.envelope(`${kv(BUCKET, key)}?local=true`);
       expect(siblings.map(({ value }) => value)).toEqual(["v"]);
     }
-    for (const node of up) expect((await node.http.get(`${kv(BUCKET, key)}?local=true`)).status).toBe(404);
+    for (const node of up)
+      await until(
+        "the copy is gone",
+        async () => (await node.http.get(`${kv(BUCKET, key)}?local=true`)).status === 404,
+      );
   });
 });

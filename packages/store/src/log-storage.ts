@@ -105,11 +105,11 @@ export class LogStorage implements Storage {
     return placeIn(this.#parts.index, key, this.#nameOf(key));
   }
 
-  get(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
-    const held = this.peek(key);
+  get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached = false): void {
+    const held = isUncached ? undefined : this.peek(key);
     if (held === "absent") done(ABSENT);
     else if (held !== undefined) done({ kind: "found", value: this.#parts.reader.copy(held) });
-    else this.#read(key, done);
+    else this.#read(key, done, isUncached);
   }
 
   /** The value if it is cached, `absent` if there is no record, undefined if only {@link get} can tell. Allocates no objects, because nearly all reads end here. */
@@ -118,19 +118,20 @@ export class LogStorage implements Storage {
     return writer.hasFailed ? undefined : reader.cached(key);
   }
 
-  #read(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
+  #read(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached: boolean): void {
     const { index, reader, writer } = this.#parts;
     const name = this.#nameOf(key);
     if (writer.hasFailed && this.#isInDoubt(key.partition, name)) return done(DAMAGED);
     const entry = index.find(key.partition, name);
     if (entry === undefined) return done(ABSENT);
     if (isDamaged(entry, 0)) return done(DAMAGED);
-    reader.read(entry, 0, (record) => {
+    const take = (record: ReadRecord | undefined): void => {
       if (record !== undefined) return done(outcomeOf(record, key.key));
       // A merge moved the record, or a write replaced it, while it was read: read the current one.
       if (this.#foundDamage(key.partition, name, entry)) done(DAMAGED);
-      else this.get(key, done);
-    });
+      else this.get(key, done, isUncached);
+    };
+    reader.read(entry, 0, take, isUncached ? "check" : "key");
   }
 
   scan(

@@ -19,8 +19,8 @@ export interface ReadRecord {
   readonly value: Uint8Array;
 }
 
-/** A long scan reads each record once. In the cache, those would displace the records that clients use. */
-export type ReadFor = "key" | "scan";
+/** A long scan reads each record once. In the cache, those would displace the records that clients use. A check does not look there either. */
+export type ReadFor = "key" | "scan" | "check";
 
 export interface ReaderOptions {
   readonly hash64: Hash64;
@@ -81,7 +81,7 @@ export class RecordReader {
     const slotAndSize = entry[at + word.slotAndSize] as number;
     const segment = this.#options.segments.at(slotAndSize >>> 16);
     const offset = entry[at + word.offset] as number;
-    const cached = this.cachedCopy(entry, at);
+    const cached = purpose === "check" ? undefined : this.cachedCopy(entry, at);
     if (cached !== undefined) return done(cached);
     const units = slotAndSize & SIZE_MAX;
     const id = idAt(this.#options.segments, entry, at);

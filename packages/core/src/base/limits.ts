@@ -271,6 +271,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How often hints are tried, and after how long any owner may take one. */
     handoffIntervalMs: 10_000,
     hintRedirectAfterMs: 3 * 3_600_000,
+    /** How many copies a member may ask an owner to confirm in one message, before it deletes its own. */
+    verifyRecordsMax: 512,
     /**
      * All background work together: the lowest and highest speed, the step by which it rises, and the bytes that may be
      * sent without a pause.

@@ -180,6 +180,7 @@ export class Dispatcher {
         return rebalancing.assignmentSync.synced(message, answer);
       case "index":
       case "pull":
+      case "verify":
       case "weigh":
         return this.#options.transferService.handle(message, notes.answering(link.hello.name, answer));
       case "owners-seen":

@@ -211,6 +211,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.hints;
   }
 
+  /** Whether this node still keeps states for other members, with hints or without. */
+  get owesCopies(): boolean {
+    return this.hints.queue.count > 0 || !this.#parts.rebalancing.sweeper.isDone;
+  }
+
   get notes(): Pick<CopyNotes, "of"> {
     return this.#parts.notes.copies;
   }

@@ -123,7 +123,8 @@ export interface Scanned {
  * so the callback of an empty batch means that all earlier batches are durable.
  */
 export interface Storage {
-  get(key: RecordKey, done: (outcome: ReadOutcome) => void): void;
+  /** `isUncached`: the engine neither uses nor fills a cache of its own, so that damage in its files shows. */
+  get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached?: boolean): void;
   /**
    * The record's value if it lies in memory, where it was verified when it came there; valid until the storage is used
    * again. Undefined if only {@link Storage.get} can tell.

@@ -101,11 +101,11 @@ export class HintQueue {
     const addedBytes = hint.bytes - (known?.bytes ?? 0);
     const isFull = this.#count + added > this.limits.hintsMax || this.#bytes + addedBytes > this.limits.bytesMax;
     if (isFull && known === undefined) return undefined;
-    const { partition, id, bytes, isFallbackCopy } = hint;
+    const { partition, id, bytes } = hint;
     const sinceMs = Math.min(hint.sinceMs, known?.sinceMs ?? hint.sinceMs);
     // Share one target object among all hints of a member, to save memory.
     const target = this.#byTarget.get(hint.target.instance)?.target ?? hint.target;
-    const queued = { name, target, partition, id, bytes, sinceMs, isFallbackCopy };
+    const queued = { name, target, partition, id, bytes, sinceMs };
     this.#put(queued);
     this.#replaced.set(queued, known);
     return queued;
@@ -170,26 +170,6 @@ export class HintQueue {
   /** The hints for a target, oldest first. Hints added or dropped during the iteration may or may not be included. */
   *for(instance: number): Iterable<QueuedHint> {
     yield* this.#byTarget.get(instance)?.hints.values() ?? [];
-  }
-
-  /** Whether this node holds the key's state only as a fallback: there are hints for it, and each says so. */
-  isFallbackCopy(key: Pick<Hint, "partition" | "id"> & { readonly hash: bigint }): boolean {
-    let hasHint = false;
-    for (const { target } of this.#byTarget.values()) {
-      const { known } = this.#find(key.hash, { ...key, target });
-      if (known?.isFallbackCopy === false) return false;
-      hasHint ||= known !== undefined;
-    }
-    return hasHint;
-  }
-
-  /** Whether another member than the hint's target has a hint for the same key. */
-  hasOtherHintFor(hash: bigint, hint: QueuedHint): boolean {
-    for (const { target } of this.#byTarget.values()) {
-      if (target.instance === hint.target.instance) continue;
-      if (this.#find(hash, { ...hint, target }).known !== undefined) return true;
-    }
-    return false;
   }
 
   /** Whether any member has a hint for the key. */

@@ -25,11 +25,6 @@ export interface Hint {
   readonly bytes: number;
   /** When the first of the missed writes was taken: milliseconds since the epoch, by the wall clock. */
   readonly sinceMs: number;
-  /**
-   * True if this node holds the state only as a fallback, and deletes it after its last hint was handed over. False if
-   * it was an owner itself.
-   */
-  readonly isFallbackCopy: boolean;
 }
 
 export const hintPrefix = "hint/";
@@ -79,7 +74,7 @@ export function encodeHint(primitives: Primitives, name: string, hint: Hint): Ui
   writer.u64(hint.digest);
   writer.uvarint(hint.bytes);
   writer.uvarint(hint.sinceMs);
-  writer.u8(hint.isFallbackCopy ? 1 : 0);
+  writer.u8(0);
   return seal(primitives, name, writer.view());
 }
 
@@ -94,9 +89,10 @@ export function decodeHint(primitives: Primitives, name: string, value: Uint8Arr
     const partition = reader.u16();
     const id = reader.blob().slice();
     const state = { digest: reader.u64(), bytes: reader.uvarint(), sinceMs: reader.uvarint() };
-    const isFallbackCopy = reader.u8() === 1;
+    // A flag that only earlier releases use.
+    reader.u8();
     reader.finish();
-    return { target, partition, id, ...state, isFallbackCopy };
+    return { target, partition, id, ...state };
   } catch (error) {
     if (error instanceof MalformedError) return undefined;
     throw error;

@@ -39,7 +39,7 @@ export interface ValueChecks {
   member(name: string): Problem;
   partition(partition: number): Problem;
   /** From 1 to the limit of this name. */
-  count(count: number, limit: "listLimitMax" | "indexEntriesMax" | "startsMax"): Problem;
+  count(count: number, limit: "listLimitMax" | "indexEntriesMax" | "verifyRecordsMax" | "startsMax"): Problem;
   hashes(hashes: readonly bigint[]): Problem;
   hashesIn(partition: number, hashes: readonly bigint[]): Problem;
   treeNodes(count: number): Problem;

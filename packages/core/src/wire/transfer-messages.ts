@@ -42,6 +42,21 @@ export interface Pulled {
   readonly more: boolean;
 }
 
+/** Asks an owner whether it can read these very states from its disk. The sender wants to delete its own copies. */
+export interface Verify {
+  readonly kind: "verify";
+  readonly partition: number;
+  /** The epoch of the sender's assignment of the partition. */
+  readonly epoch: number;
+  readonly records: readonly { readonly id: Uint8Array; readonly digest: bigint }[];
+}
+
+/** An answer for each record, in their order. Empty if the owner's disk has refused a write meanwhile. */
+export interface VerifyReply {
+  readonly kind: "verify-reply";
+  readonly held: readonly boolean[];
+}
+
 /** Asks how much data a member holds of each partition, to forecast what a change of the membership would transfer. */
 export interface Weigh {
   readonly kind: "weigh";
@@ -130,6 +145,33 @@ export const transferMessages = {
       const more = readFlags(reader, 1)(0);
       return { kind: "pulled", more, states: readList(reader, () => ({ id: reader.blob(), body: reader.blob() })) };
     },
+  }),
+  verify: request<Verify>({
+    number: 220,
+    size: "any",
+    carries: "no-state",
+    check: ({ partition, records }, valid) =>
+      valid.count(records.length, "verifyRecordsMax") ?? valid.each(records, ({ id }) => valid.idIn(partition, id)),
+    write(writer, message) {
+      writer.u16(message.partition);
+      writer.uvarint(message.epoch);
+      writeList(writer, message.records, ({ id, digest }) => {
+        writer.blob(id);
+        writer.u64(digest);
+      });
+    },
+    read: (reader) => ({
+      kind: "verify",
+      partition: reader.u16(),
+      epoch: reader.uvarint(),
+      records: readList(reader, () => ({ id: reader.blob(), digest: reader.u64() })),
+    }),
+  }),
+  "verify-reply": reply<VerifyReply>({
+    number: 221,
+    size: "list",
+    write: (writer, message) => writeList(writer, message.held, (isHeld) => writeFlags(writer, isHeld)),
+    read: (reader) => ({ kind: "verify-reply", held: readList(reader, () => readFlags(reader, 1)(0)) }),
   }),
   weigh: request<Weigh>({
     number: 57,

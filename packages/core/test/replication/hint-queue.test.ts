@@ -15,7 +15,6 @@ const hintOf = (key: number, instance: number, bytes = 10, sinceMs = 1): Hint =>
   digest: 1n,
   bytes,
   sinceMs,
-  isFallbackCopy: true,
 });
 
 /** Only two hashes, so that keys collide. */
@@ -134,10 +133,7 @@ describe("the queue of hints", () => {
           const kept = queue.targets.flatMap(({ instance }) => [...queue.for(instance)]);
           expect(new Set(kept)).toEqual(new Set(model.values()));
           for (const hint of kept) {
-            const others = [...model.values()].some(
-              ({ id, target }) => id[0] === hint.id[0] && target.instance !== hint.target.instance,
-            );
-            expect(queue.hasOtherHintFor(hashOf(hint.id[0] as number), hint)).toBe(others);
+            expect(queue.hasHintFor({ ...hint, hash: hashOf(hint.id[0] as number) })).toBe(true);
           }
         });
       }),

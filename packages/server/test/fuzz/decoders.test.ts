@@ -195,7 +195,6 @@ const targets: readonly Target[] = [
     valid: [
       encodeHint(primitives, "h", {
         ...{ target: { name: "n1", instance: 1 }, partition: 1, id, digest: 1n, bytes: 1, sinceMs: 1 },
-        isFallbackCopy: true,
       }),
     ],
     read: (input) => void decodeHint(primitives, "h", seal(primitives, "h", input)),

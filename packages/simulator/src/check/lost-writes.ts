@@ -3,19 +3,13 @@ import type { Operation, Returned } from "../history.js";
 import { describe, isByMajority, majorityOf, mayHaveDeleted, type Bench, type Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
 import { Losses } from "./losses.js";
-import { FallbackGaps } from "./fallback-gaps.js";
 
 export function lostWrites(bench: Bench): Checker {
   const losses = new Losses();
-  const gaps = new FallbackGaps(bench);
   return {
-    event: (event) => {
-      losses.event(event, bench.world.nowMs);
-      gaps.event(event);
-    },
+    event: (event) => losses.event(event, bench.world.nowMs),
     end: ({ keys }) => {
-      for (const key of keys)
-        for (const write of key.operations) if (!gaps.exposed.has(write)) checkWrite(bench, losses, key, write);
+      for (const key of keys) for (const write of key.operations) checkWrite(bench, losses, key, write);
     },
   };
 }

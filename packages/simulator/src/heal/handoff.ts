@@ -17,7 +17,7 @@ export const handoff: Drive = {
 
 function look(stage: HealStage, untilMs: number, done: () => void): void {
   const { world } = stage;
-  const owing = world.standing.some((name) => (world.node(name)?.hints.queue.count ?? 1) > 0);
+  const owing = world.standing.some((name) => world.node(name)?.owesCopies ?? true);
   if (!owing || world.nowMs >= untilMs) return done();
   world.after(LOOK_MS, () => look(stage, untilMs, done));
 }

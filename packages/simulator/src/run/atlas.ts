@@ -33,7 +33,7 @@ export class Atlas {
   }
 
   #isOwing(): boolean {
-    return this.world.standing.some((name) => (this.world.node(name)?.hints.queue.count ?? 1) > 0);
+    return this.world.standing.some((name) => this.world.node(name)?.owesCopies ?? true);
   }
 
   #lost(): void {

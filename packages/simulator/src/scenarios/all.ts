@@ -2,6 +2,7 @@
 import { acknowledgements } from "./acknowledgements.js";
 import { addresses } from "./addresses.js";
 import { clocks } from "./clocks.js";
+import { copies } from "./copies.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
@@ -25,6 +26,7 @@ export const scenarios: readonly Scenario[] = [
   ...acknowledgements,
   ...addresses,
   ...clocks,
+  ...copies,
   ...hints,
   ...liveness,
   ...losses,

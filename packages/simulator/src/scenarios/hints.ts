@@ -115,7 +115,7 @@ export const hints: readonly Scenario[] = [
       mustBeDone(scene.put(left, "k", SLOPPY));
       for (const owner of owners) scene.world.start(owner);
       scene.settle();
-      scene.until("the copy is gone", () => scene.world.node(left)?.hints.queue.count === 0);
+      scene.until("the copy is gone", () => scene.world.node(left)?.owesCopies === false);
       killOwners(scene, "k");
       mustBeDone(scene.put(left, "k", { by: "c2", ...SLOPPY }));
       for (const owner of owners) scene.world.start(owner);

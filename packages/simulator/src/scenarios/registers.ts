@@ -195,6 +195,8 @@ const moving: readonly Scenario[] = [
       const { key, old } = move;
       const [a, b, c] = old;
       const held = [b, "n4"].map((to): Hold => scene.hold({ kind: "accepts", to }));
+      // Else the former owner would bring them its state, before it deletes its copy.
+      held.push(scene.hold({ kind: "verify" }));
       while (!isMoved(scene, move, [b, "n4"])) scene.registers.increment(a, key, BRIEFLY);
       for (const name of [a, c]) stop(scene, name);
       for (const each of held) each.drop();

@@ -60,6 +60,8 @@ export const rings: readonly Scenario[] = [
     shape: { healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {
       const keys = putKeysWithoutN3(scene);
+      // So would the former owners, before they delete their copies.
+      const questions = scene.hold({ kind: "verify" });
       for (const name of ["n4", "n5"]) {
         scene.world.start(name);
         scene.settle();
@@ -71,6 +73,7 @@ export const rings: readonly Scenario[] = [
         scene.world.start(down);
         scene.settle();
       }
+      questions.drop();
     },
   },
   {

@@ -43,9 +43,9 @@ export class LogDiskStorage implements Storage {
     process.run(begin);
   }
 
-  get(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
+  get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached?: boolean): void {
     const address = { ...key, key: key.key.slice() };
-    this.#when((log) => log.get(address, done));
+    this.#when((log) => log.get(address, done, isUncached));
   }
 
   peek(key: RecordKey): Uint8Array | "absent" | undefined {

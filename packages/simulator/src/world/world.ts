@@ -85,7 +85,7 @@ export type WorldEvent =
 export type WorldListener = (event: WorldEvent) => void;
 
 export interface World {
-  readonly shape: Pick<WorldShape, "streams" | "partitions" | "replicas" | "hintRedirectAfterMs">;
+  readonly shape: Pick<WorldShape, "streams" | "partitions" | "replicas">;
   readonly primitives: Primitives;
   /** The injected bugs, in nodes and in clients. */
   readonly plants: ReadonlySet<Plant>;

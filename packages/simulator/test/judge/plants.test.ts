@@ -21,6 +21,11 @@ const common: readonly InjectedBug[] = [
 /** Too rare for random runs. Only scenarios find them, as they do the mistakes of registers. */
 const directedOnly: readonly InjectedBug[] = [
   "one-source-is-enough",
+  "serves-before-data",
+  "copy-given-up-unchecked",
+  "one-holder-is-enough",
+  "copy-verified-in-cache",
+  "leaves-with-copies",
   "stale-ring-accepted",
   "previous-epoch-served",
   "list-without-epoch",

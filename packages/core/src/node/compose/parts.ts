@@ -338,14 +338,17 @@ export class NodeParts {
       hasEnded: () => this.ended,
       onDisowned: (reason) => this.end("copy", reason),
     });
-    this.hints = new Hints({ environment, memberTable, placements, replica, epochs, found: options.hints });
+    this.hints = new Hints({ environment, memberTable, replica, epochs, found: options.hints });
     const { hints } = this;
-    this.handoff = new Handoff({ environment, peers, membership, placements, replica, budget, hints, journalCopies });
+    this.handoff = new Handoff({
+      ...{ environment, peers, membership, placements, replica, budget, hints, journalCopies },
+      onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
+    });
     const reaping = composeReaping({
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
       ...{ notes, boot, modeOf, entryCheck, hints: hints.queue, stateFormat: this.stateFormat },
-      sweep: (partition) => this.rebalancing.sweep(partition),
+      sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
@@ -414,6 +417,7 @@ export class NodeParts {
       checkpoints: options.checkpoints,
       outbidding: this.outbidding,
       hints,
+      releases: this.releases,
       onPlacements: (partitions) => {
         trees.placementsChanged(identity.partitions);
         notes.placementsChanged(partitions);

@@ -1,8 +1,8 @@
 /**
  * Hands over hints (Dynamo §4.6): sends the state to the member that the hint is for, as soon as that seems up. If this
  * member no longer owns the partition, or the hint has waited longer than `hintRedirectAfterMs`, any owner receives the
- * state. A hint ends only when an owner has confirmed that the state is on its disk (I34). A fallback then deletes its
- * copy, if no other hint needs it.
+ * state. A hint ends only when an owner has confirmed that the state is on its disk (I34). The copy stays:
+ * rebalancing/sweeper.ts decides when a fallback may delete it.
  */
 import { assert } from "../../base/assert.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -11,16 +11,13 @@ import { Backoff } from "../../replication/backoff.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import type { HintTarget } from "../../replication/hint.js";
 import type { LocalRecord } from "../../replication/record.js";
-import type { Message } from "../../wire/messages.js";
 import type { NodeStats } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
-import type { JournalCopies } from "../receipts/journal-copies.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
-import type { Peers } from "../rpc/peers.js";
+import { handOver, type HandOverParts } from "./hand-over.js";
 import type { Hints } from "./hints.js";
 import { OutageLog } from "./outage-log.js";
 
@@ -39,15 +36,14 @@ interface Walk {
   broken: boolean;
 }
 
-export interface HandoffOptions {
+export interface HandoffOptions extends HandOverParts {
   readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
-  readonly placements: Placements;
   readonly replica: Replica;
-  readonly journalCopies: JournalCopies;
+  readonly membership: Membership;
   readonly budget: Budget;
   readonly hints: Hints;
+  /** Called when a hint no longer needs this record. */
+  readonly onEnded: (key: KeyId, record: LocalRecord) => void;
 }
 
 export class Handoff {
@@ -213,50 +209,32 @@ export class Handoff {
   }
 
   #deliver(key: KeyId, hint: QueuedHint, held: Held, to: string, end: (ok: boolean) => void): void {
-    const { environment, peers, placements, journalCopies } = this.#options;
+    const { environment } = this.#options;
     const record = recordOf(held);
     if (record === undefined) return this.#nothingLeft(key, hint, end);
     // This node is an owner, and its own copy is the one that the hint needs.
-    if (to === environment.self) return this.#fulfilled(key, hint, record, end);
-    const { epoch, phase } = placements.of(key.partition);
-    const message: Message = { kind: "store", id: hint.id, body: record.body, complete: false, epoch, phase };
-    const store = (): unknown =>
-      peers.askWithin(to, message, limits.handoffTimeoutMs, (reply) => {
-        // If the partition has begun to change owners in the meantime, the new owners may not get this state, so the hint
-        // remains.
-        const isAtRest = placements.of(key.partition).epoch === epoch;
-        // An owner answers so when it has stored a stray (requests/stray-fence.ts).
-        const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
-        const isKept = (isStray || (reply.kind === "stored" && reply.status === "durable")) && isAtRest;
-        if (isKept || environment.injectedBugs.has("hint-dropped-early")) this.#fulfilled(key, hint, record, end);
-        else end(false);
-      });
-    if (placements.isOwner(key.partition)) store();
-    else journalCopies.send(to, key.partition, (isCopied) => (isCopied ? store() : end(false)));
+    if (to === environment.self) return this.#fulfilled(key, hint, end);
+    handOver(this.#options, to, key, record.body, (isKept) => {
+      if (isKept || environment.injectedBugs.has("hint-dropped-early")) this.#fulfilled(key, hint, end);
+      else end(false);
+    });
   }
 
-  /**
-   * An owner has the state `delivered` on its disk. Removes the hint, unless this node's record has changed since: then
-   * the new state is delivered in the next pass.
-   */
-  #fulfilled(key: KeyId, hint: QueuedHint, delivered: LocalRecord, end: (ok: boolean) => void): void {
-    const { placements, replica, hints } = this.#options;
+  /** An owner has the state on its disk. Removes the hint, unless a later write has renewed it. */
+  #fulfilled(key: KeyId, hint: QueuedHint, end: (ok: boolean) => void): void {
+    const { environment, placements, replica, hints, onEnded } = this.#options;
     const { queue } = hints;
-    const leave = (): undefined => {
-      end(true);
-      return undefined;
-    };
     const decide = (held: Held): Decided => {
       const record = recordOf(held);
       const meta = [{ name: hint.name, value: undefined }];
-      if (!queue.isCurrent(hint) || record === undefined) return leave();
-      const isOwner = !hint.isFallbackCopy || placements.isOwner(key.partition);
-      const isNeeded = isOwner || queue.hasOtherHintFor(key.hash, hint);
-      // The copy is no longer needed, but it has changed since the delivery. So it must be delivered again before it is
-      // removed.
-      if (!isNeeded && record.digest !== delivered.digest) return leave();
+      if (!queue.isCurrent(hint) || record === undefined) return void end(true);
       queue.drop(hint);
-      return isNeeded ? { ...record, meta } : { remove: true, meta };
+      // The sweeper would make up for these bugs, if they left the copy.
+      const { injectedBugs } = environment;
+      const isDropped = injectedBugs.has("hint-dropped-early") || injectedBugs.has("hint-dropped-for-age");
+      if (isDropped && !placements.isOwner(key.partition)) return { remove: true, meta };
+      onEnded(key, record);
+      return { ...record, meta };
     };
     replica.modify(key, decide, (status) => {
       if (status === "durable") {

@@ -8,12 +8,11 @@ import type { MetaWrite } from "../../ports/storage.js";
 import { HintQueue, type QueuedHint } from "../../replication/hint-queue.js";
 import { encodeHint, type HintTarget } from "../../replication/hint.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import { digestOf, type LocalRecord } from "../../replication/record.js";
+import { digestOf } from "../../replication/record.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Environment } from "../environment.js";
 import { NO_BACKLOG, type Backlog } from "../membership/backlog-report.js";
 import type { MemberTable } from "../membership/member-table.js";
-import type { Placements } from "../membership/placements.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import { RepairWaits } from "../rpc/repair-waits.js";
@@ -27,7 +26,6 @@ export interface TakenHints {
 export interface HintsOptions {
   readonly environment: Environment;
   readonly memberTable: MemberTable;
-  readonly placements: Placements;
   readonly replica: Replica;
   readonly epochs: InFlightEpochs;
   /** The hints that were on disk at the start. */
@@ -110,27 +108,18 @@ export class Hints {
 
   /**
    * Creates a hint for each target, for a state that is about to be written. Returns undefined if there is no space for
-   * all of them. `before` is the existing record. If it had no hint, this node has stored it as an owner, so the record
-   * must remain when the hints have been delivered.
+   * all of them.
    */
-  take(
-    key: KeyId,
-    body: Uint8Array,
-    before: LocalRecord | undefined,
-    targets: readonly HintTarget[],
-  ): TakenHints | undefined {
+  take(key: KeyId, body: Uint8Array, targets: readonly HintTarget[]): TakenHints | undefined {
     if (this.isClosed && targets.length > 0) return undefined;
-    const { environment, placements } = this.#options;
-    const { primitives, clock } = environment;
-    const isOwner = placements.isOwner(key.partition);
-    const isFallbackCopy = !isOwner && (before === undefined || this.queue.isFallbackCopy(key));
+    const { primitives, clock } = this.#options.environment;
     const digest = digestOf(primitives, key.hash, body);
     const { id, partition } = key;
     const sinceMs = Math.max(0, Math.floor(clock.wallMs()));
     const taken: QueuedHint[] = [];
     const meta: MetaWrite[] = [];
     for (const target of targets) {
-      const hint = { target, partition, id: id.slice(), digest, bytes: body.length, sinceMs, isFallbackCopy };
+      const hint = { target, partition, id: id.slice(), digest, bytes: body.length, sinceMs };
       const queued = this.queue.take(key.hash, hint);
       if (queued === undefined) {
         this.refused++;
@@ -167,7 +156,7 @@ export class Hints {
       (held) => {
         this.release(key.partition);
         const record = recordOf(held);
-        taken = record && this.take(key, record.body, record, this.targetsOf(names));
+        taken = record && this.take(key, record.body, this.targetsOf(names));
         return record && taken && { ...record, meta: taken.meta };
       },
       (status) => taken?.settled(status),

@@ -23,8 +23,8 @@ export function loadHints(
     const hint = decodeHint(primitives, name, value);
     if (hint === undefined) damaged.push(name);
     else {
-      const { target, partition, id, bytes, sinceMs, isFallbackCopy } = hint;
-      found.push({ name, target, partition, id, bytes, sinceMs, isFallbackCopy });
+      const { target, partition, id, bytes, sinceMs } = hint;
+      found.push({ name, target, partition, id, bytes, sinceMs });
     }
   };
   storage.scanMeta(hintPrefix, read, () => {
@@ -52,7 +52,7 @@ function recover(storage: Storage, name: string, done: (hint: QueuedHint | undef
     (record) => {
       const bytes = record.value.length;
       const target = { name: "", instance };
-      hint = { target, partition, id: record.key.slice(), bytes, sinceMs: 0, isFallbackCopy: false, name };
+      hint = { target, partition, id: record.key.slice(), bytes, sinceMs: 0, name };
       return false;
     },
     () => done(hint),

@@ -1,5 +1,5 @@
 /**
- * Ends a member that was asked to leave (decision 20). When it owns no partition and has no hints, and all members know
+ * Ends a member that was asked to leave (decision 20). When it owns no partition and has no hints or copies, and all members know
  * that, it lets its clients go and records its own removal. It waits until the others have learned of it, then ends its
  * process. If the process ends earlier, its next start tells the others: otherwise they would wait for this member forever.
  */
@@ -56,6 +56,8 @@ export class Departure {
   #isResumed = false;
   /** Whether another member has refused this node because it has left. So that member knows of the removal. */
   #wasRefused = false;
+  /** Whether the last sweep of this leave has begun. */
+  #hasSwept = false;
   #stopped = false;
 
   constructor(options: DepartureOptions) {
@@ -76,6 +78,7 @@ export class Departure {
     log("info", isLeaving ? "leaving: what this member holds is moved to the others first" : "the leave was cancelled");
     this.#state = isLeaving ? "leaving" : "staying";
     handoff.isUrgent = isLeaving;
+    this.#hasSwept = false;
     this.#cancel?.();
     this.#dismissal?.takeBack?.();
     this.#dismissal = undefined;
@@ -111,8 +114,12 @@ export class Departure {
   }
 
   #isEmpty(): boolean {
-    const { membership, hints, rebalancing } = this.#options;
-    return rebalancing.isEmpty && membership.allKnowAssignments() && hints.isEmpty;
+    const { environment, membership, hints, rebalancing } = this.#options;
+    if (!rebalancing.isEmpty || !membership.allKnowAssignments() || !hints.isEmpty) return false;
+    // The sweeper may have passed over a copy for a hint that a full disk has refused afterwards.
+    if (!this.#hasSwept) rebalancing.sweeper.placementsChanged(Array(environment.identity.partitions).keys());
+    this.#hasSwept = true;
+    return rebalancing.sweeper.isDone || environment.injectedBugs.has("leaves-with-copies");
   }
 
   /** The first call dismisses them. That must come before the removal, from which on most requests are refused. */

@@ -8,9 +8,7 @@ import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
-import type { Membership } from "../membership/membership.js";
 import type { StateFormat } from "../membership/state-format.js";
-import type { JournalCopies } from "../receipts/journal-copies.js";
 import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
 import type { Checkpoints } from "./checkpoints.js";
@@ -20,15 +18,12 @@ import type { TransferSourceParts } from "./transfer-source.js";
 import { Transfers } from "./transfers.js";
 import { awaitedMembers, type Awaited } from "./waiting.js";
 
-export interface RebalancingOptions extends TransferSourceParts {
-  readonly membership: Membership;
+export interface RebalancingOptions extends TransferSourceParts, SweeperOptions {
   readonly table: AssignmentTable;
   readonly stateFormat: StateFormat;
   readonly synced: SyncedPartitions;
-  readonly journalCopies: JournalCopies;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
-  readonly hints: SweeperOptions["hints"];
   /** Called when partitions have new owners. */
   readonly onPlacements: (partitions: readonly number[]) => void;
   /**
@@ -42,7 +37,7 @@ export class Rebalancing {
   readonly transfers: Transfers;
   readonly assignmentSync: AssignmentSync;
   readonly #driver: AssignmentDriver;
-  readonly #sweeper: Sweeper;
+  readonly sweeper: Sweeper;
   readonly #options: RebalancingOptions;
   #started = false;
 
@@ -79,13 +74,7 @@ export class Rebalancing {
       transfers,
       needsAll: () => this.#needsAll,
     });
-    this.#sweeper = new Sweeper({
-      clock: environment.clock,
-      placements,
-      replica,
-      budget,
-      hints: options.hints,
-    });
+    this.sweeper = new Sweeper(options);
     table.onChange = (partitions) => this.#assignmentsChanged(partitions);
   }
 
@@ -101,11 +90,6 @@ export class Rebalancing {
   /** A member reports which assignments it has and which partitions it has merged. */
   heard(instance: number, said: MessageOf<"owners-seen">): void {
     this.#driver.heard(instance, said);
-  }
-
-  /** Deletes this node's copies of the partition, if other members own it. */
-  sweep(partition: number): void {
-    this.#sweeper.placementsChanged([partition]);
   }
 
   /** The number of partitions that are changing owners or must do so. */
@@ -142,7 +126,7 @@ export class Rebalancing {
     this.transfers.stop();
     this.assignmentSync.stop();
     this.#driver.stop();
-    this.#sweeper.stop();
+    this.sweeper.stop();
   }
 
   get #needsAll(): boolean {
@@ -158,7 +142,7 @@ export class Rebalancing {
 
   #apply(partitions: readonly number[]): void {
     this.transfers.placementsChanged(partitions);
-    this.#sweeper.placementsChanged(partitions);
+    this.sweeper.placementsChanged(partitions);
     this.#options.onPlacements(partitions);
   }
 

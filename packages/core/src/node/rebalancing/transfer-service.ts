@@ -1,8 +1,8 @@
 /**
  * Answers a node that merges a partition from this one: with pages of the index, with states by their hashes, and with
- * the amount of data in each partition.
+ * the amount of data in each partition. It also confirms copies to a node that wants to delete its own.
  */
-import { HASH_MAX, type IndexEntry, type Storage } from "../../ports/storage.js";
+import { HASH_MAX, type IndexEntry, type ReadOutcome, type Storage } from "../../ports/storage.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
@@ -12,9 +12,12 @@ import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import { weighPartitions } from "./weights.js";
 
+/** This node's records may be much larger than those that the asker has counted. */
+const READS_AT_ONCE = 16;
+
 type Answer = (message: Message) => void;
 
-export type TransferRequest = MessageOf<"index" | "pull" | "weigh">;
+export type TransferRequest = MessageOf<"index" | "pull" | "verify" | "weigh">;
 
 export interface TransferServiceOptions {
   readonly environment: Environment;
@@ -38,13 +41,15 @@ export class TransferService {
         return this.#fenced(request, answer, (served) => this.#index(request, served));
       case "pull":
         return this.#fenced(request, answer, (served) => this.#pull(request, served));
+      case "verify":
+        return this.#fenced(request, answer, (served) => this.#verify(request, served));
       case "weigh":
         return weighPartitions(this.#options, (partitions) => answer({ kind: "weighed", partitions }));
     }
   }
 
   /** With another epoch, the asker may take this node for an owner though it has deleted its copies, or still lacks some. */
-  #fenced(request: MessageOf<"index" | "pull">, answer: Answer, serve: (answer: Answer) => void): void {
+  #fenced(request: MessageOf<"index" | "pull" | "verify">, answer: Answer, serve: (answer: Answer) => void): void {
     const { environment, fence } = this.#options;
     const { partition } = request;
     if (environment.injectedBugs.has("index-without-epoch")) return serve(answer);
@@ -62,6 +67,32 @@ export class TransferService {
       answer({ kind: "indexed", entries, more, total, remembered: [] });
     };
     scanStep(scan, ({ hash, digest }) => entries.push({ hash, digest }), end, { records: limit, bytes: Infinity });
+  }
+
+  /** Reads the files, because the index and the cache still show a record that was damaged after its transfer (I615). */
+  #verify({ partition, records }: MessageOf<"verify">, answer: Answer): void {
+    const { environment, storage, placements, replica } = this.#options;
+    const held = records.map(() => false);
+    const { setbacks } = replica.writer;
+    // What was read may not be flushed yet, and a full disk may undo it. An empty batch becomes durable after it.
+    const finish = (): void =>
+      storage.apply({}, (error) => {
+        const isDurable = error === undefined && replica.writer.setbacks === setbacks;
+        answer({ kind: "verify-reply", held: isDurable ? held : [] });
+      });
+    let [begun, readers] = [0, READS_AT_ONCE];
+    const next = (): void => {
+      const at = begun++;
+      const asked = records[at];
+      if (asked === undefined) return --readers === 0 ? finish() : undefined;
+      const place = { partition, hash: placements.keyOf(asked.id).hash, key: asked.id };
+      const take = (read: ReadOutcome): void => {
+        held[at] = read.kind === "found" && replica.decode({ ...place, value: read.value })?.digest === asked.digest;
+        next();
+      };
+      storage.get(place, take, !environment.injectedBugs.has("copy-verified-in-cache"));
+    };
+    for (let reader = 0; reader < READS_AT_ONCE; reader++) next();
   }
 
   /**

@@ -183,7 +183,7 @@ export class Replica {
     arrived: Parsed,
     complete: boolean,
     done: (status: StoredStatus, kept: Kept) => void,
-    meta: (body: Uint8Array, before: LocalRecord | undefined) => readonly MetaWrite[] | undefined = NO_FACTS,
+    meta: (body: Uint8Array) => readonly MetaWrite[] | undefined = NO_FACTS,
   ): void {
     const isOfRegister = isRegisterBody(arrived.body);
     if (isOfRegister !== isRegister(key.id)) return done("refused", { body: arrived.body, changed: false });
@@ -199,9 +199,7 @@ export class Replica {
       key,
       (held) => {
         const merged = isOfRegister ? copied(held, arrived.body, complete) : this.#merged(key, held, arrived, complete);
-        const facts = isOfRegister
-          ? this.#options.raiseWith(key.partition, ballotIn(merged.body))
-          : meta(merged.body, recordOf(held));
+        const facts = isOfRegister ? this.#options.raiseWith(key.partition, ballotIn(merged.body)) : meta(merged.body);
         kept = { body: merged.body, changed: recordOf(held)?.body !== merged.body };
         if (facts !== undefined) {
           const { body, state, incomplete, lifetime, reaped, voted } = merged;

@@ -104,8 +104,8 @@ export class WatchedStorage implements Storage {
     });
   }
 
-  get(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
-    this.#inner.get(key, done);
+  get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached?: boolean): void {
+    this.#inner.get(key, done, isUncached);
   }
 
   peek(key: RecordKey): Uint8Array | "absent" | undefined {

@@ -8,7 +8,7 @@
 import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
-import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
+import type { LifetimeMark } from "../../replication/record.js";
 import { PutAccumulator, type PutReply } from "../../quorum/put-accumulator.js";
 import type { InFlightEpoch } from "../../replication/in-flight-epochs.js";
 import type { Message } from "../../wire/messages.js";
@@ -22,7 +22,7 @@ import type { OtherOwner } from "../rpc/shared-calls.js";
 import { SharedStore, type SharedReply, type StoreListener } from "../fast-path/shared-stores.js";
 import { OwnerCall } from "./owner-call.js";
 import { writeQuorum, type WriteQuorum } from "./quorum-plan.js";
-import { recordOf, type Change, type Held } from "../replica/held.js";
+import { type Change, type Held } from "../replica/held.js";
 import { Fallbacks } from "./fallbacks.js";
 import { isBusy, tooBusy } from "../rpc/busy.js";
 
@@ -73,7 +73,6 @@ export class PutDriver<T> implements StoreListener {
   /** The state counts as in flight until it was sent to the last member. Until then tombstones are not removed. */
   readonly #epochInFlight: InFlightEpoch;
   /** This node's record of the key before the write. */
-  #before: LocalRecord | undefined;
   #hints: TakenHints | undefined;
   #value: T | undefined;
   #started = false;
@@ -123,7 +122,6 @@ export class PutDriver<T> implements StoreListener {
         const { change, value } = decided.value;
         this.#value = value;
         this.#body = change.body;
-        this.#before = recordOf(held);
         const refusal = this.#keepAsFallback();
         if (refusal !== undefined) return this.#answer(refusal);
         const { body, state, merged, incomplete, lifetime, reaped } = change;
@@ -206,7 +204,7 @@ export class PutDriver<T> implements StoreListener {
   #takeHints(names: readonly string[]): boolean {
     if (names.length === 0) return true;
     const { hints } = this.node;
-    const taken = hints.take(this.order.request.key, this.#body, this.#before, hints.targetsOf(names));
+    const taken = hints.take(this.order.request.key, this.#body, hints.targetsOf(names));
     if (taken === undefined) return false;
     const earlier = this.#hints;
     this.#hints = {

@@ -2,7 +2,6 @@
 import { countedAs, isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
-import type { LocalRecord } from "../../replication/record.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
@@ -103,8 +102,8 @@ export class ReplicaService {
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
     const target = { name: request.name, instance: request.instance };
     let taken: TakenHints | undefined;
-    const take = (body: Uint8Array, before: LocalRecord | undefined): TakenHints["meta"] | undefined => {
-      taken = hints.take(key, body, before, [target]);
+    const take = (body: Uint8Array): TakenHints["meta"] | undefined => {
+      taken = hints.take(key, body, [target]);
       return taken?.meta;
     };
     const done = (status: StoredStatus): void => {

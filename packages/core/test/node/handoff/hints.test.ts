@@ -48,7 +48,8 @@ const local = (cluster: TestCluster, name: string, key: string): string[] =>
   cluster.values(name, key, { local: true, sloppy: false });
 
 function drained(cluster: TestCluster): void {
-  cluster.timeline.until(() => hints(cluster) === 0, 60_000, "no hints", 10);
+  const isOwing = (): boolean => [...cluster.members.values()].some(({ alive, node }) => alive && node?.owesCopies);
+  cluster.timeline.until(() => !isOwing(), 60_000, "no hints or copies", 10);
 }
 
 describe("a sloppy quorum", () => {
@@ -291,25 +292,6 @@ describe("a hint", () => {
     restart(cluster, ...owners);
     drained(cluster);
     for (const owner of owners) expect(local(cluster, owner, key)).toEqual(["v", "w"]);
-  });
-
-  it("does not take a copy with it that its holder had before the hinted write", () => {
-    const { cluster, key, owners, others } = five();
-    cluster.put(owners[0], key, "v", { w: "all" });
-    const place = cluster.place(key);
-    const copy = cluster
-      .member(owners[0])
-      .storage.disk.partitions.get(place.partition)
-      ?.find(({ hash }) => hash === place.hash);
-    for (const other of others) {
-      const marks = { digest: copy?.digest ?? 0n, mark: copy?.mark ?? 0, tag: copy?.tag ?? 0 };
-      cluster.member(other).storage.apply({ records: [{ ...place, ...marks, value: copy?.value.slice() }] }, () => {});
-    }
-    kill(cluster, ...owners);
-    cluster.put("n5", key, "w");
-    restart(cluster, ...owners);
-    drained(cluster);
-    for (const name of [...owners, ...others]) expect(local(cluster, name, key)).toEqual(["v", "w"]);
   });
 
   it('is refused if the node has no room for hints: existing hints stay, and the write fails with effect "none"', () => {

@@ -24,6 +24,13 @@ export const backgroundMessages = {
   "store-excerpt": fc.record({ kind: kind("store-excerpt"), partition: u16, ...excerpt }),
   pull: fc.record({ kind: kind("pull"), partition: u16, epoch: natural, hashes: list(u64), bytesMax: natural }),
   pulled: fc.record({ kind: kind("pulled"), states: list(fc.record(state)), more: fc.boolean() }),
+  verify: fc.record({
+    kind: kind("verify"),
+    partition: u16,
+    epoch: natural,
+    records: list(fc.record({ id: state.id, digest: u64 })),
+  }),
+  "verify-reply": fc.record({ kind: kind("verify-reply"), held: list(fc.boolean()) }),
   compare: fc.record({ kind: kind("compare"), set: fc.option(bytes(), { nil: undefined }), setHash: u64, sum: u64 }),
   compared: fc.record({
     kind: kind("compared"),
