@@ -27,6 +27,7 @@ export { patchComputations, RECORD_CHANGES } from "./merging/patching.js";
 export * from "./merging/paths.js";
 export { hasReceipt, receiptsIn } from "./merging/record/codec.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
+export * from "./merging/versions-function.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";
 export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js";

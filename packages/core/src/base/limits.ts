@@ -203,7 +203,9 @@ export const limits = /* @__PURE__ */ (() =>
     streamRememberedChangesMax: 32 * 1024,
     /** How many versions a condition may list. */
     conditionVersionsMax: 64,
-    /** How many patches of one key share a read and a write, and after how many bytes of values no further one joins them. */
+    /** How long an available table waits for a quorum before one replica will do. Members that were just cut off still seem alive. */
+    quorumWaitMs: 1_000,
+    /** How many patches or other functions of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
     patchRoundBytesMax: 256 * 1024,
     /** Patches and merges of more bytes run in a worker process. Many siblings count as more than their size. */

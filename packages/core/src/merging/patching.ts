@@ -3,16 +3,16 @@ import { isUtf8, type TextCodec } from "../base/bytes.js";
 import { weightOfVersions } from "../base/computation.js";
 import { abridged, fail, ok, type Outcome } from "../base/failure.js";
 import type { Computation } from "../base/primitives.js";
-import type { Dot } from "../versions/actor.js";
+import { STAYS } from "../base/ttl.js";
 import type { Sibling } from "../versions/sibling.js";
-import type { VersionVector } from "../versions/version-vector.js";
 import { parseJson, printJson, printJsonWithin, type Json } from "./json.js";
 import { mergeVersions } from "./merge.js";
 import { applyPatch, parsePatch, patchRulesProblem, type Patch, type PatchType } from "./patch.js";
 import { recordChanges } from "./recording.js";
-import type { ChangesSetting, MergeRules } from "./rules.js";
+import type { MergeRules } from "./rules.js";
 import type { Merge } from "./types.js";
 import { bytesOfText } from "./values.js";
+import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 
 /** A patch waits in this form: parsed, it may take thirty times the memory. */
 export interface SentPatch {
@@ -29,7 +29,7 @@ const PATHS_NAMED_MAX = 5;
 const REASON_CHARS_MAX = 1_000;
 
 /** A few bytes of a patch can make many levels, or a number of a thousand digits. */
-export function weightOfPatch({ bytes }: SentPatch): number {
+function weightOfPatch({ bytes }: SentPatch): number {
   return 4 * bytes.length;
 }
 
@@ -66,52 +66,52 @@ export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   },
 };
 
-export interface VersionsPatching {
-  /** Undefined for a retry, which only wants the value. */
-  readonly patch: SentPatch | undefined;
-  readonly versions: readonly Sibling[];
-  readonly rules: MergeRules;
-  readonly changes: ChangesSetting | undefined;
-  readonly valueBytesMax: number;
-  readonly receipt: Uint8Array | undefined;
-  /** The writes whose receipts may be dropped. */
-  readonly settled: VersionVector | undefined;
+/** Without a TTL or an expiry, the value ends when the last of its versions would have. */
+export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
+  readonly patch: SentPatch;
 }
 
-export interface PatchedVersions extends Typed {
-  readonly changes?: Uint8Array | undefined;
-  /** For a retry: the versions cannot be merged. */
-  readonly isDraft?: boolean;
-}
-
-/** Of an available key: merges its versions, patches the result, and records the changes. */
-export const PATCH_VERSIONS: Computation<VersionsPatching, PatchedVersions> = {
+/** Of an available key: merges its versions, patches the result, and records the changes. The result is the new value. */
+export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   name: "merge and patch",
-  weightOf: ({ patch, versions }) => (patch === undefined ? 0 : weightOfPatch(patch)) + weightOfVersions(versions),
-  run({ patch, versions, rules, changes, valueBytesMax, receipt, settled }, { text, keyedHash, mergeText }) {
-    const isSettled = settled && ((dot: Dot): boolean => settled.covers(dot));
-    const options = { text, keyedHash, mergeText, changes, receipt, isSettled };
+  weightOf: ({ argument, attempt, versions }) =>
+    (attempt === "done" ? 0 : weightOfPatch(argument.patch)) + weightOfVersions(versions),
+  run(input, { text, keyedHash, mergeText }) {
+    const { argument, rules, valueBytesMax } = input;
+    const versions = input.versions.filter(({ deleted }) => !deleted);
+    const { receipt, isSettled } = countingOf(input);
+    const options = { text, keyedHash, mergeText, changes: input.changes, receipt, isSettled };
     const merge = versions.length === 0 ? undefined : mergeVersions(versions, rules, options);
     const json = merge?.kind === "json" ? merge : undefined;
     const old = json?.bytes && { bytes: json.bytes, contentType: json.contentType };
-    if (patch === undefined)
-      return ok(
-        old ?? {
-          bytes: bytesOfText(printJson(json?.draft ?? {}), text),
-          contentType: "",
-          isDraft: merge !== undefined,
-        },
-      );
+    if (input.attempt === "done") {
+      const result = old?.bytes ?? bytesOfText(printJson(json?.draft ?? {}), text);
+      return ok({ versions: [], result, isDraft: old === undefined && merge !== undefined });
+    }
     if (merge !== undefined && merge.open.length > 0) return fail("siblings", openText(merge));
     if (merge !== undefined && json === undefined) return notJson(merge);
-    const result = patched({ patch, old, valueBytesMax }, merge?.value, text);
+    const result = patched({ patch: argument.patch, old, valueBytesMax }, merge?.value, text);
     if (!result.ok) return result;
-    const { bytes, contentType } = result.value;
-    return ok({ bytes, contentType, changes: recordChanges(versions, { value: bytes, contentType }, rules, options) });
+    const { bytes: value, contentType } = result.value;
+    const changes = recordChanges(versions, { value, contentType }, rules, options);
+    const { ttlSeconds, expiresAtMs } = expiryAfter(argument, versions);
+    return ok({
+      versions: [{ value, contentType, changes, ttlSeconds, expiresAtMs, writer: argument.writer }],
+      result: value,
+    });
   },
 };
 
-export interface Recording extends Pick<VersionsPatching, "versions" | "rules" | "changes"> {
+function expiryAfter(
+  asked: PatchArgument,
+  versions: readonly Sibling[],
+): Pick<NewVersion, "ttlSeconds" | "expiresAtMs"> {
+  if (versions.length === 0 || asked.ttlSeconds !== undefined || asked.expiresAtMs !== undefined) return asked;
+  const expiresAtMs = Math.max(...versions.map((each) => each.expiresAtMs ?? Infinity));
+  return expiresAtMs === Infinity ? { ttlSeconds: STAYS } : { expiresAtMs };
+}
+
+export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes"> {
   readonly written: Pick<Sibling, "value" | "contentType">;
 }
 

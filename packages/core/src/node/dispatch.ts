@@ -53,6 +53,7 @@ import type { SharedService } from "./fast-path/shared-service.js";
 import type { Streams } from "./streams/streams.js";
 import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
+import type { FunctionCalls } from "./transactions/function-calls.js";
 import type { OwnChanges } from "./watch/own-changes.js";
 
 type Answer = (message: Message) => void;
@@ -60,6 +61,7 @@ type Answer = (message: Message) => void;
 export interface DispatcherOptions {
   readonly environment: Environment;
   readonly api: NodeApi;
+  readonly functions: FunctionCalls;
   readonly storage: Pick<WatchedStorage, "isBacklogged">;
   readonly states: States;
   readonly buckets: Buckets;
@@ -215,6 +217,8 @@ export class Dispatcher {
       case "get":
       case "put":
         return this.#command(message, link, deadlineMs, answer);
+      case "run-function":
+        return this.#runFunction(message, link, deadlineMs, answer);
       case "transact":
         return api.transact(message, { door: "client", timeoutMs: deadlineMs }, (outcome) =>
           answer(messageOf(outcome)),
@@ -294,6 +298,15 @@ export class Dispatcher {
     };
     if (command.kind === "get") api.get(request, command, reply);
     else api.put(request, command, reply);
+  }
+
+  #runFunction(message: MessageOf<"run-function">, { hello }: Link, timeoutMs: number, answer: Answer): void {
+    const { api, fence, functions } = this.#options;
+    const request = api.request(message.id, { door: "member", timeoutMs, caller: hello.name });
+    functions.serve(request, message, (outcome) => {
+      const isAstray = !outcome.ok && outcome.failure.code === "not-owner";
+      answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
+    });
   }
 
   /** The client's token may be revoked while its request waits. */

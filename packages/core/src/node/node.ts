@@ -92,7 +92,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#rangeParts = composeRanges(parts, requests, options.indexesOf);
     this.ranges = this.#rangeParts.ranges;
     this.indexes = this.#rangeParts.indexes;
-    this.functions = composeFunctions(parts, requests.intake, this.#transactions, options.functions);
+    const functions = composeFunctions(parts, requests, this.#transactions, options.functions);
+    this.functions = functions;
     this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
       lister: this.#rangeParts.lister,
@@ -103,7 +104,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.valueHistory = this.#admin.valueHistory;
     parts.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
-    this.dispatcher = composeDispatcher(parts, { ...requests, ...this.#rangeParts, ...this.#admin }, this);
+    this.dispatcher = composeDispatcher(parts, { ...requests, ...this.#rangeParts, ...this.#admin, functions }, this);
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */

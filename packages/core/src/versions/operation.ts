@@ -15,7 +15,17 @@ const RESTORING = 0x756e646fn;
 const COUNTING = 0x636e7472n;
 const EXPIRING = 0x65787079n;
 
-function marked<O extends Operation>(operation: O, mark: bigint): O {
+/** The name of a function's call has a check of 32 bits. Its versions use the upper half for marks. */
+export function isOfFunction(check: bigint): boolean {
+  return check >> 32n === 0n;
+}
+
+/** Whether a receipt with a write's id is of that write. The check 0 says that the id covers all that the write does. */
+export function isSameCheck(ofWrite: bigint, ofReceipt: bigint): boolean {
+  return ofWrite === ofReceipt || ofWrite === 0n || ofWrite === BigInt.asUintN(32, ofReceipt);
+}
+
+export function marked<O extends Operation>(operation: O, mark: bigint): O {
   return { ...operation, check: (mark << 32n) | BigInt.asUintN(32, operation.check) };
 }
 

@@ -131,7 +131,7 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   };
 }
 
-function isKnown(state: KeyState, wanted: Operation): boolean {
+export function isKnown(state: KeyState, wanted: Operation): boolean {
   return operationsOf(state).some(
     ({ operation, dot }) => compareOperations(operation, wanted) === 0 && state.vector.covers(dot),
   );

@@ -15,6 +15,7 @@ import { outbidMessages } from "./outbid-messages.js";
 import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
+import { functionMessages } from "./function-messages.js";
 import { receiptMessages } from "./receipt-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { replicaMessages } from "./replica-messages.js";
@@ -57,6 +58,7 @@ const topics = {
   ...rangeMessages,
   ...reapMessages,
   ...receiptMessages,
+  ...functionMessages,
   ...registerMessages,
   ...replicaMessages,
   ...reportMessages,

@@ -25,9 +25,13 @@ export function operationTag(
   write: Write,
   attempt: number | undefined,
 ): OperationTag {
+  return operationTagOf(primitives, operationIdOf(primitives, idempotencyKey), write, attempt);
+}
+
+export function operationIdOf(primitives: Primitives, idempotencyKey: string): Uint8Array {
   const writer = new Writer(primitives.text);
   writer.string(idempotencyKey);
-  return operationTagOf(primitives, primitives.keyedHash(NO_KEY, writer.view()).slice(0, 16), write, attempt);
+  return primitives.keyedHash(NO_KEY, writer.view()).slice(0, 16);
 }
 
 /** The tag of a write with a random id of 16 bytes. */

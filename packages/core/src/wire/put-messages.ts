@@ -255,13 +255,13 @@ function readVersions(reader: Reader): string[] {
 }
 
 /** `id` must have 16 bytes: another length would shift all fields behind it. */
-function writeOperation(writer: Writer, operation: OperationTag): void {
+export function writeOperation(writer: Writer, operation: OperationTag): void {
   assert(operation.id.length === OPERATION_ID_BYTES, "an operation id has 16 bytes");
   writer.raw(operation.id);
   writer.u64(operation.check);
 }
 
-function readOperation(reader: Reader, maybeRetry: boolean): OperationTag {
+export function readOperation(reader: Reader, maybeRetry: boolean): OperationTag {
   return { id: reader.raw(OPERATION_ID_BYTES), check: reader.u64(), maybeRetry };
 }
 

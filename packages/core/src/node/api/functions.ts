@@ -1,15 +1,29 @@
-/** How a door runs functions of its own on registers. Every member must have them among its `functions` when it starts. */
+/** How a door runs functions of its own on keys. Every member must have them among its `functions` when it starts. */
 import type { Outcome } from "../../base/failure.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { Operation, RegisterFunction } from "../../consensus/operation.js";
 import type { Content } from "../../consensus/register.js";
+import type { VersionsFunction } from "../../merging/versions-function.js";
+import type { KeyState } from "../../versions/key-state.js";
 import type { Request, RequestOptions } from "./request.js";
 
 type Reply<T> = (outcome: Outcome<T>) => void;
 
+export type KeyFunction = RegisterFunction<unknown> | VersionsFunction<unknown>;
+
+/** An {@link Operation} on an available key. */
+export interface VersionsOperation<Argument = unknown> extends Omit<Operation<Argument>, "function"> {
+  readonly function: VersionsFunction<Argument>;
+}
+
+export interface VersionsRead {
+  readonly state: KeyState;
+  readonly isFromQuorum: boolean;
+}
+
 /** An operation that has taken effect, in this attempt or an earlier one. */
 export interface Ran {
-  /** The operation's own: the version of a value that it has written. */
+  /** The operation's own: the version of a value that it has written. An available key has the lowest ballot. */
   readonly ballot: Ballot;
   /** The function's, which must have one. It is empty for a retry if it was long, and no owner remembers it any more. */
   readonly result: Uint8Array;
@@ -37,6 +51,8 @@ export interface Functions {
   earliestMs(): number;
   /** A linearizable read of what is committed. */
   read(request: Request, reply: Reply<{ readonly content: Content }>): void;
+  /** Reads an available key from a quorum, or from one replica if none answers (I470). */
+  readVersions(request: Request, reply: Reply<VersionsRead>): void;
   /** The values of several registers at one moment. Above `bytesMax` it fails with `too-large`. */
   readTogether(
     ids: readonly Uint8Array[],
@@ -48,7 +64,12 @@ export interface Functions {
    * Runs the operation in the key's queue, after any transaction that holds the key. A refusal is the failure.
    * `ageMs`: of a retry, at most how long ago its first attempt began.
    */
-  run<Argument>(request: Request, operation: Operation<Argument>, ageMs: number | undefined, reply: Reply<Ran>): void;
+  run<Argument>(
+    request: Request,
+    operation: Operation<Argument> | VersionsOperation<Argument>,
+    ageMs: number | undefined,
+    reply: Reply<Ran>,
+  ): void;
   /** Tells the key of each register that has the mark of `WRITE_MARKED`, every few seconds until `UNMARK`, at one of its owners or more. */
   watchMarks(watcher: (key: string) => void): void;
   /** `reply` gets the answer that the transaction's record has. */

@@ -1,7 +1,7 @@
 /** Gives the dispatcher each part that handles messages. */
 import { Admission } from "../admin/admission.js";
 import type { NodeApi } from "../api/api.js";
-import { Dispatcher } from "../dispatch.js";
+import { Dispatcher, type DispatcherOptions } from "../dispatch.js";
 import type { AdminParts } from "./admin.js";
 import type { NodeParts } from "./parts.js";
 import type { RangeParts } from "./ranges.js";
@@ -9,7 +9,7 @@ import type { RequestParts } from "./requests.js";
 
 export function composeDispatcher(
   parts: NodeParts,
-  served: RequestParts & RangeParts & AdminParts,
+  served: RequestParts & RangeParts & AdminParts & Pick<DispatcherOptions, "functions">,
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, peers, membership, placements, assignments, fence, buckets, states } = parts;

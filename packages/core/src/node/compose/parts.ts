@@ -2,7 +2,7 @@
 import type { Journal } from "../../receipts/journal.js";
 import { hasFastPath } from "../api/injected-bugs.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
-import type { RegisterFunction } from "../../consensus/operation.js";
+import type { KeyFunction } from "../api/functions.js";
 import { Forest } from "../../merkle/forest.js";
 import type { Network } from "../../ports/network.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
@@ -79,7 +79,7 @@ export interface NodeOptions {
   readonly storage: WatchedStorage;
   readonly network: Network;
   readonly indexesOf: IndexesOf | undefined;
-  readonly functions: readonly RegisterFunction<unknown>[];
+  readonly functions: readonly KeyFunction[];
   readonly recorderOf: RecorderOf | undefined;
   /**
    * The record of this start, which is already on disk, and its random number, by which it differs from the start of a

@@ -90,7 +90,9 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     actors,
   };
   const { primitives } = environment;
-  const patching = {
+  const running = {
+    self,
+    releases: parts.releases,
     settings,
     clock,
     primitives,
@@ -113,7 +115,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     injectedBugs,
     reading,
     writing,
-    patching,
+    running,
     consistent: { settings, clock, primitives, rng, membership, states, registers: parts.registers },
     forwarding,
     fastPath,

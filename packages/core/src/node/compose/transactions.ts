@@ -1,8 +1,8 @@
 /** Creates the part of a node that runs transactions, and lets registers ask it about the intents that they meet. */
-import type { Intake } from "../requests/intake.js";
 import { FunctionCalls } from "../transactions/function-calls.js";
 import { Transactions } from "../transactions/transactions.js";
 import type { NodeOptions, NodeParts } from "./parts.js";
+import type { RequestParts } from "./requests.js";
 
 export function composeTransactions(parts: NodeParts): Transactions {
   const { environment, registers, membership, buckets, placements, epochs, backupPauses } = parts;
@@ -22,9 +22,9 @@ export function composeTransactions(parts: NodeParts): Transactions {
 
 export function composeFunctions(
   { registers, placements, epochs }: NodeParts,
-  intake: Intake,
+  { intake, coordinator }: RequestParts,
   { intents }: Transactions,
   functions: NodeOptions["functions"],
 ): FunctionCalls {
-  return new FunctionCalls({ intake, registers, intents, placements, epochs, functions });
+  return new FunctionCalls({ intake, coordinator, registers, intents, placements, epochs, functions });
 }

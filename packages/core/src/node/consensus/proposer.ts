@@ -2,8 +2,7 @@
  * Runs operations on registers as their proposer. One round runs for each key, and the operations that arrive meanwhile
  * share the next one. A round that fails is not repeated here: its operations go back to the nodes that took them in.
  */
-import { BusyKeys } from "../../base/busy-keys.js";
-import { CopyPool, equalBytes } from "../../base/bytes.js";
+import { CopyPool } from "../../base/bytes.js";
 import { compute, isOffloaded } from "../../base/computation.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { isConsistentKind, type KeyId } from "../../base/key-id.js";
@@ -23,6 +22,7 @@ import type { Membership } from "../membership/membership.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
+import { RoundQueue, type KeyLine } from "../rpc/round-queue.js";
 import type { Outboxes, TimeBounds } from "./api.js";
 import type { Archives } from "./archives.js";
 import type { Phases } from "./phases.js";
@@ -53,11 +53,7 @@ export interface Job extends Attempt, Traceable {
   end(result: Answer | Setback): void;
 }
 
-/** The jobs of a key that has a round running. */
-interface Line {
-  readonly key: KeyId;
-  waiting: Job[];
-}
+type Line = KeyLine<Job>;
 
 /** The work of a line's first job, which was done elsewhere on the value `on`. */
 interface Ahead {
@@ -72,24 +68,16 @@ const DROPPED: Answer = { kind: "refused", failure: fail("kind-fixed", "the key'
 
 export class Proposer {
   readonly #options: ProposerOptions;
-  readonly #lines = new BusyKeys<Line>();
+  readonly #queue: RoundQueue<Job>;
   readonly #copies = new CopyPool();
 
   constructor(options: ProposerOptions) {
     this.#options = options;
+    this.#queue = new RoundQueue(options.environment.clock, (line) => this.#begin(line));
   }
 
   submit(key: KeyId, job: Job): void {
-    let line = this.#lines.get(key.hash);
-    // Two keys with one hash.
-    if (line !== undefined && !equalBytes(line.key.id, key.id)) return this.#later(key, job);
-    if (line !== undefined) {
-      this.#options.stats.contended++;
-      return void line.waiting.push(job);
-    }
-    line = { key, waiting: [job] };
-    this.#lines.set(key.hash, line);
-    this.#begin(line);
+    if (this.#queue.submit(key, job)) this.#options.stats.contended++;
   }
 
   /** Ends the writes that wait for a round in a bucket that was deleted. That round's stamp would be above the deletion's (I233). */
@@ -100,19 +88,14 @@ export class Proposer {
     const isBack = isConsistentKind(buckets.kindOf(bucket));
     const why = isBack ? ownSetback(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
     const isWrite = ({ operation }: Job): boolean => operation.name !== undefined;
-    for (const line of this.#lines.values().filter(({ key }) => buckets.nameOf(key.id) === bucket)) {
+    for (const line of this.#queue.lines().filter(({ key }) => buckets.nameOf(key.id) === bucket)) {
       const writes = line.waiting.filter(isWrite);
       line.waiting = line.waiting.filter((job) => !isWrite(job));
       for (const job of writes) job.end(why);
     }
   }
 
-  #later(key: KeyId, job: Job): void {
-    this.#options.environment.clock.after(1, () => (job.isGivenUp ? undefined : this.submit(key, job)));
-  }
-
   #begin(line: Line): void {
-    if (line.waiting.every(({ isGivenUp }) => isGivenUp)) return this.#lines.delete(line.key.hash);
     if (this.#options.buckets.isDropped(line.key.id)) return this.#fail(line, DROPPED);
     this.#options.terms.hold(line.key.partition, (tenure) => {
       if (tenure instanceof Tenure) this.#readOwn(line, tenure);
@@ -122,7 +105,7 @@ export class Proposer {
 
   /** Ends the line, and all its jobs. */
   #fail(line: Line, why: Answer | Setback): void {
-    this.#lines.delete(line.key.hash);
+    this.#queue.close(line);
     for (const job of line.waiting) job.end(why);
   }
 
@@ -180,7 +163,7 @@ export class Proposer {
       });
     }
     const { jobs, answers } = applyWaiting(line, round, computed);
-    if (jobs.length === 0) return this.#begin(line);
+    if (jobs.length === 0) return this.#queue.next(line);
     stats.repeats += round.repeats;
     const answer = (setback?: Setback): void =>
       jobs.forEach((job, at) => job.end(setback ?? (answers[at] as Answer | Setback)));
@@ -191,7 +174,8 @@ export class Proposer {
       if (!round.hasRecorded) answer();
     };
     if (environment.injectedBugs.has("published-before-chosen")) this.#options.outboxes().publish(key, round.outbox);
-    const goOn = (setback?: Setback): void => (setback === undefined ? this.#begin(line) : this.#fail(line, setback));
+    const goOn = (setback?: Setback): void =>
+      setback === undefined ? this.#queue.next(line) : this.#fail(line, setback);
     const end = (setback?: Setback): void => {
       decided(setback);
       goOn(setback);

@@ -9,7 +9,7 @@ import { earlierAttempt, type EarlierAttempt } from "../../receipts/earlier-atte
 import type { Journal } from "../../receipts/journal.js";
 import { compareDots } from "../../versions/actor.js";
 import type { KeyState } from "../../versions/key-state.js";
-import type { Operation } from "../../versions/operation.js";
+import { isSameCheck, type Operation } from "../../versions/operation.js";
 import { decodePast, isPast, type PastOperation } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { Message } from "../../wire/messages.js";
@@ -125,7 +125,7 @@ export class DotSearch {
       .filter(({ operation }) => equalBytes(operation.id, id))
       .sort((a, b) => compareDots(a.dot, b.dot));
     return earlierAttempt(receipts, {
-      isSame: ({ operation }) => operation.check === check,
+      isSame: ({ operation }) => isSameCheck(check, operation.check),
       isCovered: ({ dot }) => state.vector.covers(dot) || injectedBugs.has("uncovered-receipt-counts"),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,

@@ -14,6 +14,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { Releases } from "../membership/releases.js";
 import type { StateFormat } from "../membership/state-format.js";
 import type { Actors } from "../replica/actors.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
@@ -98,14 +99,15 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly actors: Actors;
 }
 
-/** Patches, which read a key before they write it. */
-export interface PatchParts extends Pick<Environment, "settings" | "clock" | "primitives"> {
+/** Functions on available keys, which read a key before they write it. */
+export interface FunctionParts extends Pick<Environment, "self" | "settings" | "clock" | "primitives"> {
   readonly putting: PutParts;
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "gather">;
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
   readonly placements: Pick<Placements, "fallbacks">;
-  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf">;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf" | "isStray">;
+  readonly releases: Releases;
   readonly dotSearch: DotSearch;
   readonly replica: Pick<Replica, "hold">;
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
@@ -139,7 +141,7 @@ export interface CoordinatorParts
   extends BatchParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
-  readonly patching: PatchParts;
+  readonly running: FunctionParts;
   readonly consistent: RegisterParts;
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly forwarding: ForwardingParts;

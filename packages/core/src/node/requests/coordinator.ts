@@ -12,12 +12,14 @@ import { IdempotencyMemory, USE_BYTES } from "../../replication/idempotency-memo
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
+import type { VersionsRead } from "../api/functions.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
 import { denial } from "./denials.js";
 import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
+import { EMPTY_STATE } from "../../versions/key-state.js";
 import { isExpired, type Sibling } from "../../versions/sibling.js";
 import { timedReadRefusal } from "./clock-check.js";
 import { kindRefusal, tableRefusal } from "./kind-check.js";
@@ -25,7 +27,10 @@ import { readQuorum, writeQuorum } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
 import { putBatch } from "./batch.js";
-import { Patches } from "./patches.js";
+import { AvailableFunctions } from "../functions/available-functions.js";
+import { startPatch } from "../functions/patches.js";
+import { readQuorumOrOne } from "../functions/quorum-or-one.js";
+import { Rounds } from "../functions/rounds.js";
 import { RegisterRequests } from "./register-requests.js";
 import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan, NO_VERSIONS } from "./write-plan.js";
 import { Writes } from "./writes.js";
@@ -41,8 +46,9 @@ const NOT_UPGRADED: RefusedWrite = {
 type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
 export class Coordinator {
+  readonly functions: AvailableFunctions;
   readonly #writes: Writes;
-  readonly #patches: Patches;
+  readonly #rounds: Rounds;
   readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
   readonly #registers: RegisterRequests;
@@ -54,7 +60,8 @@ export class Coordinator {
     this.#forwarding = new Forwarding(node.forwarding);
     this.#registers = new RegisterRequests(node.consistent);
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
-    this.#patches = new Patches(node.patching, this.#writes);
+    this.#rounds = new Rounds(node.running, this.#writes);
+    this.functions = new AvailableFunctions(node.running, this.#rounds, this.#forwarding);
     this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
       read: (order, done) => readKey(node.reading, order, done),
       repair: (key) => repairOwners(node.reading, key),
@@ -83,6 +90,19 @@ export class Coordinator {
     const read = (): void => this.#get(request, command, done);
     if (this.#isOwner(request)) return read();
     this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(command));
+  }
+
+  /** See `Functions.readVersions`. */
+  readVersions(request: Request, done: Reply<VersionsRead>): void {
+    const read = (part: Request, r: GetCommand["r"], reply: Reply<Got>): void =>
+      this.get(part, { kind: "get", id: request.key.id, r, sloppy: true, local: false, hops: 0 }, reply);
+    readQuorumOrOne(this.node.running, request, read, (got, r) => {
+      if (!got.ok) return done(got);
+      const { body } = got.value;
+      done(
+        ok({ state: body.length === 0 ? EMPTY_STATE : this.node.states.decode(body), isFromQuorum: r === "quorum" }),
+      );
+    });
   }
 
   #isOwner({ placement }: Request): boolean {
@@ -140,7 +160,7 @@ export class Coordinator {
       const copies = quorum.value.sets[0]?.needed ?? 1;
       const order = { request, command: named, context, plan: now, copies };
       if (named.patch === undefined) this.#writes.start(order, answer);
-      else this.#patches.start(order, answer);
+      else startPatch(this.#rounds, order, answer);
     };
     if (this.#isOwner(request)) return write(command, done);
     this.#forwarding.put(request, command, done, write, this.#mayCoordinateAsFallback(command));

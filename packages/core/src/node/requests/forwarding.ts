@@ -11,6 +11,7 @@ import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/fa
 import { contentTypeProblem } from "../../base/names.js";
 import { forwardedOperation, OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { TracedAnswer } from "../../base/trace.js";
+import type { FunctionReply } from "../../wire/function-messages.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Fenced } from "../../wire/ring-messages.js";
 import type { Reply } from "../api/api.js";
@@ -30,10 +31,10 @@ const FIRST_TRY_SHARE = 1 / 3;
  */
 const OWNER_SHARE = 0.9;
 
-interface Passed<T extends Got | PutDone> {
+interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly request: Request;
   /** The message for the next owner. `again`: an owner that was asked earlier may have started the request. */
-  readonly message: (again: boolean) => GetCommand | PutCommand;
+  readonly message: (again: boolean) => Message;
   readonly reply: Reply<T>;
   readonly wanted: T["kind"];
   /** The request may go to the next owner even if an earlier one may have started it. */
@@ -42,6 +43,8 @@ interface Passed<T extends Got | PutDone> {
   readonly here: (again: boolean, reply: Reply<T>) => void;
   /** It may do so as a fallback, if no owner answers. */
   readonly asFallback: boolean;
+  /** Which of these owners to ask, and in which order. By default all in random order, so that they coordinate equally often. */
+  readonly rank?: (owners: readonly string[]) => readonly string[];
 }
 
 export class Forwarding {
@@ -51,7 +54,7 @@ export class Forwarding {
   get(request: Request, command: GetCommand, reply: Reply<Got>, here: () => void, asFallback: boolean): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
     const message = { ...command, hops: 1 };
-    this.#tryInTurn({ request, message: () => message, reply, wanted: "got", isRepeatable: true, here, asFallback });
+    this.pass({ request, message: () => message, reply, wanted: "got", isRepeatable: true, here, asFallback });
   }
 
   /** `here` gets the command with the operation id that the owners got, and the function that answers the client. */
@@ -74,7 +77,7 @@ export class Forwarding {
     // An embedded node takes content types of any length, but an owner would close the connection over such a command.
     const problem = contentTypeProblem(command.contentType);
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
-    this.#tryInTurn({
+    this.pass({
       ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
       message: (again) => ({ ...named(again), hops: 1 }),
       reply,
@@ -90,15 +93,15 @@ export class Forwarding {
     return { id, check, maybeRetry: false };
   }
 
-  #tryInTurn<T extends Got | PutDone>(passed: Passed<T>): void {
+  pass<T extends Got | PutDone | FunctionReply>(passed: Passed<T>): void {
     const { request, message, wanted, isRepeatable, here, asFallback } = passed;
     const { deadlineAtMs } = request;
-    let owners = this.#inOrder(request, asFallback);
+    let owners = this.#inOrder(request, asFallback, passed.rank);
     let refusal: Outcome<never> | undefined;
     /** An owner that was asked may have started the write. A later refusal by another owner does not change that. */
     let mayHaveBegun = false;
     let answered = false;
-    const isWrite = wanted === "put-done";
+    const isWrite = wanted !== "got";
     const reply: Reply<T> = (outcome) => {
       if (answered) return;
       answered = true;
@@ -154,7 +157,7 @@ export class Forwarding {
         }
         request.placement = placements.of(partition);
         if (request.placement.all.includes(self)) return here(mayHaveBegun, reply);
-        owners = this.#inOrder(request, asFallback);
+        owners = this.#inOrder(request, asFallback, passed.rank);
         attempt(0);
       });
     };
@@ -194,15 +197,16 @@ export class Forwarding {
     });
   }
 
-  /**
-   * Returns the owners that seem alive, in random order so that all of them coordinate equally often. A strict request
-   * also gets the others, at the end; a sloppy one does not wait for owners that seem down.
-   */
-  #inOrder({ placement }: Request, isSloppy: boolean): string[] {
+  /** The owners that seem alive. A strict request also gets the others, at the end; a sloppy one does not wait for them. */
+  #inOrder(
+    { placement }: Request,
+    isSloppy: boolean,
+    rank: Passed<Got>["rank"] = (owners) => this.node.rng.shuffle(owners),
+  ): string[] {
     const { reads, all } = placement;
     const others = all.filter((owner) => !reads.includes(owner));
     // While a partition changes owners, those that have all its data come before those that are still receiving it.
-    const owners = [...this.node.rng.shuffle(reads), ...this.node.rng.shuffle(others)];
+    const owners = [...rank(reads), ...rank(others)];
     const alive = owners.filter((owner) => this.node.membership.seemsAlive(owner));
     return isSloppy ? alive : [...alive, ...owners.filter((owner) => !alive.includes(owner))];
   }
@@ -231,7 +235,7 @@ function isBusy(failure: Failure): boolean {
   return failure.code === "overloaded" || failure.code === "clock-skew";
 }
 
-function notOwner(self: string): ReturnType<typeof fail> {
+export function notOwner(self: string): ReturnType<typeof fail> {
   return fail("not-owner", `${self} does not own this key; the ring may be changing, try again`);
 }
 

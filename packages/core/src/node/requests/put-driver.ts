@@ -47,6 +47,8 @@ export interface PutOrder {
   readonly w: QuorumArg;
   /** Whether fallbacks count that keep the state for an owner. */
   readonly sloppy: boolean;
+  /** Whether one disk will do if W are out of reach, or silent for `quorumWaitMs` (I470). */
+  readonly isOneEnough?: boolean;
 }
 
 /** A state that the fast path has computed from the record that `Replica.glance` has just shown. */
@@ -69,6 +71,8 @@ export class PutDriver<T> implements StoreListener {
   #given: readonly string[] = NONE;
   #deadline: Deadline;
   #patience: Deadline | undefined;
+  #quorumWait: Deadline | undefined;
+  #hasWaitedForQuorum = false;
   #body: Uint8Array = NOTHING;
   /** The state counts as in flight until it was sent to the last member. Until then tombstones are not removed. */
   readonly #epochInFlight: InFlightEpoch;
@@ -197,6 +201,7 @@ export class PutDriver<T> implements StoreListener {
     }
     if (settings.hints) this.#takeHints(missed);
     this.#waitForSilence(nowMs);
+    if (this.order.isOneEnough === true) this.#waitForQuorum(nowMs);
     return this.#hints?.meta ?? NO_META;
   }
 
@@ -352,11 +357,22 @@ export class PutDriver<T> implements StoreListener {
     });
   }
 
+  #waitForQuorum(nowMs: number): void {
+    const waitMs = Math.min(limits.quorumWaitMs, (this.order.request.deadlineAtMs - nowMs) / 2);
+    this.#quorumWait = this.node.deadlines.at(nowMs + waitMs, () => {
+      this.#hasWaitedForQuorum = true;
+      this.#proceed();
+    });
+  }
+
   #proceed(): void {
     if (this.#answered) return;
     const { progress } = this.#accumulator;
-    if (progress === "waiting") return;
-    if (progress === "impossible") return this.#refuseSoon();
+    if (progress === "impossible") this.#refuseSoon();
+    else if (progress !== "waiting" || (this.#hasWaitedForQuorum && this.#accumulator.received > 0)) this.#succeed();
+  }
+
+  #succeed(): void {
     const { needed, received } = this.#accumulator;
     const fallbacks = this.order.sloppy ? this.#accumulator.fallbacks : 0;
     this.#answer(ok({ value: this.#value as T, needed, received, fallbacks }));
@@ -386,6 +402,7 @@ export class PutDriver<T> implements StoreListener {
     }
     const busy = this.#accumulator.count("busy");
     if (busy > 0 && received + busy >= needed) return this.#answer(tooBusy(busy, effect));
+    if (this.order.isOneEnough === true && this.#started && received > 0) return this.#succeed();
     const detail = `a write needs ${needed} of ${this.#owners.length} replicas and ${received} have it on disk; try again, or ask for fewer with w`;
     this.#answer(fail("quorum-not-met", detail, effect, { needed, received }));
   }
@@ -403,6 +420,7 @@ export class PutDriver<T> implements StoreListener {
     request.answeredAtMs = this.node.clock.monotonicMs();
     if (request.isTold(request.answeredAtMs)) request.count(this.#accumulator.counted);
     this.#patience?.cancel();
+    this.#quorumWait?.cancel();
     this.#deadline.cancel();
     // From now on no further member is given the state.
     this.#body = NOTHING;

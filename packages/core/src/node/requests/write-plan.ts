@@ -17,7 +17,7 @@ import { isBlindDelete } from "./command-check.js";
 type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "ttlSeconds" | "expiresAtMs" | "changes";
 /** The fields that mean the same on every path. Both ways to compute a state, in writes.ts and fast-writes.ts, must honour each. */
 type Carried = "kind" | "contentType" | "writer" | "touch" | "replacesOwn" | "sloppy" | "hops" | "explain";
-/** A patch has its own path (patches.ts), which takes the quorum, the mode and the TTL from the plan. */
+/** A patch has its own path (functions/patches.ts), which takes the quorum from the plan. */
 type Patching = "patch";
 /** Only a consistent bucket can honour these. */
 type OfRegisters = "ifMatch" | "ifNoneMatch" | "keepsValue";

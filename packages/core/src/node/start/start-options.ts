@@ -1,7 +1,7 @@
 /** What a node needs to start, and the callbacks that report the result. */
 import type { Primitives } from "../../base/primitives.js";
 import type { Rng } from "../../base/rng.js";
-import type { RegisterFunction } from "../../consensus/operation.js";
+import type { KeyFunction } from "../api/functions.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
 import type { Network } from "../../ports/network.js";
@@ -30,7 +30,7 @@ export interface AccessOptions {
 export interface StartOptions {
   readonly primitives: Primitives;
   /** The doors' own functions on registers. Any member may have to run them, so all must have the same. */
-  readonly functions?: readonly RegisterFunction<unknown>[];
+  readonly functions?: readonly KeyFunction[];
   /** Says which buckets have a stream. */
   readonly recorderOf?: RecorderOf;
   readonly tables?: TableNames;

@@ -1,17 +1,27 @@
-/** Runs the doors' own functions on registers, alone or as a transaction. Each call passes the intake like any request. */
+/** Runs the doors' own functions: on one key of either kind, or on registers as a transaction. Each call passes the intake like any request. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
+import { NO_BALLOT } from "../../consensus/ballot.js";
 import { UNMARK, WRITE_MARKED } from "../../consensus/marks.js";
-import type { Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import type { Operation, Seen } from "../../consensus/operation.js";
 import { claiming } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { FunctionReply, RunFunction } from "../../wire/function-messages.js";
 import type { Reply } from "../api/api.js";
-import type { Functions, FunctionTransaction, Ran } from "../api/functions.js";
+import type {
+  Functions,
+  FunctionTransaction,
+  KeyFunction,
+  Ran,
+  VersionsOperation,
+  VersionsRead,
+} from "../api/functions.js";
 import type { Request, RequestOptions } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Placements } from "../membership/placements.js";
+import type { Coordinator } from "../requests/coordinator.js";
 import type { Intake } from "../requests/intake.js";
 import type { MetIntents } from "./met-intents.js";
 import { recordNameBeside, recordNameOf } from "./record-name.js";
@@ -20,11 +30,12 @@ import { TwoPhaseCommit, type Plan } from "./two-phase-commit.js";
 
 export interface FunctionCallsOptions {
   readonly intake: Intake;
+  readonly coordinator: Coordinator;
   readonly registers: Registers;
   readonly intents: MetIntents;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
-  readonly functions: readonly RegisterFunction<unknown>[];
+  readonly functions: readonly KeyFunction[];
 }
 
 type Values = readonly (Uint8Array | undefined)[];
@@ -46,8 +57,8 @@ export class FunctionCalls implements Functions {
     options.registers.define(WRITE_MARKED);
     options.registers.define(UNMARK);
     for (const each of options.functions) {
-      options.registers.define(each);
-      options.registers.define(claiming(each));
+      if ("run" in each) options.coordinator.functions.define(each);
+      else for (const form of [each, claiming(each)]) options.registers.define<unknown>(form);
     }
   }
 
@@ -64,11 +75,37 @@ export class FunctionCalls implements Functions {
     intake.take(request, reply, (answer) => readCommitted(registers, request, answer));
   }
 
-  run<Argument>(request: Request, operation: Operation<Argument>, ageMs: number | undefined, reply: Reply<Ran>): void {
+  readVersions(request: Request, reply: Reply<VersionsRead>): void {
+    const { intake, coordinator } = this.#options;
+    intake.take(request, reply, (answer) => coordinator.readVersions(request, answer));
+  }
+
+  /** Runs what another member has forwarded. @throws MalformedError */
+  serve(request: Request, message: RunFunction, reply: Reply<FunctionReply>): void {
+    const { intake, coordinator } = this.#options;
+    const operation = coordinator.functions.parse(message);
+    if (operation === undefined) return reply(fail("bad-parameter", "the key's owner does not know this function"));
+    request.operation = "put";
+    intake.takeWrite(request, message.argument.length, reply, (answer) =>
+      coordinator.functions.serve(request, operation, message.operation, answer),
+    );
+  }
+
+  run<Argument>(
+    request: Request,
+    operation: Operation<Argument> | VersionsOperation<Argument>,
+    ageMs: number | undefined,
+    reply: Reply<Ran>,
+  ): void {
     const { intake, registers } = this.#options;
     const { key, deadlineAtMs } = request;
     request.operation = "put";
     intake.takeWrite(request, 0, reply, (answer) => {
+      if (isOnVersions(operation)) {
+        return this.#options.coordinator.functions.run(request, operation, ageMs !== undefined, (outcome) =>
+          answer(outcome.ok ? ok({ ...outcome.value, ballot: NO_BALLOT }) : outcome),
+        );
+      }
       const errand = registers.errand(key, operation, ageMs, deadlineAtMs);
       errand.calls = callsOf(request);
       runPastIntents(registers, errand, (outcome) => {
@@ -162,6 +199,10 @@ export class FunctionCalls implements Functions {
   #deadlineAfter(leftMs: number): number {
     return this.#options.intents.environment.clock.monotonicMs() + leftMs;
   }
+}
+
+function isOnVersions<A>(operation: Operation<A> | VersionsOperation<A>): operation is VersionsOperation<A> {
+  return "run" in operation.function;
 }
 
 /** Reading ends early only when the values are too large already. A read has no condition that could fail. */

@@ -13,6 +13,21 @@ const excerpt = {
 };
 
 export const backgroundMessages = {
+  "run-function": fc.record({
+    kind: kind("run-function"),
+    id: bytes(),
+    name: fc.string(),
+    argument: bytes(),
+    operation: fc.option(
+      fc.record({
+        id: fc.uint8Array({ minLength: 16, maxLength: 16 }),
+        check: fc.bigInt(0n, 2n ** 64n - 1n),
+        maybeRetry: fc.boolean(),
+      }),
+      { nil: undefined },
+    ),
+  }),
+  "function-reply": fc.record({ kind: kind("function-reply"), result: bytes(), isRepeat: fc.boolean() }),
   "find-receipts": fc.record({ kind: kind("find-receipts"), id: bytes(), of, ids: list(bytes()) }),
   "receipts-reply": fc.record({
     kind: kind("receipts-reply"),

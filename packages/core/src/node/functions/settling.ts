@@ -1,11 +1,11 @@
-/** Finds out which writes of a key every owner has, so that a patch may drop their receipts (decision 64). */
+/** Finds out which writes of a key every owner has, so that a function may drop their receipts (decision 64). */
 import { limits } from "../../base/limits.js";
 import { receiptsIn } from "../../merging/record/codec.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Message } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
 import type { Parsed } from "../replica/states.js";
-import type { PatchParts } from "./collaborators.js";
+import type { FunctionParts } from "../requests/collaborators.js";
 
 export interface Settled {
   /** They contain every second attempt of a settled write, so they must be merged before its receipt is dropped. */
@@ -17,7 +17,7 @@ export class Settling {
   /** On the monotonic clock. A member that is silent, but not yet taken for down, must not delay every round. */
   #asksFromMs = 0;
 
-  constructor(readonly node: PatchParts) {}
+  constructor(readonly node: FunctionParts) {}
 
   /** Answers undefined if `found` has few receipts, or if a member's state is missing. */
   ask({ key, placement, deadlineAtMs }: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {

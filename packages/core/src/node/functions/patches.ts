@@ -1,0 +1,50 @@
+/** A PATCH of an available key is a function that has travelled to its owner as a put (decision 64). */
+import { Writer } from "../../base/bytes.js";
+import { ok } from "../../base/failure.js";
+import type { Primitives } from "../../base/primitives.js";
+import { PATCH_VERSIONS, type PatchArgument } from "../../merging/patching.js";
+import type { Operation } from "../../versions/operation.js";
+import type { PutDone } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import { checkPatch, sentPatch } from "../requests/patch-check.js";
+import type { WriteDone, WriteResult } from "../requests/put-driver.js";
+import type { WriteOrder } from "../requests/writes.js";
+import type { Applied, Call } from "./call.js";
+import type { Rounds } from "./rounds.js";
+
+export function startPatch(
+  rounds: Rounds,
+  { request, command, plan, copies }: WriteOrder,
+  reply: Reply<PutDone>,
+): void {
+  const { primitives, buckets } = rounds.node;
+  const { id, operation, sloppy, ttlSeconds, expiresAtMs, writer } = command;
+  const patch = sentPatch(command);
+  if (!patch.ok) return reply(patch);
+  const bucket = buckets.configOf(id);
+  const call: Call = {
+    request,
+    function: PATCH_VERSIONS,
+    argument: { patch: patch.value, ttlSeconds, expiresAtMs, writer } satisfies PatchArgument,
+    operation,
+    receipt: operation && receiptOf(primitives, operation),
+    needs: "quorum",
+    r: command.patch?.r ?? bucket.r,
+    w: plan.w,
+    sloppy,
+    copies,
+  };
+  const done: WriteDone<Applied> = (outcome) => reply(outcome.ok ? ok(doneOf(outcome.value)) : outcome);
+  rounds.start(call, done, (checked) => checkPatch(primitives, patch.value, buckets.nameOf(id), bucket, checked));
+}
+
+function doneOf({ value, needed, received, fallbacks }: WriteResult<Applied>): PutDone {
+  const { context, siblings, result, expiresAtMs } = value;
+  return { kind: "put-done", context, siblings, value: result, expiresAtMs, needed, received, fallbacks };
+}
+
+function receiptOf(primitives: Primitives, { id, check }: Operation): Uint8Array {
+  const writer = new Writer(primitives.text, 8);
+  writer.u64(primitives.hash64(id, check));
+  return writer.take();
+}

@@ -1,0 +1,231 @@
+/**
+ * Runs functions on available keys (decision 82). The calls that wait for a key share one read from a quorum and one
+ * write, and each makes versions of its own (versions-round.ts).
+ */
+import { compute, isOffloaded, NOT_COMPUTED } from "../../base/computation.js";
+import { fail, ok, type Effect, type Failure, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import type { QuorumArg } from "../../base/quorum-arg.js";
+import type { Reply } from "../api/api.js";
+import type { Request } from "../api/request.js";
+import { NOT_SEARCHED } from "../receipts/dot-search.js";
+import type { Held } from "../replica/held.js";
+import type { FunctionParts } from "../requests/collaborators.js";
+import type { ReadDone, ReadResult } from "../requests/get-driver.js";
+import { PutDriver, type PutOrder, type WriteDone, type WriteResult } from "../requests/put-driver.js";
+import type { Writes } from "../requests/writes.js";
+import type { Deadline } from "../rpc/deadlines.js";
+import { RoundQueue, type KeyLine } from "../rpc/round-queue.js";
+import type { Applied, Call } from "./call.js";
+import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
+import { Settling, type Settled } from "./settling.js";
+import { VersionsRound, type Ahead, type Gathered, type Pending } from "./versions-round.js";
+
+interface Waiting extends Pending {
+  readonly reply: WriteDone<Applied>;
+  deadline: Deadline | undefined;
+  /** Set when a round has applied or refused the call. */
+  result: Outcome<Applied> | undefined;
+  /** It has its answer. */
+  isGivenUp: boolean;
+  /** Set while its work is done elsewhere. */
+  stopWork: (() => void) | undefined;
+}
+
+type Counted = Omit<WriteResult<unknown>, "value">;
+
+/** A check of the argument that need not hold up the key. It returns what `compute` does. */
+type Check = (reply: Reply<undefined>) => (() => void) | undefined;
+
+const UNREAD: ReadResult = { merged: undefined, needed: 0, received: 0, fallbacks: 0 };
+/** Stops the round's write. No caller gets it. */
+const UNCHANGED = fail("unpatchable", "no function has made a version");
+
+export class Rounds {
+  readonly #queue: RoundQueue<Waiting>;
+  readonly #settling: Settling;
+
+  constructor(
+    readonly node: FunctionParts,
+    readonly writes: Writes,
+  ) {
+    this.#queue = new RoundQueue(node.clock, (line) => this.#run(line));
+    this.#settling = new Settling(node);
+  }
+
+  start(call: Call, reply: WriteDone<Applied>, check: Check = (passed) => void passed(ok(undefined))): void {
+    const waiting: Waiting = {
+      call,
+      reply,
+      isPrepared: false,
+      deadline: undefined,
+      result: undefined,
+      isGivenUp: false,
+      stopWork: undefined,
+    };
+    this.#watchDeadline(waiting);
+    const stopWork = check((checked) => {
+      waiting.stopWork = undefined;
+      if (checked.ok) this.#queue.submit(call.request.key, waiting);
+      else answer(waiting, refusedWith(waiting, checked.failure));
+    });
+    waiting.stopWork ??= stopWork;
+  }
+
+  /** Calls that the round leaves unanswered stay in the line. */
+  #run(line: KeyLine<Waiting>): void {
+    const round = sharers(line.waiting);
+    // The request with the most time left reads and writes for all, and those steps observe its deadline.
+    const lead = round.reduce((a, b) => (b.call.request.deadlineAtMs > a.call.request.deadlineAtMs ? b : a));
+    lead.deadline?.cancel();
+    const { request, needs, sloppy } = lead.call;
+    request.enter();
+    const end = (outcome: Outcome<Counted>, hasBegun: boolean): void => {
+      for (const each of round) {
+        if (each.result !== undefined || !hasBegun) answer(each, outcomeFor(each, outcome));
+      }
+      if (!lead.isGivenUp) this.#watchDeadline(lead);
+      request.leave();
+      this.#queue.next(line);
+    };
+    this.#read(lead.call, round, (read, w) => {
+      if (!read.ok) return end(read, false);
+      const order = { request, w, sloppy, isOneEnough: needs !== "quorum" };
+      this.#gather(request, round, read.value, (gathered) => this.#write(order, round, gathered, end));
+    });
+  }
+
+  #read(lead: Call, round: readonly Waiting[], done: (read: Outcome<ReadResult>, w: QuorumArg) => void): void {
+    const read = (request: Request, r: QuorumArg, reply: ReadDone): void =>
+      this.writes.read({ request, r, sloppy: lead.sloppy }, reply);
+    if (lead.needs === "quorum") return read(lead.request, lead.r, (outcome) => done(outcome, lead.w));
+    readQuorumOrOne(this.node, lead.request, read, (outcome, r) => {
+      if (!isUnreached(outcome) || livingOwners(this.node, lead.request).length > 0) return done(outcome, r);
+      for (const each of round) if (each.call.needs !== "nothing") answer(each, outcomeFor(each, outcome));
+      done(ok(UNREAD), r);
+    });
+  }
+
+  /** Asks the owners for the first attempts of possible retries, and at the same time for what is settled. */
+  #gather(request: Request, round: readonly Waiting[], read: ReadResult, done: (gathered: Gathered) => void): void {
+    const { dotSearch, states } = this.node;
+    const found = read.merged && states.parse(read.merged.body);
+    const reached = read.received - read.fallbacks;
+    const isFromQuorum = 2 * reached > request.placement.reads.length;
+    const operations = round.flatMap(({ call }) => call.operation ?? []);
+    const ids = operations.map(({ id }) => id);
+    let settled: Settled | undefined;
+    let searched = NOT_SEARCHED;
+    let open = 2;
+    const answered = (result = searched): void => {
+      searched = result;
+      if (--open === 0) done({ found, isFromQuorum, searched, settled });
+    };
+    if (operations.some(({ maybeRetry }) => maybeRetry)) dotSearch.searchOwners(request, ids, reached, answered);
+    else dotSearch.searchHere(request.key, ids, answered);
+    this.#settling.ask(request, found, (result) => {
+      settled = result;
+      answered();
+    });
+  }
+
+  #write(
+    order: PutOrder,
+    round: readonly Waiting[],
+    gathered: Gathered,
+    done: (outcome: Outcome<Counted>, hasBegun: boolean) => void,
+  ): void {
+    const roundOn = (held: Held): VersionsRound =>
+      new VersionsRound(this.node, this.writes, order.request.key, held, gathered);
+    const first = round.find(({ isGivenUp }) => !isGivenUp);
+    let ahead: Ahead | undefined;
+    let hasBegun = false;
+    if (first && this.node.primitives.offload) this.#workAhead(first, roundOn, (work) => (ahead = work));
+    const end: WriteDone<undefined> = (outcome) => done(outcome === UNCHANGED ? ok(UNREAD) : outcome, hasBegun);
+    // Its turn at the record is the next one.
+    new PutDriver(this.node.putting, order, end).start((held) => {
+      hasBegun = true;
+      const applying = roundOn(held);
+      for (const each of round.filter(({ isGivenUp }) => !isGivenUp)) {
+        each.result = applying.apply(each, each === first ? ahead : undefined);
+        if (each.result === undefined) break;
+      }
+      const change = applying.change();
+      return change === undefined ? UNCHANGED : ok({ change, value: undefined });
+    });
+  }
+
+  /** If the call needs long work, holds the key's record until that is done, or until the call's time is over. */
+  #workAhead(waiting: Waiting, roundOn: (held: Held) => VersionsRound, take: (ahead: Ahead) => void): void {
+    const { primitives, replica } = this.node;
+    const { request, function: computation } = waiting.call;
+    replica.hold(request.key, (held, release) => {
+      try {
+        const input = roundOn(held).inputOf(waiting);
+        if (waiting.isGivenUp || !input.ok || !isOffloaded(primitives, computation.weightOf(input.value))) return;
+        waiting.stopWork = compute(primitives, computation, input.value, (outcome) => {
+          waiting.stopWork = undefined;
+          take({ input: input.value, outcome });
+          release();
+        });
+      } finally {
+        if (waiting.stopWork === undefined) release();
+      }
+    });
+  }
+
+  #watchDeadline(waiting: Waiting): void {
+    waiting.deadline = this.node.deadlines.at(waiting.call.request.deadlineAtMs, () =>
+      answer(waiting, tooLate(waiting)),
+    );
+  }
+}
+
+/** The first call of a line, and those behind it that can share its round. A trace tells of one request, so an explained call shares none. */
+function sharers(line: readonly Waiting[]): readonly Waiting[] {
+  const a = (line[0] as Waiting).call;
+  const mayShare = (b: Call): boolean =>
+    a.r === b.r &&
+    a.w === b.w &&
+    a.sloppy === b.sloppy &&
+    (a.needs === "quorum") === (b.needs === "quorum") &&
+    !a.request.isExplained &&
+    !b.request.isExplained;
+  const end = line.findIndex(({ call }, at) => at === limits.patchesSharedMax || (at > 0 && !mayShare(call)));
+  return line.slice(0, end < 0 ? line.length : end);
+}
+
+function answer(waiting: Waiting, outcome: Outcome<WriteResult<Applied>>): void {
+  if (waiting.isGivenUp) return;
+  waiting.isGivenUp = true;
+  waiting.deadline?.cancel();
+  waiting.stopWork?.();
+  waiting.reply(outcome);
+}
+
+function outcomeFor(waiting: Waiting, written: Outcome<Counted>): Outcome<WriteResult<Applied>> {
+  const { result } = waiting;
+  if (result?.ok === false) return refusedWith(waiting, result.failure);
+  if (!written.ok) return failedWith(waiting, written.failure);
+  const { needed, received, fallbacks } = written.value;
+  return ok({ value: (result as { value: Applied }).value, needed, received, fallbacks });
+}
+
+/** Only a lack of room says nothing about an earlier attempt. */
+function refusedWith(waiting: Waiting, failure: Failure): Outcome<never> {
+  return failure.code === "overloaded" ? failedWith(waiting, failure) : { ok: false, failure };
+}
+
+function tooLate(waiting: Waiting): Outcome<never> {
+  const detail = "the replicas did not confirm this write, or those before it, in time; try again";
+  return failedWith(
+    waiting,
+    fail("quorum-not-met", detail, "none", { needed: waiting.call.copies, received: 0 }).failure,
+  );
+}
+
+/** A retry that was not applied here may have taken effect with its first attempt. */
+function failedWith({ call, result, stopWork }: Waiting, failure: Failure): Outcome<never> {
+  const effect: Effect = result?.ok === true || call.operation?.maybeRetry === true ? "unknown" : "none";
+  return { ok: false, failure: stopWork === undefined ? { ...failure, effect } : { ...NOT_COMPUTED, effect } };
+}

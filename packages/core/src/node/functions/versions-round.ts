@@ -1,0 +1,219 @@
+/**
+ * Applies functions, one after the other, to all that this node knows of a key. It runs while the key's record is locked,
+ * so the calls at one node never become siblings of each other. Only the last state is stored and sent.
+ */
+import { assert } from "../../base/assert.js";
+import { equalBytes } from "../../base/bytes.js";
+import { computedHere, isOffloaded } from "../../base/computation.js";
+import { ok, type Outcome } from "../../base/failure.js";
+import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { lastExpiry } from "../../deciding/write-back.js";
+import { hasReceipt } from "../../merging/record/codec.js";
+import type { FunctionInput, Made } from "../../merging/versions-function.js";
+import { compareDots, type Dot } from "../../versions/actor.js";
+import { contextOf, EMPTY_CONTEXT } from "../../versions/context.js";
+import { EMPTY_STATE, live, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
+import { decodePast, encodePast, type PastOperation } from "../../versions/past-operation.js";
+import { operationsOf } from "../../versions/retries.js";
+import type { Sibling } from "../../versions/sibling.js";
+import { MISMATCH, type Searched } from "../receipts/dot-search.js";
+import { recordOf, type Change, type Held } from "../replica/held.js";
+import type { Parsed } from "../replica/states.js";
+import { timedReadRefusal } from "../requests/clock-check.js";
+import type { FunctionParts } from "../requests/collaborators.js";
+import type { Writes } from "../requests/writes.js";
+import type { Applied, Call } from "./call.js";
+import { attemptOn, orderOf } from "./new-versions.js";
+import type { Settled } from "./settling.js";
+
+/** What the other owners have told before the round. */
+export interface Gathered {
+  readonly found: Parsed | undefined;
+  readonly isFromQuorum: boolean;
+  readonly settled: Settled | undefined;
+  readonly searched: Searched;
+}
+
+/** A call, as it stays from one round to the next. */
+export interface Pending {
+  readonly call: Call;
+  isPrepared: boolean;
+}
+
+/** The work of a round's first call, which was done elsewhere while the key's record was held. */
+export interface Ahead {
+  readonly input: FunctionInput<unknown>;
+  readonly outcome: Outcome<Made>;
+}
+
+/** How many earlier receipts a new version passes on, for replicas that have missed a version. */
+const PASSED_ON_MAX = 32;
+const NO_RESULT = new Uint8Array();
+
+export class VersionsRound {
+  #state: KeyState;
+  /** Undefined while the key has no record. */
+  #change: Change | undefined;
+  /** The dot of the last version that this round has made, and the receipts that it must carry, the newest first. */
+  #last: { readonly dot: Dot; readonly receipts: readonly PastOperation[] } | undefined;
+  /** Those that were searched for, and those in the states that the round began with. */
+  readonly #receipts: readonly PastOperation[];
+  #mustStore = false;
+  #weight = 0;
+  readonly #local: Omit<Change, "body">;
+
+  constructor(
+    readonly node: FunctionParts,
+    readonly writes: Writes,
+    readonly key: KeyId,
+    held: Held,
+    readonly gathered: Gathered,
+  ) {
+    const { buckets, states } = node;
+    const { found, settled, searched } = gathered;
+    const joined =
+      found &&
+      (settled?.states ?? []).reduce((all, each) => states.join(key, all, each, buckets.modeOf(key.id)), found);
+    const own = recordOf(held);
+    const known = joined ?? (own && states.parse(own.body));
+    this.#change = known && writes.join(key, known, held);
+    this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
+    this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
+    this.#receipts = [
+      ...searched.receipts,
+      ...(this.#change?.merged ?? []).flatMap(({ state }) => operationsOf(state)),
+    ];
+  }
+
+  /** What the function would get if it were applied next. */
+  inputOf({ call, isPrepared }: Pending): Outcome<FunctionInput<unknown>> {
+    const { buckets, clock, dotSearch, membership, primitives, settings } = this.node;
+    const { argument, operation, receipt } = call;
+    const state = this.#state;
+    const unclear = membership.clockDoubt && timedReadRefusal(membership.clockDoubt, state);
+    if (unclear !== undefined) return unclear;
+    const earlier = operation && dotSearch.earlier(this.key, operation, state, this.#searched(call)).kind;
+    if (earlier === "mismatch") return MISMATCH;
+    const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
+    const nowMs = clock.wallMs();
+    return ok({
+      argument,
+      versions: versionsOf(withoutExpired(state, nowMs)),
+      vector: state.vector,
+      isFromQuorum: this.gathered.isFromQuorum,
+      attempt: earlier === "done" ? earlier : operation?.maybeRetry === true ? "retry" : "first",
+      isPrepared,
+      operation: operation && attemptOn(primitives, operation, state.vector),
+      receipt,
+      settled: this.#last === undefined ? this.gathered.settled?.writes : undefined,
+      nowMs,
+      rules: merge,
+      changes: conflicts === "lww" ? "off" : changes,
+      valueBytesMax: settings.valueBytesMax,
+    });
+  }
+
+  /** Undefined if the call must wait for the next round: this one is full, or the work was done ahead on versions that are gone. */
+  apply(pending: Pending, ahead?: Ahead): Outcome<Applied> | undefined {
+    const { call } = pending;
+    const asked = this.inputOf(pending);
+    if (!asked.ok) return asked;
+    const input = asked.value;
+    if (ahead !== undefined && !isSameWork(ahead.input, input)) return undefined;
+    if (!this.#takes(call.function.weightOf(input), ahead)) return undefined;
+    const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
+    const isRepeat = input.attempt === "done";
+    if (!made.ok) return isRepeat ? { ok: false, failure: { ...made.failure, effect: "unknown" } } : made;
+    const written = isRepeat ? ok(undefined) : this.#write(call, input, made.value);
+    if (!written.ok) return written;
+    this.#mustStore ||= isRepeat || written.value !== undefined;
+    const { result = NO_RESULT, isPreparation = false, isDraft = false } = made.value;
+    if (isPreparation) {
+      assert(!pending.isPrepared, "a call prepares once");
+      pending.isPrepared = true;
+      return this.apply(pending);
+    }
+    if (input.attempt === "retry" && !this.gathered.searched.isComplete) this.node.dotSearch.uncertainRetries++;
+    const values = live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
+    return ok({
+      result,
+      isRepeat,
+      context:
+        written.value ?? this.node.states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state)),
+      siblings: values.length,
+      expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),
+    });
+  }
+
+  /** What to store and send, if anything. For a retry, that is a state which contains its first attempt. */
+  change(): Change | undefined {
+    const change = this.#mustStore ? this.#change : undefined;
+    const last = this.#last;
+    if (change === undefined || last === undefined || last.receipts.length === 0) return change;
+    const state = withReplaced(this.#state, last.dot, encodePast(last.receipts));
+    return { ...change, state, body: this.node.states.encode(state) };
+  }
+
+  /** Long work is done before a round, for its first call. */
+  #takes(weight: number, ahead: Ahead | undefined): boolean {
+    if (this.#weight >= limits.patchRoundBytesMax) return false;
+    if (ahead === undefined && isOffloaded(this.node.primitives, weight)) return false;
+    this.#weight += weight;
+    return true;
+  }
+
+  /** A counter's receipts count too: they reach members that have no journal of that time. */
+  #searched({ operation, receipt }: Call): Searched {
+    const counted = this.#state.siblings.flatMap((each) =>
+      operation && receipt && hasReceipt([each], receipt) ? { operation, dot: each.dot, stamp: each.stamp } : [],
+    );
+    const receipts = [...this.#receipts, ...(this.#last?.receipts ?? []), ...counted];
+    return { ...this.gathered.searched, receipts };
+  }
+
+  /** Makes all versions or none (I600). Returns the context of the last. */
+  #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
+    let [state, change, last] = [this.#state, this.#change, this.#last];
+    let unwritten = made.isPreparation === true ? undefined : call.operation;
+    let context: Uint8Array | undefined;
+    for (const version of made.versions) {
+      const order = orderOf(this.node, call, version, input, state);
+      const minted = order.ok ? this.writes.mint(order.value, state, change ?? this.#local) : order;
+      if (!minted.ok) return minted;
+      const { dot } = minted.value;
+      const sibling = minted.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
+      // A touch may yield to a delete at once.
+      if (sibling === undefined) continue;
+      const { stamp, replaced, operation } = sibling;
+      const receipts =
+        replaced === undefined ? [] : decodePast(replaced).slice(0, state.siblings.length + PASSED_ON_MAX);
+      if (unwritten !== undefined && !(operation && equalBytes(operation.id, unwritten.id)))
+        receipts.unshift({ operation: unwritten, dot, stamp });
+      unwritten = undefined;
+      last = { dot, receipts: [...receipts, ...(last?.receipts ?? [])] };
+      state = withReplaced(minted.value.state, dot, undefined);
+      change = minted.value.change;
+      context = minted.value.value.context;
+    }
+    [this.#state, this.#change, this.#last] = [state, change, last];
+    return ok(context);
+  }
+}
+
+function isSameWork(a: FunctionInput<unknown>, b: FunctionInput<unknown>): boolean {
+  return (
+    a.attempt === b.attempt &&
+    a.versions.length === b.versions.length &&
+    a.versions.every(({ dot }, at) => compareDots(dot, (b.versions[at] as Sibling).dot) === 0)
+  );
+}
+
+function withReplaced(state: KeyState, dot: Dot, replaced: Uint8Array | undefined): KeyState {
+  const siblings = state.siblings.map((sibling) => {
+    if (compareDots(sibling.dot, dot) !== 0) return sibling;
+    const { replaced: _, ...rest } = sibling;
+    return replaced === undefined ? rest : { ...rest, replaced };
+  });
+  return { siblings, vector: state.vector };
+}
