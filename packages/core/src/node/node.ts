@@ -62,6 +62,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly tableBuckets: TableAdmin;
   readonly functions: Functions;
   readonly streams: StreamAccess;
+  readonly releases: NodeParts["releases"];
   readonly cuts: NodeParts["cuts"];
   readonly backupPauses: api.NodeApi["backupPauses"];
   afterDeletion = (_bucket: string, done: () => void): void => done();
@@ -82,6 +83,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const requests = composeRequests(parts, () => this.#refusal());
     this.self = parts.environment.self;
     this.streams = parts.streams;
+    this.releases = parts.releases;
     this.cuts = parts.cuts;
     this.backupPauses = parts.backupPauses;
     this.#parts = parts;

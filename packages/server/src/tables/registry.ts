@@ -3,7 +3,7 @@
  * simultaneous creations one wins (I446). What the register has decided is then published for all catalogues.
  */
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
-import { SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK, WRITE_MARKED } from "@kvorum/core";
+import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK, WRITE_MARKED } from "@kvorum/core";
 import type {
   Ballot,
   Clock,
@@ -11,6 +11,7 @@ import type {
   Failure,
   FailureCode,
   Node,
+  OperationName,
   Ran,
   RegisterOperation,
   Reply,
@@ -19,29 +20,18 @@ import type {
 import { DynamoError } from "../dynamodb/errors.js";
 import { ITEM_RULES } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
-import type { Tags } from "../dynamodb/tables/tags.js";
 import { asked, NodeFailure } from "../node-failure.js";
 import { encodeTable, type Catalogue } from "./catalogue.js";
-import { NO_RECEIPTS, refusalOf, tableOf, withReceipt, withRefusal, type Receipts } from "./receipts.js";
-
-export interface Named {
-  readonly table: Table | undefined;
-  readonly tags: Tags;
-}
-
-/** What a register holds. */
-export interface Entry extends Named, Receipts {
-  /** The last table of this name that was deleted, with the revision of its deletion. */
-  readonly dropped: Table | undefined;
-  /** The id of the cluster that has written it. A restored cluster has another one. */
-  readonly cluster?: string;
-}
+import { CHANGE_TABLE, replacing, type Answer, type Entry, type Named, type TableChange } from "./entry.js";
+import { isPastLists, listedAnswer, withListed, withoutOldLists } from "./release-0.2/listed-changes.js";
 
 export interface Errand {
   /** The same for each attempt of one change. */
-  readonly id?: string | undefined;
-  /** Whether an earlier attempt may still arrive. */
-  readonly isRetry?: boolean;
+  readonly name?: OperationName;
+  /** Its name among members of 0.2. */
+  readonly listedId?: string | undefined;
+  /** Of a retry: at most how long ago the first attempt began. */
+  readonly ageMs?: number | undefined;
   /** Until then, on the monotonic clock, failures that may pass are waited out. */
   readonly deadlineAtMs: number;
   /** If it returns a failure, the request ends with that before its deadline. */
@@ -56,7 +46,27 @@ export interface RegistryOptions {
   readonly timeoutMs: number;
 }
 
-const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined, ...NO_RECEIPTS };
+interface Stored {
+  readonly entry: Entry;
+  readonly version: Ballot | undefined;
+}
+
+/** One request's change, through all of this member's tries. */
+interface Change {
+  /** The table's. */
+  readonly name: string;
+  readonly operation: OperationName;
+  readonly listedId: string;
+  readonly isRetry: boolean;
+  /** Of the first attempt, on the monotonic clock. */
+  readonly beganAtMs: number;
+  mayBeDecided: boolean;
+}
+
+const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined };
+const ONLY_ASKING: TableChange = { ...replacing(undefined, undefined), answer: new Uint8Array() };
+const OVERTAKEN = fail("condition-failed", "another attempt of this change has come first").failure;
+const FORGOTTEN = "An earlier attempt of this call was answered, but that answer is not remembered: describe the table";
 /** A register without a table is kept for retries, and then goes. */
 const DROPPED_MS = 600_000;
 const PAUSE_MS_MAX = 50;
@@ -96,50 +106,17 @@ export class Registry {
   /**
    * Applies `edit` to the newest state of the name, and resolves when all members that are up know the result. `edit`
    * may run several times. It may throw to refuse, or return its argument to change nothing.
-   * The result has the table as the change has left it, or the one that it has deleted.
    */
-  async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Named> {
-    const id = errand.id ?? randomUUID();
-    let mayBeDecided = false;
-    const attempt = async (): Promise<Named> => {
-      const { entry, version } = await this.#read(name);
-      if (entry.receipts.includes(id)) {
-        mayBeDecided = true;
-        await this.#publish(entry, entry.table, entry.dropped);
-        // Other changes may have followed, and even given the name to another table.
-        return resultOf(entry, id);
-      }
-      await this.#finish(name, entry);
-      const refusal = refusalOf(entry, id);
-      if (refusal !== undefined) throw refusal;
-      let edited: Named;
-      try {
-        edited = edit(entry);
-      } catch (error) {
-        if (errand.isRetry === true && error instanceof DynamoError)
-          await this.#keepRefusal(name, withRefusal(entry, id, error), version);
-        throw error;
-      }
-      if (edited === entry) return entry;
-      const following = this.#following(entry, edited);
-      const next = withReceipt(following, id, following.table ?? following.dropped);
-      const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
-      // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
-      if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
-      const { ballot } = await this.#write(name, next, version).catch((error: unknown) => {
-        mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
-        throw error;
-      });
-      mayBeDecided = true;
-      await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
-      // The client need not wait for this. If it fails, the mark is reported.
-      this.#unmark(name, next, ballot).catch(() => {});
-      return resultOf(next, id);
-    };
+  async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Omit<Answer, "refusal">> {
+    const { name: operation = newName(), listedId = randomUUID(), ageMs } = errand;
+    const beganAtMs = this.#options.clock.monotonicMs() - (ageMs ?? 0);
+    const change: Change = { name, operation, listedId, isRetry: ageMs !== undefined, beganAtMs, mayBeDecided: false };
     try {
-      return await this.#held(errand, () => this.#unpaused(errand, attempt));
+      const answer = await this.#held(errand, () => this.#unpaused(errand, () => this.#try(change, edit)));
+      if (answer.refusal !== undefined) throw new DynamoError(answer.refusal.type, answer.refusal.message);
+      return answer;
     } catch (error) {
-      if (!mayBeDecided || !(error instanceof NodeFailure)) throw error;
+      if (!change.mayBeDecided || !(error instanceof NodeFailure)) throw error;
       this.#finishSoon(name);
       // The failure may say that nothing was changed, which is true only of its own step.
       const cause = error.problem.code === "quorum-not-met" ? "too few members have answered" : error.message;
@@ -148,14 +125,88 @@ export class Registry {
     }
   }
 
-  /** Otherwise the first attempt could still be applied, and delete a table that its caller has created since. */
-  async #keepRefusal(name: string, entry: Entry, version: Ballot | undefined): Promise<void> {
-    const { ballot } = await this.#write(name, entry, version);
-    this.#unmark(name, entry, ballot).catch(() => {});
+  async #try(change: Change, edit: (before: Named) => Named): Promise<Answer> {
+    const stored = await this.#read(change.name);
+    const { entry } = stored;
+    const first = await this.#firstAnswer(change, entry);
+    if (first?.refusal !== undefined) return first;
+    if (first !== undefined) {
+      change.mayBeDecided = true;
+      // The other attempt may have been decided after the read, and its member may have died before it could publish.
+      const { entry: newest } = await this.#read(change.name);
+      await this.#publish(newest, newest.table, newest.dropped);
+      return first;
+    }
+    await this.#finish(change.name, entry);
+    let edited: Named;
+    try {
+      edited = edit(entry);
+    } catch (error) {
+      // Otherwise the first attempt could still be applied, and delete a table that its caller has created since.
+      if ((change.isRetry || change.mayBeDecided) && error instanceof DynamoError)
+        await this.#decide(change, stored, undefined, { refusal: { type: error.type, message: error.message } });
+      throw error;
+    }
+    return edited === entry ? entry : this.#apply(change, stored, this.#following(entry, edited));
+  }
+
+  async #apply(change: Change, stored: Stored, next: Entry): Promise<Answer> {
+    const { entry } = stored;
+    const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
+    const table = next.table ?? next.dropped;
+    const deletedIndexes = entry.table?.globalIndexes.filter(({ id }) =>
+      table?.globalIndexes.every((kept) => kept.id !== id),
+    );
+    const answer = { table, deletedIndexes };
+    // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
+    if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
+    const { ballot } = await this.#decide(change, stored, next, answer).catch((error: unknown) => {
+      change.mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
+      throw error;
+    });
+    change.mayBeDecided = true;
+    await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
+    // The client need not wait for this. If it fails, the mark is reported.
+    this.#unmark(change.name, next, ballot).catch(() => {});
+    return answer;
+  }
+
+  /** Undefined if no attempt was decided so far, and so none is part of `entry`. */
+  async #firstAnswer(change: Change, entry: Entry): Promise<Answer | undefined> {
+    const listed = listedAnswer(entry, change.listedId);
+    if (listed !== undefined || this.#needsLists(entry)) return listed;
+    try {
+      const { result } = await this.#runChange(change, ONLY_ASKING);
+      if (result.length === 0) throw new DynamoError("InternalServerError", FORGOTTEN);
+      return JSON.parse(Buffer.from(result).toString()) as Answer;
+    } catch (error) {
+      if (!(error instanceof NodeFailure)) throw error;
+      if (error.problem.code === "condition-failed") return undefined;
+      // The question changes nothing, even if it arrives late.
+      throw change.isRetry ? error : new NodeFailure({ ...error.problem, effect: "none" });
+    }
+  }
+
+  /** Makes `answer` that of all attempts, if the register is still as it was read. Without `next`, the entry stays. */
+  async #decide(change: Change, { entry, version }: Stored, next: Entry | undefined, answer: Answer): Promise<Ran> {
+    const written = { ...(next ?? entry), cluster: this.#cluster };
+    if (this.#needsLists(entry)) {
+      const argument = replacing(version, withListed(written, change.listedId, answer));
+      return this.#run(change.name, { function: WRITE_MARKED, argument, name: newName() });
+    }
+    const bytes = Buffer.from(JSON.stringify(answer));
+    const write = replacing(version, next && withoutOldLists(written, this.#options.clock.wallMs()));
+    const ran = await this.#runChange(change, { ...write, answer: bytes });
+    if (!bytes.equals(ran.result)) throw new NodeFailure(OVERTAKEN);
+    return ran;
+  }
+
+  #needsLists(entry: Entry): boolean {
+    return !this.#options.node.releases.areAllCurrent && !isPastLists(entry);
   }
 
   /** A change between the snapshots of a backup could be restored in the facts and not in the register, which has the tags (I408). */
-  #unpaused(errand: Errand, attempt: () => Promise<Named>): Promise<Named> {
+  #unpaused(errand: Errand, attempt: () => Promise<Answer>): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const giveUp = (failure: Failure): void => reject(new NodeFailure(failure));
       const step = (ended: () => void): void => resolve(attempt().finally(ended));
@@ -217,7 +268,7 @@ export class Registry {
     if (dropped !== undefined) await asked((reply) => tableBuckets.drop(dropped.bucket, revisionOf(entry), reply));
   }
 
-  async #read(name: string): Promise<{ readonly entry: Entry; readonly version: Ballot | undefined }> {
+  async #read(name: string): Promise<Stored> {
     const { node, catalogue } = this.#options;
     const known = catalogue.find(name);
     const { content } = await this.#ask<{ readonly content: Content }>(name, (request, reply) =>
@@ -238,16 +289,13 @@ export class Registry {
     return { entry: { ...NO_ENTRY, table, tags: table?.bucket === entry.table?.bucket ? entry.tags : [] }, version };
   }
 
-  #write(name: string, entry: Entry, version: Ballot | undefined): Promise<Ran> {
-    const bytes = Buffer.from(JSON.stringify({ ...entry, cluster: this.#cluster }));
-    const value = { bytes, contentType: "application/json", expiresAtMs: undefined, writer: undefined };
-    const condition = { match: version && [version], noneMatch: version === undefined ? ("any" as const) : undefined };
-    const once = { id: randomBytes(8).readBigUInt64LE(), check: 0 };
-    return this.#run(name, { function: WRITE_MARKED, argument: { condition, value }, name: once });
+  #runChange({ name, operation, isRetry, mayBeDecided, beganAtMs }: Change, argument: TableChange): Promise<Ran> {
+    const ageMs = isRetry || mayBeDecided ? this.#options.clock.monotonicMs() - beganAtMs : undefined;
+    return this.#run(name, { function: CHANGE_TABLE, argument, name: operation }, ageMs);
   }
 
-  #run<Argument>(name: string, operation: RegisterOperation<Argument>): Promise<Ran> {
-    return this.#ask(name, (request, reply) => this.#options.node.functions.run(request, operation, undefined, reply));
+  #run<Argument>(name: string, operation: RegisterOperation<Argument>, ageMs?: number): Promise<Ran> {
+    return this.#ask(name, (request, reply) => this.#options.node.functions.run(request, operation, ageMs, reply));
   }
 
   #ask<T>(name: string, question: (request: ReturnType<Node["request"]>, reply: Reply<T>) => void): Promise<T> {
@@ -271,8 +319,8 @@ export class Registry {
   }
 }
 
-function resultOf(entry: Entry, id: string): Named {
-  return { table: tableOf(entry, id) ?? entry.table, tags: entry.tags };
+function newName(): OperationName {
+  return { id: randomBytes(8).readBigUInt64LE(), check: 0 };
 }
 
 function isPassing(error: unknown): boolean {

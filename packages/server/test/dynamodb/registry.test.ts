@@ -9,7 +9,8 @@ import { named, newTable } from "../../src/dynamodb/tables/create.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
 import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
 import { activateIndexes } from "../../src/tables/index-activation.js";
-import { Registry, type Named } from "../../src/tables/registry.js";
+import type { Named } from "../../src/tables/entry.js";
+import { Registry } from "../../src/tables/registry.js";
 import { tableInput } from "./door.js";
 import { type Answer, S, VirtualTables } from "./virtual-tables.js";
 

@@ -3,7 +3,8 @@ import { fail, limits, SYSTEM_BUCKET, type Content, type Outcome } from "@kvorum
 import { expect, test, vi } from "vitest";
 import { named, newTable } from "../../src/dynamodb/tables/create.js";
 import type { CreateTable } from "../../src/dynamodb/tables/members.js";
-import { Registry, type Named } from "../../src/tables/registry.js";
+import type { Named } from "../../src/tables/entry.js";
+import { Registry } from "../../src/tables/registry.js";
 import { tableInput } from "./door.js";
 import { VirtualTables } from "./virtual-tables.js";
 

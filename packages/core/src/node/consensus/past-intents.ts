@@ -1,5 +1,5 @@
 /** Clients' reads and writes of one register. Neither ever shows its client a transaction's intent. */
-import { ok, type Failure } from "../../base/failure.js";
+import { fail, ok, type Failure } from "../../base/failure.js";
 import type { Answer, Seen } from "../../consensus/operation.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
@@ -7,6 +7,9 @@ import type { Errand } from "./errand.js";
 import type { Registers } from "./registers.js";
 
 export type Done = Extract<Answer, { kind: "done" }>;
+
+/** Unlike a refusal, this never leaves a receipt, so the caller may try another argument under the same name. */
+const DECLINED = fail("condition-failed", "the key is not as this operation expects it");
 
 /** A linearizable read of what is committed. */
 export function readCommitted(registers: Registers, request: Request, reply: Reply<Seen>): void {
@@ -25,6 +28,7 @@ export function runPastIntents(registers: Registers, errand: Errand, reply: Repl
     if (!outcome.ok) return reply(outcome);
     const answer = outcome.value;
     if (answer.kind === "done") return reply(ok(answer));
+    if (answer.kind === "shown") return reply(DECLINED);
     if (answer.kind === "refused") {
       const { code } = answer.failure;
       if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;

@@ -84,9 +84,6 @@ export const WRITE_ITEM: RegisterFunction<ItemWrite> = {
   read: (reader) => ({ rules: rulesIn(reader.string()), given: reader.blob() }),
 };
 
-/** What every member must be able to run, whether it opens the door or not. */
-export const tableFunctions: readonly RegisterFunction<unknown>[] = [WRITE_ITEM];
-
 function isPlainPut(rules: WriteRules): boolean {
   for (const name in rules) if (name !== "action" && rules[name as keyof WriteRules] !== undefined) return false;
   return rules.action === "put";

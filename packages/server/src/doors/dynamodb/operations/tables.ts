@@ -1,17 +1,18 @@
 /** The operations on tables. */
-import { createHash, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { bucketRights } from "@kvorum/core";
 import { DynamoError, invalid } from "../../../dynamodb/errors.js";
 import { indexName as plainName, tableCalled } from "../../../dynamodb/members.js";
 import { boolean, integer, readRequest, required, structure } from "../../../dynamodb/shapes.js";
-import type { Table } from "../../../dynamodb/table.js";
+import type { GlobalIndex, Table } from "../../../dynamodb/table.js";
 import { named, newTable } from "../../../dynamodb/tables/create.js";
 import { describeTable as description } from "../../../dynamodb/tables/describe.js";
 import { CREATE_TABLE, keyAttributeName, UPDATE_TABLE, type Occasion } from "../../../dynamodb/tables/members.js";
 import { describeRecovery, RECOVERY_DAYS_MAX, requireRecovery } from "../../../dynamodb/tables/provisions.js";
 import { checkUpdate, isUpdating, updatedTable, withTtl } from "../../../dynamodb/tables/update.js";
-import type { Named } from "../../../tables/registry.js";
-import { earlierAttemptsMs } from "../items/invocations.js";
+import type { Named } from "../../../tables/entry.js";
+import { listedIdOf } from "../../../tables/release-0.2/listed-changes.js";
+import { earlierAttemptsMs, operationName } from "../items/invocations.js";
 import { confirm, type Context, type Operation } from "../operation.js";
 
 const OF_TABLE = structure({ TableName: tableCalled });
@@ -40,7 +41,7 @@ export const createTable: Operation = async (json, context) => {
   const { table, tags } = newTable(request, occasionOf(context));
   const name = context.allowed(request.TableName, "configure");
   if (name !== request.TableName) readRequest(OF_TABLE, { TableName: name });
-  const created = await change(context, name, (before) => {
+  const { table: created } = await change(context, name, (before) => {
     if (before.table !== undefined) throw new DynamoError("ResourceInUseException", `Table already exists: ${name}`);
     if (context.catalogue.size >= TABLES_MAX)
       throw new DynamoError(
@@ -56,9 +57,9 @@ export const updateTable: Operation = async (json, context) => {
   const request = readRequest(UPDATE_TABLE, json);
   checkUpdate(request);
   const name = context.allowed(request.TableName, "configure");
-  const indexesBefore = context.catalogue.find(name)?.globalIndexes ?? [];
-  const table = await redefine(context, name, (before) => updatedTable(before, request, occasionOf(context)));
-  const deleted = indexesBefore.filter((index) => !table.globalIndexes.some(({ id }) => id === index.id));
+  const { table, deleted } = await redefine(context, name, (before) =>
+    updatedTable(before, request, occasionOf(context)),
+  );
   const size = await context.sizes.of(table);
   const status = isUpdating(request) ? "UPDATING" : "ACTIVE";
   return { TableDescription: description(table, context, { status, deleted, size }) };
@@ -66,7 +67,7 @@ export const updateTable: Operation = async (json, context) => {
 
 export const deleteTable: Operation = async (json, context) => {
   const name = context.allowed(readRequest(OF_TABLE, json).TableName, ["configure", "write"]);
-  const dropped = await change(context, name, ({ table }) => {
+  const { table: dropped } = await change(context, name, ({ table }) => {
     if (found(table, name).isProtected)
       throw invalid(
         "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
@@ -112,7 +113,7 @@ export const describeTimeToLive: Operation = async (json, context) => {
 export const updateContinuousBackups: Operation = async (json, context) => {
   const { TableName, PointInTimeRecoverySpecification: asked } = readRequest(UPDATE_RECOVERY, json);
   const name = context.allowed(TableName, "configure");
-  const changed = await change(context, name, ({ table: before, tags }) => {
+  const { table: changed } = await change(context, name, ({ table: before, tags }) => {
     const table = foundForRecovery(before, name);
     if (asked.PointInTimeRecoveryEnabled) requireRecovery(context);
     const days = asked.RecoveryPeriodInDays ?? table.recoveryDays ?? RECOVERY_DAYS_MAX;
@@ -146,16 +147,20 @@ export function visible(context: Context, nameOrArn: string): string {
   return bucketRights.some((right) => context.caller.may(right, name)) ? name : context.allowed(name, "read");
 }
 
-/** Changes the table of that name or its tags, once for all attempts of the request. Returns that table. */
-export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Table> {
-  const { registry, invocationId, accessKeyId, operation, body, deadlineAtMs, obstacle } = context;
-  const hash = createHash("sha256").update(`${accessKeyId}\n${invocationId}\n${operation}\n`).update(body);
-  const id = invocationId === undefined ? undefined : hash.digest("base64").slice(0, 22);
-  const isRetry = earlierAttemptsMs(context) !== undefined;
-  return found((await registry.change(name, { id, isRetry, deadlineAtMs, obstacle }, edit)).table, name);
+interface Changed {
+  readonly table: Table;
+  readonly deleted: readonly GlobalIndex[];
 }
 
-function redefine(context: Context, name: string, edit: (table: Table) => Table): Promise<Table> {
+/** Changes the table of that name or its tags, once for all attempts of the request. */
+export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Changed> {
+  const { registry, deadlineAtMs, obstacle } = context;
+  const call = { name: operationName(context, 0), ageMs: earlierAttemptsMs(context), listedId: listedIdOf(context) };
+  const { table, deletedIndexes = [] } = await registry.change(name, { ...call, deadlineAtMs, obstacle }, edit);
+  return { table: found(table, name), deleted: deletedIndexes };
+}
+
+function redefine(context: Context, name: string, edit: (table: Table) => Table): Promise<Changed> {
   return change(context, name, ({ table, tags }) => ({ table: edit(found(table, name)), tags }));
 }
 

@@ -3,7 +3,7 @@ import { DynamoError, invalid, invalidParameter } from "../../../dynamodb/errors
 import { list, readRequest, required, structure, text } from "../../../dynamodb/shapes.js";
 import { tagList } from "../../../dynamodb/tables/members.js";
 import { checkTagKey, keepingWrites, tagsOf, withTags, type Tags } from "../../../dynamodb/tables/tags.js";
-import type { Named } from "../../../tables/registry.js";
+import type { Named } from "../../../tables/entry.js";
 import type { Context, Operation } from "../operation.js";
 import { change, visible } from "./tables.js";
 
