@@ -51,11 +51,9 @@ const TABLE = {
   hintWaitsBytesMax: { share: "writes", at: [1, 4, 8, 16, 16] },
   /** Changes on their way to one shard of a stream. Further ones wait in their outboxes. */
   streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
-  /** The journal's index and cache, idempotency keys, receipts that registers have dropped, and results too long for a receipt. */
-  journalMemoryBytes: { share: "retries", at: [2.5, 20, 40, 40, 40] },
+  /** The journal's index and cache, and idempotency keys. */
+  journalMemoryBytes: { share: "retries", at: [4.5, 32, 76, 76, 76] },
   idempotencyBytesMax: { share: "retries", at: [1, 4, 16, 16, 16] },
-  archivedReceiptBytesMax: { share: "retries", at: [1, 4, 4, 4, 4] },
-  longResultBytesMax: { share: "retries", at: [1, 8, 32, 32, 32] },
   /** Replaced versions, from which a coordinator tells what a writer has changed. */
   recentStatesBytesMax: { share: "retries", at: [1, 4, 8, 8, 8] },
   /** The names of a member's own changed keys, those that it has heard from all members, and the values read for watchers. */

@@ -1,7 +1,8 @@
 /** The functions behind clients' requests: read, put and delete, touch, and patch. */
-import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { MalformedError, Reader, Writer } from "../base/bytes.js";
 import { fail, type FailureCode, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
+import { noText } from "../base/no-text.js";
 import { patchTypes } from "../merging/patch.js";
 import { PATCH_VALUE, type SentPatch } from "../merging/patching.js";
 import {
@@ -14,6 +15,8 @@ import {
 } from "./conditions.js";
 import type { Occasion, RegisterFunction, Step } from "./operation.js";
 import { readValue, writeValue, type Content, type Value } from "./register.js";
+
+const EXPIRY_BYTES = 6;
 
 /** Has the highest state chosen, and returns it. */
 export const READ: RegisterFunction<undefined> = {
@@ -35,7 +38,7 @@ export const WRITE: RegisterFunction<Write> = {
     const obstacle = obstacleTo(content, condition);
     if (obstacle !== undefined) return obstacle;
     if (value === undefined && content.value === undefined) return { kind: "done" };
-    return { kind: "done", next: { version: ballot, value, intent: undefined } };
+    return { kind: "done", next: { version: ballot, value, intent: undefined }, result: expiryAsResult(value) };
   },
   replaces: ({ condition }) => onlyVersion(condition),
   write: writeWrite,
@@ -51,7 +54,7 @@ export const TOUCH: RegisterFunction<Write> = {
     if (obstacle !== undefined) return obstacle;
     if (content.value === undefined) return refusal("not-found", "the key has no value whose expiry could be set");
     const value = { ...content.value, expiresAtMs: given?.expiresAtMs };
-    return { kind: "done", next: { version: ballot, value, intent: undefined } };
+    return { kind: "done", next: { version: ballot, value, intent: undefined }, result: expiryAsResult(value) };
   },
 };
 
@@ -93,6 +96,19 @@ export const PATCH: RegisterFunction<Patching> = {
 };
 
 export const clientFunctions: readonly RegisterFunction<unknown>[] = [READ, WRITE, TOUCH, PATCH];
+
+/** A retry with a TTL asks for a later expiry than its first attempt has set. So the receipt has the true one. */
+function expiryAsResult(value: Value | undefined): Uint8Array | undefined {
+  if (value?.expiresAtMs === undefined || value.expiresAtMs >= 2 ** 48) return undefined;
+  const writer = new Writer(noText, EXPIRY_BYTES);
+  writer.u48(value.expiresAtMs);
+  return writer.view();
+}
+
+/** Reads the result of {@link WRITE} or {@link TOUCH}. */
+export function expiryInResult(result: Uint8Array): number | undefined {
+  return result.length === EXPIRY_BYTES ? new Reader(noText, result).u48() : undefined;
+}
 
 function obstacleTo(content: Content, condition: Condition): Step | undefined {
   if (content.intent !== undefined && !isOutdated(condition, content)) return { kind: "blocked" };

@@ -2,7 +2,7 @@
  * A register's receipts: what its last operations were answered, so that a retry gets the same answer. They are chosen
  * together with the value. Every write copies them, so they stay encoded (docs/formats/register.md), the oldest first.
  */
-import { CopyPool, high32, low32, MalformedError, Reader, u32At, u64At, Writer } from "../base/bytes.js";
+import { CopyPool, high32, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import { compareBallots, readBallot, skipBallot, writeBallot, type Ballot } from "./ballot.js";
 
@@ -24,6 +24,8 @@ export interface Place {
 export interface Receipt extends OperationName, Place {
   /** At most {@link RESULT_BYTES_MAX}. */
   readonly result: Uint8Array;
+  /** Then the result is the number of the failure's code. */
+  readonly isRefusal: boolean;
 }
 
 export const RESULT_BYTES_MAX = 64;
@@ -37,10 +39,11 @@ const BALLOT_AT = SECONDS_AT + 4;
 const writer = /* @__PURE__ */ new Writer(noText);
 const copies = /* @__PURE__ */ new CopyPool();
 
-export function findReceipt(receipts: Uint8Array, id: bigint): Receipt | undefined {
+export function findReceipt(receipts: Uint8Array, id: bigint, isRefusal = false): Receipt | undefined {
   const [high, low] = [high32(id), low32(id)];
   for (let at = 0; at < receipts.length; at = after(receipts, at)) {
-    if (u32At(receipts, at + ID_AT) === high && u32At(receipts, at + ID_AT + 4) === low) return receiptAt(receipts, at);
+    if (u32At(receipts, at + ID_AT) === high && u32At(receipts, at + ID_AT + 4) === low)
+      return readReceipt(receipts, at + ID_AT, after(receipts, at), isRefusal);
   }
   return undefined;
 }
@@ -51,57 +54,76 @@ export function countOf(receipts: Uint8Array): number {
   return count;
 }
 
-export function idsIn(receipts: Uint8Array): bigint[] {
-  const ids: bigint[] = [];
-  for (let at = 0; at < receipts.length; at = after(receipts, at)) ids.push(u64At(receipts, at + ID_AT));
-  return ids;
+export function idBytes(id: bigint): Uint8Array {
+  writer.reset();
+  writer.u64(id);
+  return copies.copy(writer.view());
 }
 
-/** Cuts the receipts into parts of about `bytes`, each with its last receipt. */
-export function* partsOf(
+/** In the journal and in a search's reply, a receipt has no size, and a last byte says whether it is a refusal. */
+export function journalFormOf(receipt: Receipt): Uint8Array {
+  writer.reset();
+  writeReceipt(receipt);
+  writer.u8(Number(receipt.isRefusal));
+  return copies.copy(writer.view(ID_AT));
+}
+
+/** That form of the wanted receipts that are older than all of `later`. */
+export function journalFormsOf(
   receipts: Uint8Array,
-  bytes: number,
-): Generator<{ readonly receipts: Uint8Array; readonly last: Place }> {
-  for (let from = 0, at = 0; at < receipts.length; at = after(receipts, at)) {
-    const end = after(receipts, at);
-    if (end - from < bytes && end < receipts.length) continue;
-    yield { receipts: receipts.subarray(from, end), last: receiptAt(receipts, at) };
-    from = end;
+  later: Uint8Array,
+  areRefusals: boolean,
+  isWanted: (ballot: Ballot) => boolean,
+): Uint8Array[] {
+  const forms: Uint8Array[] = [];
+  const end = later.length === 0 ? undefined : placeAt(later, 0).ballot;
+  for (let at = 0; at < receipts.length; at = after(receipts, at)) {
+    const { ballot } = placeAt(receipts, at);
+    if (end !== undefined && compareBallots(ballot, end) >= 0) break;
+    if (!isWanted(ballot)) continue;
+    const form = copies.copy(receipts.subarray(at, after(receipts, at))).copyWithin(0, ID_AT);
+    form[form.length - 1] = Number(areRefusals);
+    forms.push(form);
   }
+  return forms;
 }
 
-/** The receipts up to the one with this ballot; undefined if that is not among them. */
-export function receiptsUpTo(receipts: Uint8Array, ballot: Ballot): Uint8Array | undefined {
-  const reader = new Reader(noText, receipts);
-  for (let at = 0; at < receipts.length; at = after(receipts, at)) {
-    reader.moveTo(at + BALLOT_AT, receipts.length);
-    if (compareBallots(readBallot(reader), ballot) === 0) return receipts.subarray(0, after(receipts, at));
+/** @throws MalformedError */
+export function fromJournal(form: Uint8Array): Receipt {
+  return readReceipt(form, 0, form.length - 1, form.at(-1) === 1);
+}
+
+export function isJournalForm(form: Uint8Array): boolean {
+  try {
+    return form.length > 0 && fromJournal(form).result.length <= RESULT_BYTES_MAX;
+  } catch (error) {
+    if (error instanceof MalformedError) return false;
+    throw error;
   }
-  return undefined;
 }
 
 /**
- * Appends receipts, and drops the oldest ones: those from before `sinceSeconds`, and those beyond `countMax`. `dropped`
- * is the newest of these. Added ones are never dropped.
+ * Appends receipts, and drops the oldest ones: those from before `sinceSeconds`, and those beyond `countMax`. Added
+ * ones are never dropped.
  */
 export function withReceipts(
   receipts: Uint8Array,
   added: readonly Receipt[],
   countMax: number,
   sinceSeconds: number,
-): { readonly receipts: Uint8Array; readonly dropped: Place | undefined } {
+  onDropped: (place: Place) => void,
+): Uint8Array {
   let count = countOf(receipts) + added.length;
   let from = 0;
-  let last = -1;
   for (; from < receipts.length; from = after(receipts, from), count--) {
     if (count <= countMax && secondsAt(receipts, from) >= sinceSeconds) break;
-    last = from;
+    onDropped(placeAt(receipts, from));
   }
-  if (from === 0 && added.length === 0) return { receipts, dropped: undefined };
+  if (from === 0 && added.length === 0) return receipts;
   writer.reset();
   writer.raw(from === 0 ? receipts : receipts.subarray(from));
   for (const receipt of added) writeReceipt(receipt);
-  return { receipts: copies.copy(writer.view()), dropped: last < 0 ? undefined : receiptAt(receipts, last) };
+  return copies.copy(writer.view());
 }
 
 /** When the last of the receipts was made, in seconds since the epoch; 0 if there is none. */
@@ -122,7 +144,8 @@ export function checkReceipts(receipts: Uint8Array): void {
   }
 }
 
-function after(receipts: Uint8Array, at: number): number {
+/** The offset of the next receipt. */
+export function after(receipts: Uint8Array, at: number): number {
   return at + 1 + (receipts[at] as number);
 }
 
@@ -141,8 +164,13 @@ function writeReceipt({ id, check, atSeconds, ballot, result }: Receipt): void {
   writer.patchU8(at, writer.length - at - 1);
 }
 
-function receiptAt(receipts: Uint8Array, at: number): Receipt {
-  const reader = new Reader(noText, receipts, at + ID_AT, after(receipts, at));
+export function placeAt(receipts: Uint8Array, at: number): Place {
+  const ballot = readBallot(new Reader(noText, receipts, at + BALLOT_AT, after(receipts, at)));
+  return { ballot, atSeconds: secondsAt(receipts, at) };
+}
+
+function readReceipt(bytes: Uint8Array, from: number, end: number, isRefusal: boolean): Receipt {
+  const reader = new Reader(noText, bytes, from, end);
   const [id, check, atSeconds] = [reader.u64(), reader.u32(), reader.u32()];
-  return { id, check, atSeconds, ballot: readBallot(reader), result: reader.raw(reader.remaining) };
+  return { id, check, atSeconds, ballot: readBallot(reader), result: reader.raw(reader.remaining), isRefusal };
 }

@@ -5,7 +5,8 @@ import { limits } from "../base/limits.js";
 import { noText } from "../base/no-text.js";
 import { decodeText } from "../versions/text.js";
 import { compareBallots, NO_BALLOT, readBallot, skipBallot, writeBallot, type Ballot } from "./ballot.js";
-import { checkReceipts, newestSeconds, NO_RECEIPTS, type Place } from "./receipts.js";
+import { NO_SPANS, readSpans, writeSpans, type Past } from "./past.js";
+import { checkReceipts, newestSeconds, NO_RECEIPTS } from "./receipts.js";
 import { NO_CHANGES, readOutbox, writeOutbox, type Outbox } from "./streams/outbox.js";
 
 export interface Value {
@@ -26,18 +27,12 @@ export interface Content {
   readonly intent: Uint8Array | undefined;
 }
 
-export interface Register {
+export interface Register extends Past {
   /** Of the proposal. Of two states, the one with the higher ballot is kept. */
   readonly ballot: Ballot;
   readonly content: Content;
   /** When the version was made. It orders no writes, but tells those from before the deletion of their bucket. */
   readonly stamp: Stamp;
-  /** Of the last operations that took effect. */
-  readonly receipts: Uint8Array;
-  /** The newest receipt that was dropped. */
-  readonly dropped: Place | undefined;
-  /** Receipts of retries that were refused. They are a list of their own, so that they push no write's receipt out. */
-  readonly refusals: Uint8Array;
   readonly outbox: Outbox;
 }
 
@@ -51,6 +46,7 @@ export const NO_REGISTER: Register = {
   receipts: NO_RECEIPTS,
   dropped: undefined,
   refusals: NO_RECEIPTS,
+  spans: NO_SPANS,
   outbox: NO_CHANGES,
 };
 
@@ -60,6 +56,8 @@ export const REGISTER_FORMAT = 4;
 const WITH_INTENT = 1;
 const WITH_DROPPED = 2;
 const WITH_OUTBOX = 4;
+/** Members of 0.2 refuse this flag. */
+const WITH_SPANS = 8;
 
 /** Whether the value is due to be deleted. While a transaction claims the key, it stays. */
 export function hasExpired({ value, intent }: Content, nowMs: number): boolean {
@@ -81,7 +79,7 @@ export function isRegisterBody(body: Uint8Array): boolean {
 }
 
 export function encodeRegister(writer: Writer, register: Register): void {
-  const { content, dropped, outbox } = register;
+  const { content, dropped, spans, outbox } = register;
   const { value, intent } = content;
   writer.u8(REGISTER_FORMAT);
   writer.u8(value === undefined ? 0 : 1);
@@ -91,7 +89,8 @@ export function encodeRegister(writer: Writer, register: Register): void {
   writer.u8(
     (intent === undefined ? 0 : WITH_INTENT) |
       (dropped === undefined ? 0 : WITH_DROPPED) |
-      (outbox.length === 0 ? 0 : WITH_OUTBOX),
+      (outbox.length === 0 ? 0 : WITH_OUTBOX) |
+      (spans.length === 0 ? 0 : WITH_SPANS),
   );
   writeBallot(writer, content.version);
   writer.uvarint(register.stamp);
@@ -104,6 +103,7 @@ export function encodeRegister(writer: Writer, register: Register): void {
   writer.blob(register.receipts);
   writer.blob(register.refusals);
   if (outbox.length > 0) writeOutbox(writer, outbox);
+  if (spans.length > 0) writeSpans(writer, spans);
 }
 
 /** Value, intent and receipts are slices of `body`. @throws MalformedError */
@@ -112,7 +112,7 @@ export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   const expiresAtMs = readHeader(reader);
   const ballot = readBallot(reader);
   const flags = reader.u8();
-  if (flags > (WITH_INTENT | WITH_DROPPED | WITH_OUTBOX))
+  if (flags > (WITH_INTENT | WITH_DROPPED | WITH_OUTBOX | WITH_SPANS))
     throw new MalformedError(`a register with the flags ${flags}`);
   const version = readBallot(reader);
   const stamp = readStamp(reader);
@@ -123,8 +123,9 @@ export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   const receipts = reader.blob();
   const refusals = reader.blob();
   const outbox = (flags & WITH_OUTBOX) === 0 ? NO_CHANGES : readOutbox(reader);
+  const spans = (flags & WITH_SPANS) === 0 ? NO_SPANS : readSpans(reader);
   reader.finish();
-  return { ballot, content: { version, value, intent }, stamp, receipts, dropped, refusals, outbox };
+  return { ballot, content: { version, value, intent }, stamp, receipts, dropped, refusals, spans, outbox };
 }
 
 /** Like {@link decodeRegister}, for bytes from another member: it checks the receipts too. @throws MalformedError */
@@ -170,6 +171,11 @@ export function hasLastingValue(body: Uint8Array): boolean {
 /** Reads no more than the flags. @throws MalformedError */
 export function hasIntent(body: Uint8Array): boolean {
   return (flagsIn(body) & WITH_INTENT) !== 0;
+}
+
+/** Whether receipts have gone from it to the journals. @throws MalformedError */
+export function hasSpans(body: Uint8Array): boolean {
+  return (flagsIn(body) & WITH_SPANS) !== 0;
 }
 
 /** Whether it has an intent or an outbox, which must not stay. @throws MalformedError */

@@ -1,8 +1,8 @@
 /** Tells an operation without a receipt that has never run from one whose receipt may have been dropped. */
 import { limits } from "../base/limits.js";
-import type { Horizon } from "./archive.js";
 import { compareBallots } from "./ballot.js";
 import type { Operation } from "./operation.js";
+import type { Place, Receipt } from "./receipts.js";
 import type { Content } from "./register.js";
 
 /** An operation as it reaches the proposer. */
@@ -23,13 +23,32 @@ export interface Now {
 /** How long an attempt may have travelled without anybody counting that into its age. */
 const UNCOUNTED_MS = 1_000;
 
-/** Whether every receipt that is forgotten is of another operation. Then this one may run. */
+/** The newest receipt that may be lost. */
+export interface Horizon extends Place {
+  /** On this node's monotonic clock: a moment at which it had been made. */
+  readonly madeByMs: number;
+}
+
+/** What the owners have of an attempt's receipts, beside the state that its round builds on. */
+export interface Searched {
+  readonly receipts: readonly Receipt[];
+  /** False if they may have lost one. */
+  readonly isComplete: boolean;
+}
+
+/** A first attempt that has waited long may have been overtaken by its own retry. */
+export function isFresh({ isRetry, beganAtMs }: Attempt, now: Now): boolean {
+  return !isRetry && now.monotonicMs - beganAtMs < UNCOUNTED_MS;
+}
+
+/** Whether every receipt that is lost is of another operation. Then this one may run. */
 export function isBeyond(horizon: Horizon | undefined, attempt: Attempt, content: Content, now: Now): boolean {
-  if (horizon === undefined) return true;
-  const { operation, isRetry, beganAtMs } = attempt;
+  return horizon === undefined || isFresh(attempt, now) || isLaterThan(horizon, attempt, content, now);
+}
+
+/** Whether all attempts of the operation come after the horizon. */
+export function isLaterThan(horizon: Horizon, { operation, beganAtMs }: Attempt, content: Content, now: Now): boolean {
   const ageMs = now.monotonicMs - beganAtMs;
-  // A first attempt that has waited long may have been overtaken by its own retry.
-  if (!isRetry && ageMs < UNCOUNTED_MS) return true;
   // A compare-and-set can only have run directly after the version that it names. This needs no clock.
   const replaced = operation.function.replaces?.(operation.argument);
   if (replaced !== undefined) {

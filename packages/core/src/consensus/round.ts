@@ -7,12 +7,13 @@ import { fail, failureCodes, type Failure, type Outcome } from "../base/failure.
 import type { Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
-import type { Archive, Horizon } from "./archive.js";
+import { earlierAttempt, type EarlierAttempt } from "../receipts/earlier-attempt.js";
 import { NO_BALLOT, type Ballot } from "./ballot.js";
 import type { Answer, Occasion, Operation, Seen, Step, Work } from "./operation.js";
-import { findReceipt, RESULT_BYTES_MAX, withReceipts, type OperationName, type Receipt } from "./receipts.js";
+import { covers, extended } from "./past.js";
+import { countOf, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
-import { isBeyond, type Attempt, type Now } from "./retries.js";
+import { isBeyond, type Attempt, type Horizon, type Now, type Searched } from "./retries.js";
 import { isFull, withFloors, without, type Outbox } from "./streams/outbox.js";
 
 /** Records the changes of a key's value for a stream. */
@@ -31,8 +32,14 @@ export interface RoundSetting extends Now {
   readonly nextBallot: () => Ballot;
   /** Of the versions that the round makes. */
   readonly stamp: Stamp;
-  /** What this owner remembers of the receipts that the state has dropped. It must lead to that state. */
-  readonly archive: Archive | undefined;
+  /** Whether the base was chosen in the proposer's own term. Only then a majority is known to have its receipts (I596). */
+  readonly isBaseChosen: boolean;
+  /** Asked if the base has spans. Undefined until the owners have answered. */
+  readonly searched: (round: Round, attempt: Attempt) => Searched | undefined;
+  /** False while the cluster has members of 0.2. */
+  readonly hasJournals: boolean;
+  /** What this owner remembers of the receipts that the state has dropped in that time. It must lead to the state. */
+  readonly archive: { readonly horizon: Horizon | undefined; find(id: bigint): Receipt | undefined } | undefined;
   readonly receiptsMax: number;
   /** If the key's bucket has a stream. */
   readonly recorder?: Recorder | undefined;
@@ -45,6 +52,11 @@ export interface RoundSetting extends Now {
 type Refused = Extract<Answer, { kind: "refused" }>;
 
 const NO_RESULT = new Uint8Array();
+const NEW: EarlierAttempt<Receipt> = { kind: "new" };
+const NOTHING_LEFT: Searched = { receipts: [], isComplete: true };
+const UNSEARCHED: Searched = { receipts: [], isComplete: false };
+/** A state that has this many receipts is proposed unchanged at the start of a term, so that the next round can drop some. */
+const CROWDED_RECEIPTS = 512;
 
 const MISMATCH = refused(
   fail("idempotency-mismatch", "this idempotency key was used for another write; send a new key with a new write"),
@@ -52,7 +64,7 @@ const MISMATCH = refused(
 const UNSETTLED = refused(
   fail(
     "outcome-unknown",
-    "the key was written so often since this write's first attempt that its receipt may be gone, so it is not run again; read the key to see what has happened. Over HTTP, mark a first attempt with Kvorum-Attempt: 1",
+    "the key's owners may have lost the receipt of this write's first attempt, so it is not run again; read the key to see what has happened. Over HTTP, mark a first attempt with Kvorum-Attempt: 1",
     "unknown",
   ),
 );
@@ -62,13 +74,18 @@ const TIME_IN_DOUBT = refused(
     "this key has expired by a clock that may be wrong: start the members that are down, or set the clocks right (docs/guide/clocks.md)",
   ),
 );
-/** No answer for a client: the operation is to be tried again. */
-export const OUTBOX_FULL = fail(
+const OUTBOX_FULL = fail(
   "overloaded",
   "this key is written faster than its stream takes the changes, or the stream's owners are down",
   "none",
   { retryAfterMs: limits.writeRetryMs },
 ).failure;
+const RECEIPTS_FULL: Failure = { ...OUTBOX_FULL, detail: "the key's owners take over from each other too often" };
+
+/** Such a refusal is no answer for a client: the operation is to be tried again. */
+export function isForLackOfRoom(failure: Failure): boolean {
+  return failure === OUTBOX_FULL || failure === RECEIPTS_FULL;
+}
 
 export class Round {
   #ballot = NO_BALLOT;
@@ -79,6 +96,8 @@ export class Round {
   hasRecorded = false;
   readonly #receipts: Receipt[] = [];
   readonly #refusals: Receipt[] = [];
+  readonly #mayDrop: boolean;
+  readonly #isCrowded: boolean;
   /** How many attempts were answered from a receipt. */
   repeats = 0;
   /** The results that are too long for their receipts. */
@@ -92,6 +111,9 @@ export class Round {
     this.#content = base.content;
     this.#outbox = setting.floorOf === undefined ? base.outbox : withFloors(base.outbox, setting.floorOf);
     this.#stamp = base.stamp || setting.stamp;
+    this.#mayDrop =
+      setting.isBaseChosen || !setting.hasJournals || setting.injectedBugs.has("first-round-drops-receipts");
+    this.#isCrowded = !this.#mayDrop && countOf(base.receipts) + countOf(base.refusals) >= CROWDED_RECEIPTS;
   }
 
   /** Whether an operation has changed the content. */
@@ -108,16 +130,27 @@ export class Round {
     return !this.hasChanged && this.#outbox === this.base.outbox && this.#receipts.length + this.#refusals.length === 0;
   }
 
-  /** Whether the attempt would be told that its outcome is unknown. A longer archive may settle it. */
-  isUnsettled(attempt: Attempt): boolean {
-    const { name } = attempt.operation;
-    return name !== undefined && !this.#mayRun(attempt) && this.#repeated(name) === undefined;
+  /** Whether the attempt would be told that its outcome is unknown. */
+  isUnsettled(attempt: Attempt, searched?: Searched): boolean {
+    return this.#earlier(attempt, searched).kind === "unknown";
+  }
+
+  /** Whether the owners must be asked for the attempt's receipts before it is applied. */
+  needsSearch(attempt: Attempt): boolean {
+    return attempt.operation.name !== undefined && this.#searched(attempt) === UNSEARCHED && this.isUnsettled(attempt);
+  }
+
+  /** Whether a longer archive may settle it. */
+  needsArchive(attempt: Attempt): boolean {
+    return !this.#isBeyondDropped(attempt) && this.isUnsettled(attempt);
   }
 
   /** What the attempt would compute if it were applied next. */
-  workOf({ operation }: Attempt): Work | undefined {
+  workOf(attempt: Attempt): Work | undefined {
+    const { operation } = attempt;
     if (operation.function.workOn === undefined) return undefined;
-    if (operation.name !== undefined && this.#repeated(operation.name)?.kind === "done") return undefined;
+    const earlier = this.#earlier(attempt);
+    if (earlier.kind === "done" && !earlier.receipt.isRefusal) return undefined;
     const content = this.#content;
     return operation.function.workOn(
       hasExpired(content, this.setting.earliestMs) ? { ...content, value: undefined } : content,
@@ -136,15 +169,13 @@ export class Round {
     }
     const ballot = this.#next();
     const occasion = { ballot, nowMs, stamp, primitives, injectedBugs, computed };
-    const repeated = name && this.#repeated(name);
-    if (repeated !== undefined) {
+    const earlier = this.#earlier(attempt);
+    if (earlier.kind === "unknown") return UNSETTLED;
+    if (earlier.kind !== "new") {
       this.repeats++;
-      if (repeated.kind !== "refused") return repeated;
-      // A receipt has only the code of its refusal. If the function still refuses like that, its words say more.
-      const again = this.#stepOf(operation, occasion);
-      return again.kind === "refused" && again.failure.code === repeated.failure.code ? again : repeated;
+      return earlier.kind === "done" ? this.#repeated(earlier.receipt, operation, occasion) : MISMATCH;
     }
-    if (name !== undefined && !this.#mayRun(attempt)) return UNSETTLED;
+    if (name !== undefined && this.#isCrowded) return { kind: "refused", failure: RECEIPTS_FULL };
     if (hasExpired(this.#content, latestMs) && operation.function.runsInDoubt !== true) return TIME_IN_DOUBT;
     let step = this.#stepOf(operation, occasion);
     if (step.kind === "done" && step.next !== undefined) {
@@ -161,10 +192,10 @@ export class Round {
   /** The state to propose. Its ballot is that of the last operation. */
   get proposal(): Register {
     const { base } = this;
-    const { receiptsMax, earliestMs, isAgeInDoubt } = this.setting;
+    const { receiptsMax, earliestMs, isAgeInDoubt, hasJournals } = this.setting;
     const sinceSeconds = isAgeInDoubt ? 0 : Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
-    const { receipts, dropped = base.dropped } = withReceipts(base.receipts, this.#receipts, receiptsMax, sinceSeconds);
-    const refusals = withReceipts(base.refusals, this.#refusals, receiptsMax, sinceSeconds).receipts;
+    const keeping = { sinceSeconds, countMax: this.#mayDrop ? receiptsMax : Infinity, hasJournals };
+    const { receipts, refusals, spans, dropped } = extended(base, this.#receipts, this.#refusals, keeping);
     return {
       ballot: this.#ballot,
       content: this.#content,
@@ -172,6 +203,7 @@ export class Round {
       receipts,
       dropped,
       refusals,
+      spans,
       outbox: this.#outbox,
     };
   }
@@ -218,24 +250,47 @@ export class Round {
     return this.setting.recorder === undefined || resolves || !isFull(this.#outbox);
   }
 
-  /** The answer that an earlier attempt has got. */
-  #repeated({ id, check }: OperationName): Answer | undefined {
-    const isSame = (receipt: Receipt): boolean => receipt.id === id;
-    const done = this.#receipts.find(isSame) ?? findReceipt(this.base.receipts, id) ?? this.setting.archive?.find(id);
-    const receipt = done ?? this.#refusals.find(isSame) ?? findReceipt(this.base.refusals, id);
-    if (receipt === undefined) return undefined;
-    if (receipt.check !== check) return MISMATCH;
-    if (done !== undefined) return { kind: "done", ballot: done.ballot, result: done.result, seen: this.#seen };
-    const code = failureCodes[receipt.result[0] ?? 0] ?? "condition-failed";
-    return refused(fail(code, "another attempt of this request was refused, so this one is too"));
+  #searched(attempt: Attempt): Searched {
+    return this.base.spans.length === 0 ? NOTHING_LEFT : (this.setting.searched(this, attempt) ?? UNSEARCHED);
   }
 
-  #mayRun(attempt: Attempt): boolean {
-    const { archive, monotonicMs, injectedBugs } = this.setting;
-    if (injectedBugs.has("dropped-receipt-means-not-done")) return true;
+  #earlier(attempt: Attempt, given?: Searched): EarlierAttempt<Receipt> {
+    const { name } = attempt.operation;
+    if (name === undefined) return NEW;
+    const { id, check } = name;
+    const { base, setting } = this;
+    const hasId = (receipt: Receipt): boolean => receipt.id === id;
+    const done = this.#receipts.find(hasId) ?? findReceipt(base.receipts, id) ?? setting.archive?.find(id);
+    const own = done ?? this.#refusals.find(hasId) ?? findReceipt(base.refusals, id, true);
+    const searched = own === undefined ? (given ?? this.#searched(attempt)) : { receipts: [own], isComplete: true };
+    // Another owner's state may be a proposal that was never chosen.
+    const isCovered = (receipt: Receipt): boolean =>
+      receipt === own || covers(base.spans, receipt.ballot) || setting.injectedBugs.has("uncovered-receipt-counts");
+    return earlierAttempt(searched.receipts.filter(hasId), {
+      isSame: (receipt) => receipt.check === check,
+      isCovered,
+      isRecent: isCovered,
+      isComplete: () => searched.isComplete && this.#isBeyondDropped(attempt),
+    });
+  }
+
+  #isBeyondDropped(attempt: Attempt): boolean {
+    const { archive, monotonicMs: madeByMs } = this.setting;
     const { dropped } = this.base;
-    const horizon: Horizon | undefined = archive ? archive.horizon : dropped && { ...dropped, madeByMs: monotonicMs };
+    const horizon = archive
+      ? archive.horizon
+      : dropped && { ballot: dropped.ballot, atSeconds: dropped.atSeconds, madeByMs };
     return isBeyond(horizon, attempt, this.#content, this.setting);
+  }
+
+  /** The answer that an earlier attempt has got. */
+  #repeated({ ballot, result, isRefusal }: Receipt, operation: Operation, occasion: Occasion): Answer {
+    if (!isRefusal) return { kind: "done", ballot, result, seen: this.#seen };
+    // A receipt has only the code of its refusal. If the function still refuses like that, its words say more.
+    const code = failureCodes[result[0] ?? 0] ?? "condition-failed";
+    const again = this.#stepOf(operation, occasion);
+    if (again.kind === "refused" && again.failure.code === code) return again;
+    return refused(fail(code, "another attempt of this request was refused, so this one is too"));
   }
 
   /**
@@ -249,10 +304,10 @@ export class Round {
       const { result = NO_RESULT } = step;
       const isLong = result.length > RESULT_BYTES_MAX;
       if (isLong) this.longResults.push({ ballot, result });
-      this.#receipts.push({ id, check, ballot, atSeconds, result: isLong ? NO_RESULT : result });
+      this.#receipts.push({ id, check, ballot, atSeconds, result: isLong ? NO_RESULT : result, isRefusal: false });
     } else if (step.kind === "refused" && isRetry) {
       const result = Uint8Array.of(failureCodes.indexOf(step.failure.code));
-      this.#refusals.push({ id, check, ballot, atSeconds, result });
+      this.#refusals.push({ id, check, ballot, atSeconds, result, isRefusal: true });
     }
   }
 }

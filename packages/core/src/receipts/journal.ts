@@ -26,9 +26,9 @@ export interface JournalOptions {
  * hours may bring a second dot. The others contain users' values, and go.
  */
 const SHARES = {
-  dot: { disk: 4 / 6, lasting: 1 / 12, index: 0.68, cache: 0.06 },
-  ballot: { disk: 1 / 6, lasting: 0, index: 0.18, cache: 0.02 },
-  answer: { disk: 1 / 6, lasting: 0, index: 0.04, cache: 0.02 },
+  dot: { disk: 4 / 6, lasting: 1 / 12, index: 0.44, cache: 0.05 },
+  ballot: { disk: 1 / 6, lasting: 0, index: 0.27, cache: 0.03 },
+  answer: { disk: 1 / 6, lasting: 0, index: 0.1, cache: 0.05 },
 } as const;
 const PAGE_BYTES = 4_096;
 const TIDY_EVERY_MS = 60_000;

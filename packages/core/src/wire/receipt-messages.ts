@@ -26,6 +26,8 @@ export interface ReceiptsReply {
   readonly receipts: readonly Uint8Array[];
   /** The sender may lack receipts that were made until then. */
   readonly horizon: Aged | undefined;
+  /** For registers: the sender is no owner that may vote, at least for now, so it counts for no majority. */
+  readonly abstains?: true;
 }
 
 export interface ExcerptPage extends Aged {
@@ -84,16 +86,17 @@ export const receiptMessages = {
     number: 203,
     protocol: 3,
     size: "any",
-    write(writer, { receipts, horizon }) {
+    write(writer, { receipts, horizon, abstains }) {
       writeList(writer, receipts, (receipt) => writer.blob(receipt));
-      writeFlags(writer, horizon !== undefined);
+      writeFlags(writer, horizon !== undefined, abstains === true);
       if (horizon !== undefined) writeAged(writer, horizon);
     },
-    read: (reader) => ({
-      kind: "receipts-reply",
-      receipts: readList(reader, () => reader.blob()),
-      horizon: readFlags(reader, 1)(0) ? readAged(reader) : undefined,
-    }),
+    read(reader) {
+      const receipts = readList(reader, () => reader.blob());
+      const has = readFlags(reader, 2);
+      const horizon = has(0) ? readAged(reader) : undefined;
+      return { kind: "receipts-reply", receipts, horizon, ...(has(1) && { abstains: true }) };
+    },
   }),
   "pull-excerpt": request<PullExcerpt>({
     number: 204,

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { MalformedError, Writer } from "../../src/base/bytes.js";
-import { findReceipt, idsIn } from "../../src/consensus/receipts.js";
+import { findReceipt, fromJournal, journalFormsOf, NO_RECEIPTS } from "../../src/consensus/receipts.js";
 import { encodeRegister, receiveRegister, valueIn } from "../../src/consensus/register.js";
 import { testPrimitives } from "../primitives.js";
 
@@ -37,7 +37,8 @@ test("with any byte changed it is malformed, or a register that has just these b
       const writer = new Writer(text);
       encodeRegister(writer, register);
       expect(writer.take()).toEqual(changed);
-      for (const id of idsIn(register.receipts)) expect(findReceipt(register.receipts, id)?.id).toBe(id);
+      for (const { id } of journalFormsOf(register.receipts, NO_RECEIPTS, false, () => true).map(fromJournal))
+        expect(findReceipt(register.receipts, id)?.id).toBe(id);
     }
   }
 });

@@ -2,11 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { Writer } from "../../src/base/bytes.js";
 import { stampAt } from "../../src/base/hlc.js";
-import { Archive } from "../../src/consensus/archive.js";
 import type { Condition } from "../../src/consensus/conditions.js";
 import { READ, WRITE } from "../../src/consensus/functions.js";
 import type { Answer } from "../../src/consensus/operation.js";
-import { idsIn } from "../../src/consensus/receipts.js";
+import { receiptsLeaving } from "../../src/consensus/past.js";
+import { countOf, fromJournal, type Receipt } from "../../src/consensus/receipts.js";
 import {
   encodeRegister,
   NO_REGISTER,
@@ -16,6 +16,7 @@ import {
 } from "../../src/consensus/register.js";
 import type { Attempt } from "../../src/consensus/retries.js";
 import { Round } from "../../src/consensus/round.js";
+import { Archive } from "../../src/node/consensus/release-0.2/archive.js";
 import { testPrimitives as primitives } from "../primitives.js";
 
 const MINUTE = 60_000;
@@ -25,20 +26,28 @@ class Key {
   register: Register = NO_REGISTER;
   archive: Archive | undefined;
   nowMs = 1_700_000_000_000;
+  term = 1;
   #n = 0;
+
+  /** Without a journal, the key is kept as beside members of 0.2. */
+  constructor(readonly journal?: Receipt[]) {}
 
   round(...attempts: Attempt[]): string[] {
     const { nowMs, register: before, archive } = this;
     const round = new Round(before, {
       ...{ wallMs: nowMs, monotonicMs: 0, earliestMs: nowMs, latestMs: nowMs, stamp: stampAt(nowMs) },
       ...{ archive, receiptsMax: 3, primitives, injectedBugs: new Set() },
-      nextBallot: () => ({ epoch: 1, round: 1, n: ++this.#n }),
+      nextBallot: () => ({ epoch: 1, round: this.term, n: ++this.#n }),
+      isBaseChosen: before.ballot.round === this.term,
+      hasJournals: this.journal !== undefined,
+      searched: () => ({ receipts: this.journal ?? [], isComplete: true }),
     });
     const answers = attempts.map((attempt) => textOf(round.apply(attempt)));
     const writer = new Writer(primitives.text);
     encodeRegister(writer, round.proposal);
     this.register = receiveRegister(primitives.text, writer.take());
     expect(archive?.follow(before, this.register, 0)).not.toBe(false);
+    this.journal?.push(...receiptsLeaving(before, this.register).map(fromJournal));
     return answers;
   }
 
@@ -186,7 +195,7 @@ describe("receipts", () => {
     expect(reapableAtMs(key.register)).toBeGreaterThan(key.nowMs + 10 * MINUTE);
     key.nowMs += 12 * MINUTE;
     expect(key.round(retry(put(3), 10 * MINUTE))).toEqual(["version 3"]);
-    expect(idsIn(key.register.receipts)).toEqual([3n]);
+    expect(countOf(key.register.receipts)).toBe(1);
     expect(key.round(retry(put(4), 10 * MINUTE))).toEqual(["version 4"]);
   });
 
@@ -211,5 +220,54 @@ describe("receipts", () => {
       false,
       false,
     ]);
+  });
+});
+
+describe("with a journal", () => {
+  it("I595: each receipt and refusal is either there or in the state, and answers all further attempts", () => {
+    const key = new Key([]);
+    const writes = Array.from({ length: 40 }, (_, n) => put(n, n % 3 === 1 ? ifAbsent : {}));
+    const answers = writes.flatMap((each, n) => {
+      key.term = 1 + Math.floor(n / 7);
+      return key.round(retry(each));
+    });
+    const { receipts, refusals, dropped } = key.register;
+    expect([countOf(receipts) + countOf(refusals), dropped]).toEqual([40 - (key.journal?.length ?? 0), undefined]);
+    expect(key.journal?.length).toBeGreaterThan(33);
+    key.round(remove(100));
+    expect(key.round(...writes, read)).toEqual([...answers, "absent"]);
+  });
+
+  it("I596: the first round of a term drops no receipt, and adds none to a crowded state", () => {
+    const key = new Key([]);
+    for (; key.term <= 8; key.term++) key.round(...Array.from({ length: 64 }, (_, n) => put(key.term * 64 + n)));
+    expect([...key.round(put(1)), countOf(key.register.receipts)]).toEqual(["overloaded", 512]);
+    expect([...key.round(put(1)), countOf(key.register.receipts)]).toEqual(["version 514", 2]);
+  });
+
+  it("I597: a receipt does not count that has gone with the key's bucket in the same term", () => {
+    const key = new Key([]);
+    key.round(put(1));
+    key.busy(9);
+    key.register = NO_REGISTER;
+    key.busy(10);
+    expect(key.round(retry(put(1)))).toEqual(["version 21"]);
+  });
+
+  it("a term leaves the state with its receipts' time, and old receipts do not go to the journal", () => {
+    const key = new Key([]);
+    key.busy(10);
+    key.journal?.splice(0);
+    key.nowMs += 12 * MINUTE;
+    key.busy(1);
+    expect([key.register.spans, key.journal]).toEqual([[], []]);
+    expect(key.round(retry(put(1), 10 * MINUTE))).toEqual(["version 12"]);
+  });
+
+  it("I348: a retry is unknown if the state has had no room for its term", () => {
+    const key = new Key([]);
+    key.round(put(1));
+    for (; key.term < 300; key.term++) key.busy(2);
+    expect([key.register.spans.length, ...key.round(retry(put(1)))]).toEqual([256, "outcome-unknown"]);
   });
 });

@@ -12,6 +12,7 @@ import { outsiders } from "./outsiders.js";
 import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
 import { receipts } from "./receipts.js";
+import { registerReceipts } from "./register-receipts.js";
 import { registers } from "./registers.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
@@ -36,6 +37,7 @@ export const scenarios: readonly Scenario[] = [
   ...ranges,
   ...reaping,
   ...receipts,
+  ...registerReceipts,
   ...registers,
   ...repair,
   ...rings,

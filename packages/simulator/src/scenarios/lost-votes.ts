@@ -7,7 +7,7 @@ import type { Scene } from "./scene.js";
 const noRepair = { healers: { hints: false, readRepair: false, antiEntropy: false } };
 
 /** Lets the member meet its damaged record, and waits until it has repaired it. */
-function repair(scene: Scene, name: string, key: string): void {
+export function repair(scene: Scene, name: string, key: string): void {
   const { world } = scene;
   world.node(name)?.explain(world.keyOf(REGISTERS, key).id, 1_000, () => {});
   for (const isDamaged of [true, false])

@@ -7,16 +7,16 @@ import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
 /** They would bring an owner what the scenario keeps from it. */
-const unrepaired = { healers: { hints: false, readRepair: false, antiEntropy: false } };
+export const unrepaired = { healers: { hints: false, readRepair: false, antiEntropy: false } };
 /** For calls that cannot succeed. */
-const BRIEFLY = { timeoutMs: 100 };
-const PATIENTLY = { timeoutMs: 3_000 };
+export const BRIEFLY = { timeoutMs: 100 };
+export const PATIENTLY = { timeoutMs: 3_000 };
 const TAKEOVER_MS = 2_000;
 
 type Three = readonly [string, string, string];
 
 /** The first is the proposer while it runs, and then the second. */
-function ownersOf(scene: Scene): Three {
+export function ownersOf(scene: Scene): Three {
   return scene.registers.owners("k") as Three;
 }
 
@@ -280,22 +280,6 @@ const ending: readonly Scenario[] = [
 ];
 
 const retrying: readonly Scenario[] = [
-  {
-    name: "a retry whose receipt is gone does not run again",
-    finds: ["dropped-receipt-means-not-done"],
-    play: (scene) => {
-      const { registers } = scene;
-      const owners = ownersOf(scene);
-      const [a] = owners;
-      const first = registers.increment(a, "k");
-      const many = Array.from({ length: 300 }, () => registers.begin(a, { key: "k", action: "increment" }));
-      for (const each of many) registers.wait(each);
-      // The owners remember dropped receipts only while they run.
-      for (const name of owners) scene.world.crash(name, "kill");
-      for (const name of owners) start(scene, name);
-      registers.again(first, a, PATIENTLY);
-    },
-  },
   {
     name: "a first attempt that arrives after its retry was refused is refused too",
     finds: ["retry-refused-without-accept"],

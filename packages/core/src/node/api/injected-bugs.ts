@@ -96,7 +96,10 @@ export const injectedBugs = {
   "majority-without-removed": "a majority is counted among the owners that were not removed (I341)",
   "n-counts-per-key": "ballots are counted for each key, so they begin again when its tombstone is reaped (I346)",
   "expiry-only-hides": "a reader hides a register's expired value by its own clock, and no round deletes it (I347)",
-  "dropped-receipt-means-not-done": "a retry whose receipt may have been dropped runs again (I348)",
+  "dropped-receipt-means-not-done":
+    "a proposer ignores the owners' horizons, so a retry whose receipt is lost runs again (I597)",
+  "first-round-drops-receipts": "a proposer drops receipts from a state that was not chosen in its term (I596)",
+  "refusals-not-kept": "the receipts of refused retries leave a state without going to the journal (I595)",
   "retry-refused-without-accept": "a retry is refused without a proposal that outranks its first attempt (I349)",
   "page-scans": "a read of the order loads its whole span, however few entries it needs (I587)",
   "start-scans": "a start forgets what it has built, and reads all records again (I587)",

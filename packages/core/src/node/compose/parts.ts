@@ -288,9 +288,10 @@ export class NodeParts {
       },
     });
     const { replica, releases } = this;
+    this.suffrage = new OwnSuffrage({ environment, placements, isFolderConfirmed: () => this.boot.isConfirmed });
     this.receipts = composeReceipts({
       ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
-      ...{ replica, states, journal },
+      ...{ replica, states, journal, suffrage: this.suffrage },
     });
     const { journalCopies } = this.receipts;
     this.order = new OwnOrder({ environment, deadlines, storage, replica, stats, tags, builds, entries });
@@ -312,7 +313,6 @@ export class NodeParts {
 
     // consensus
     this.promises = promises;
-    this.suffrage = new OwnSuffrage({ environment, placements, isFolderConfirmed: () => this.boot.isConfirmed });
     this.outbidding = new Outbidding({
       environment,
       peers,

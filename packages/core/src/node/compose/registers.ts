@@ -8,16 +8,17 @@ import type { Departure } from "../rebalancing/departure.js";
 import { TransferSource, type TransferSourceParts } from "../rebalancing/transfer-source.js";
 import type { ReapTime } from "../tombstones/reap-time.js";
 
-type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "hasLeft"> &
+type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "hasLeft" | "receiptService"> &
   TransferSourceParts & {
     readonly membership: Membership;
     readonly clock: ClusterClock;
     readonly departure: Departure;
+    readonly receipts: Pick<RegistersOptions, "receiptService">;
   };
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
-  const { replica, deleted, promises, suffrage } = parts;
+  const { replica, deleted, promises, suffrage, releases, journal } = parts;
   const mergeFrom: RegistersOptions["mergeFrom"] = (partition, from, onEnd) => {
     const source = new TransferSource(parts, { partition, from, fromHash: 0n, onPage: () => {}, onEnd });
     source.run();
@@ -45,6 +46,9 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     deleted,
     promises,
     suffrage,
+    releases,
+    journal,
+    receiptService: parts.receipts.receiptService,
     mergeFrom,
     time,
     hasLeft: () => parts.departure.isRemoved,

@@ -16,11 +16,11 @@ import type { Placements } from "../membership/placements.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
+import type { Answers } from "./answers.js";
 import type { Suffrage } from "./api.js";
-import type { Archives } from "./archives.js";
 import type { KnownProposers } from "./known-proposers.js";
-import type { LongResults } from "./long-results.js";
 import type { Promises } from "./promises.js";
+import type { Archives } from "./release-0.2/archives.js";
 
 export interface AcceptorOptions {
   readonly environment: Environment;
@@ -33,7 +33,7 @@ export interface AcceptorOptions {
   readonly suffrage: Suffrage;
   readonly proposers: KnownProposers;
   readonly archives: Archives;
-  readonly longResults: LongResults;
+  readonly answers: Answers;
 }
 
 export type Say = (said: OwnerSaid) => void;
@@ -106,7 +106,7 @@ export class Acceptor {
   /** `body` is `register`, encoded. */
   accept(key: KeyId, register: Register, { body, longResults }: Accept, proposer: string, say: Say): void {
     const { replica, buckets, deleted, promises } = this.#options;
-    this.#options.longResults.keep(key, longResults);
+    this.#options.answers.keep(key, longResults);
     const { partition } = key;
     const stored = (status: StoredStatus): void => {
       const { hash } = key;

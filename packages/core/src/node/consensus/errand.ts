@@ -15,10 +15,11 @@ import type { Placements } from "../membership/placements.js";
 import { HAS_LEFT } from "../membership/refusals.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Forwarded, Forwarding } from "./forwarding.js";
+import type { Job } from "./job.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Owners } from "./owners.js";
 import type { Pace } from "./pace.js";
-import type { Job, Proposer } from "./proposer.js";
+import type { Proposer } from "./proposer.js";
 import { BUCKET_DELETED, TOO_LATE, type Setback } from "./setback.js";
 
 export interface ErrandParts {

@@ -16,9 +16,10 @@ import type { NoReply } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Outboxes } from "./api.js";
+import type { Job } from "./job.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Pace } from "./pace.js";
-import type { Job, Proposer } from "./proposer.js";
+import type { Proposer } from "./proposer.js";
 import { ownSetback, TOO_LATE, type Setback } from "./setback.js";
 import type { Stalls } from "./stalls.js";
 

@@ -11,24 +11,25 @@ import { isTableBucket } from "../../base/names.js";
 import { compareTerms, type Ballot } from "../../consensus/ballot.js";
 import type { Answer, Work } from "../../consensus/operation.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Register, type Value } from "../../consensus/register.js";
-import type { Attempt } from "../../consensus/retries.js";
-import { OUTBOX_FULL, Round } from "../../consensus/round.js";
+import { isForLackOfRoom, Round } from "../../consensus/round.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import { RoundQueue, type KeyLine } from "../rpc/round-queue.js";
 import type { Outboxes, TimeBounds } from "./api.js";
-import type { Archives } from "./archives.js";
+import type { BallotSearch } from "./ballot-search.js";
+import type { Job } from "./job.js";
 import type { Phases } from "./phases.js";
+import { RECEIPTS_WITHOUT_JOURNALS, type Archives } from "./release-0.2/archives.js";
 import { BUCKET_DELETED, ownSetback, type Setback } from "./setback.js";
 import { Tenure, type Terms } from "./terms.js";
-import type { Traceable } from "./tracing.js";
 
 export interface ProposerOptions {
   readonly environment: Environment;
@@ -38,19 +39,12 @@ export interface ProposerOptions {
   readonly replica: Pick<Replica, "glance" | "modify">;
   readonly terms: Terms;
   readonly phases: Phases;
+  readonly search: BallotSearch;
+  readonly releases: Pick<Releases, "areAllCurrent">;
   readonly archives: Archives;
   readonly outboxes: () => Outboxes;
   readonly stats: ConsensusStats;
   readonly time: (nowMs: number) => TimeBounds;
-}
-
-/** An attempt in a key's queue. */
-export interface Job extends Attempt, Traceable {
-  /** Set by its sender when no client waits for it any more. Then it is not begun. */
-  readonly isGivenUp: boolean;
-  /** Set by the proposer when a proposal contains the job's change. From then on it may take effect. */
-  isProposed: boolean;
-  end(result: Answer | Setback): void;
 }
 
 type Line = KeyLine<Job>;
@@ -62,8 +56,6 @@ interface Ahead {
   readonly outcome: Outcome<unknown>;
 }
 
-/** As after a higher term, the errand pauses and then asks the same owner again. */
-const NO_ROOM: Setback = { failure: OUTBOX_FULL, isOutranked: true };
 const DROPPED: Answer = { kind: "refused", failure: fail("kind-fixed", "the key's table was deleted").failure };
 
 export class Proposer {
@@ -142,12 +134,13 @@ export class Proposer {
   }
 
   #propose(line: Line, tenure: Tenure, found: Register, mayBorrow = true, ahead?: Ahead): void {
-    const { environment, terms, phases, archives, stats } = this.#options;
+    const { environment, terms, phases, search, archives, stats } = this.#options;
     const { key } = line;
     if (terms.of(key.partition) !== tenure)
       return this.#fail(line, ownSetback(environment.self, { kind: "outranked" }));
     const round = this.#roundOn(key, tenure, found);
-    const isShort = mayBorrow && found.dropped !== undefined && line.waiting.some((job) => round.isUnsettled(job));
+    line.waiting = search.divert(key, tenure, round, line.waiting, (job) => this.submit(key, job));
+    const isShort = mayBorrow && found.dropped !== undefined && line.waiting.some((job) => round.needsArchive(job));
     if (isShort && archives.borrow(key, round.base, () => this.#propose(line, tenure, found, false))) return;
     const first = line.waiting.find(({ isGivenUp }) => !isGivenUp);
     // While the work was done, its job may have been given up, or the value may have expired or lost its bucket.
@@ -199,7 +192,7 @@ export class Proposer {
   }
 
   #roundOn(key: KeyId, tenure: Tenure, found: Register): Round {
-    const { environment, membership, buckets, deleted, archives, time } = this.#options;
+    const { environment, membership, buckets, deleted, search, releases, archives, time } = this.#options;
     const { clock, settings, primitives, injectedBugs } = environment;
     const floor = buckets.floorOf(key.id);
     // An owner that has not heard of the deletion of the bucket may still have the key.
@@ -210,6 +203,7 @@ export class Proposer {
     const isAgeInDoubt = membership.ageDoubtMs > 0;
     // A transaction's record is its receipt.
     const isKept = isAgeInDoubt && hasExpired(base.content, earliestMs) && isRecordId(primitives, key.id);
+    const hasJournals = releases.areAllCurrent || base.spans.length > 0;
     return new Round(base, {
       wallMs,
       monotonicMs: clock.monotonicMs(),
@@ -218,8 +212,11 @@ export class Proposer {
       isAgeInDoubt,
       nextBallot: injectedBugs.has("n-counts-per-key") ? countingFrom(tenure, found.ballot) : tenure.nextBallot,
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
+      isBaseChosen: tenure.hasProposed(base),
+      searched: (round, attempt) => search.atHand(key, tenure, round, attempt),
+      hasJournals,
       archive: archives.of(key, base),
-      receiptsMax: settings.receiptsMax,
+      receiptsMax: hasJournals ? settings.receiptsMax : RECEIPTS_WITHOUT_JOURNALS,
       recorder: outboxes.recorderOf(key.id),
       floorOf: outboxes.floorOf,
       primitives,
@@ -257,7 +254,9 @@ function applyWaiting(
     weights += weight;
     const answer = round.apply(job, isFirst ? computed : undefined);
     job.isProposed = answer.kind === "done";
-    answers.push(answer.kind === "refused" && answer.failure === OUTBOX_FULL ? NO_ROOM : answer);
+    // As after a higher term, the errand pauses and then asks the same owner again.
+    const mustWait = answer.kind === "refused" && isForLackOfRoom(answer.failure);
+    answers.push(mustWait ? { failure: answer.failure, isOutranked: true } : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;
     if (answer.kind === "done") bytes += answer.result.length;
   }

@@ -14,33 +14,35 @@ import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { CallRecord } from "../api/request.js";
 import type { Placements } from "../membership/placements.js";
 import { Acceptor, type AcceptorOptions } from "./acceptor.js";
+import { Answers } from "./answers.js";
 import type { Intents, Outboxes, RegisterAccess } from "./api.js";
-import { Archives } from "./archives.js";
+import { BallotSearch, type BallotSearchOptions } from "./ballot-search.js";
 import { Errand, type ErrandParts } from "./errand.js";
 import { Forwarding, type ForwardingOptions } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
-import { LongResults } from "./long-results.js";
 import { Owners, type OwnersOptions } from "./owners.js";
 import { Pace } from "./pace.js";
 import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
+import { Archives } from "./release-0.2/archives.js";
 import { Stalls } from "./stalls.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
 type Own =
   | "acceptor"
+  | "answers"
   | "archives"
-  | "longResults"
   | "outboxes"
   | "owners"
   | "pace"
   | "phases"
   | "proposers"
+  | "search"
   | "stats"
   | "terms";
 export type RegistersOptions = Omit<
-  AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions,
+  AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions & BallotSearchOptions,
   Own
 > & {
   readonly placements: Placements;
@@ -66,7 +68,7 @@ export class Registers implements RegisterAccess {
   /** Set when the node is composed. */
   intents!: Intents;
   outboxes!: Outboxes;
-  readonly longResults: LongResults;
+  readonly answers: Answers;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
   readonly #archives: Archives;
@@ -81,8 +83,8 @@ export class Registers implements RegisterAccess {
     const stalls = new Stalls(clock, settings.gossipIntervalMs);
     const pace = new Pace(clock, stalls);
     const archives = new Archives(options);
-    this.longResults = new LongResults(options);
-    const acceptor = new Acceptor({ ...options, proposers, archives, longResults: this.longResults });
+    this.answers = new Answers(options);
+    const acceptor = new Acceptor({ ...options, proposers, archives, answers: this.answers });
     const owners = new Owners({ ...options, acceptor, proposers, pace });
     const terms = new Terms({ ...options, proposers, owners, pace, stats });
     const outboxes = (): Outboxes => this.outboxes;
@@ -91,6 +93,7 @@ export class Registers implements RegisterAccess {
       terms,
       outboxes,
       phases: new Phases({ ...options, terms, owners }),
+      search: new BallotSearch({ ...options, owners }),
       archives,
       stats,
     });
@@ -117,9 +120,9 @@ export class Registers implements RegisterAccess {
     for (const each of clientFunctions) this.define(each);
   }
 
-  /** The memory of receipts and results that are kept for retries. */
+  /** The memory of receipts that are kept for retries, beside the journal. */
   get retryBytes(): number {
-    return this.#archives.memoryBytes + this.longResults.memoryBytes;
+    return this.#archives.memoryBytes;
   }
 
   define<Argument>(registerFunction: RegisterFunction<Argument>): void {
@@ -199,7 +202,9 @@ export class Registers implements RegisterAccess {
       case "archive":
         return answer(this.#archives.lend(message));
       case "result":
-        return answer(this.longResults.lend(message));
+        return this.answers.find(this.#options.placements.keyOf(message.id), message.ballot, (result) =>
+          answer({ kind: "result-said", result }),
+        );
       default:
         return unreachable(message);
     }

@@ -1,11 +1,15 @@
 /** An owner's side of the search for an earlier attempt: it looks into the key's state, and into its journal. */
-import { equalBytes } from "../../base/bytes.js";
+import { equalBytes, u64At } from "../../base/bytes.js";
 import { inSeries } from "../../base/repeat.js";
+import { findReceipt, isJournalForm, journalFormOf } from "../../consensus/receipts.js";
+import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
+import { ID_BYTES } from "../../receipts/entries.js";
 import { aged } from "../../receipts/excerpts.js";
 import type { Journal } from "../../receipts/journal.js";
 import { encodePast, isPast } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { FindReceipts, ReceiptKind, ReceiptsReply } from "../../wire/receipt-messages.js";
+import type { Suffrage } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import { recordOf } from "../replica/held.js";
@@ -17,12 +21,13 @@ export interface ReceiptServiceOptions {
   readonly placements: Pick<Placements, "keyOf" | "isOwner">;
   readonly replica: Pick<Replica, "readRaw">;
   readonly states: States;
+  readonly suffrage: Suffrage;
   readonly journal: Journal;
 }
 
 /** Whether a receipt from another member can be decoded. */
 export function isReceipt(kind: ReceiptKind, bytes: Uint8Array): boolean {
-  return kind !== "dot" || isPast(bytes);
+  return kind === "dot" ? isPast(bytes) : kind === "answer" || isJournalForm(bytes);
 }
 
 export class ReceiptService {
@@ -34,13 +39,14 @@ export class ReceiptService {
 
   /** The state comes first, because a receipt may move from it to the journal meanwhile. */
   find(question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
-    const { environment, placements, replica, journal } = this.#options;
+    const { environment, placements, replica, suffrage, journal } = this.#options;
     const key = placements.keyOf(question.id);
     const volume = journal[question.of];
     replica.readRaw(key, (held) => {
       const body = environment.injectedBugs.has("state-not-searched") ? undefined : recordOf(held)?.body;
       const receipts = body === undefined ? [] : this.#inState(question, body);
       const isWhole = held.kind !== "unknown" && placements.isOwner(key.partition);
+      const abstains = question.of === "ballot" && !(isWhole && suffrage.mayPromise(key.partition));
       const search = (id: Uint8Array, next: () => void): void =>
         volume.find(key, id, (found) => {
           receipts.push(...found);
@@ -49,12 +55,24 @@ export class ReceiptService {
       inSeries(question.ids, search, () => {
         const now = { atMs: environment.clock.wallMs(), madeByMs: environment.clock.monotonicMs() };
         const horizon = isWhole ? volume.horizon : now;
-        answer({ kind: "receipts-reply", receipts, horizon: horizon && aged(journal, horizon) });
+        answer({
+          kind: "receipts-reply",
+          receipts,
+          horizon: horizon && aged(journal, horizon),
+          ...(abstains && { abstains }),
+        });
       });
     });
   }
 
   #inState({ of, ids }: FindReceipts, body: Uint8Array): Uint8Array[] {
+    if (of === "ballot" && isRegisterBody(body)) {
+      const { receipts, refusals } = decodeRegister(this.#options.environment.primitives.text, body);
+      return ids
+        .flatMap((id) => (id.length === ID_BYTES.ballot ? u64At(id, 0) : []))
+        .flatMap((id) => findReceipt(receipts, id) ?? findReceipt(refusals, id, true) ?? [])
+        .map(journalFormOf);
+    }
     if (of !== "dot") return [];
     return operationsOf(this.#options.states.decode(body))
       .filter(({ operation }) => ids.some((id) => equalBytes(id, operation.id)))

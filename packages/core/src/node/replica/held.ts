@@ -24,6 +24,8 @@ export interface Change extends Omit<LocalRecord, "digest"> {
   readonly state?: KeyState | undefined;
   /** The states that went into it. Their receipts must not get lost. The stored one need not be named. */
   readonly merged?: readonly { readonly body: Uint8Array; readonly state: KeyState }[] | undefined;
+  /** For the same reason: a register's state that has arrived, and is no higher than the stored one. */
+  readonly outranked?: Uint8Array | undefined;
   readonly meta?: readonly MetaWrite[];
 }
 

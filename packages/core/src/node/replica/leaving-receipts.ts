@@ -2,7 +2,9 @@
 import { equalBytes, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { noText } from "../../base/no-text.js";
-import { isRegisterBody } from "../../consensus/register.js";
+import { receiptsLeaving } from "../../consensus/past.js";
+import { NO_RECEIPTS } from "../../consensus/receipts.js";
+import { decodeRegister, hasSpans, isRegisterBody } from "../../consensus/register.js";
 import type { Entry } from "../../receipts/entries.js";
 import type { Journal } from "../../receipts/journal.js";
 import type { Addition, Volume } from "../../receipts/volume.js";
@@ -41,9 +43,20 @@ export class LeavingReceipts {
     return this.#add(this.journal.dot, key, entries);
   }
 
+  ofRegister(key: KeyId, before: Uint8Array | undefined, after: Uint8Array): readonly Addition[] {
+    if (before === undefined || before === after) return NO_ADDITIONS;
+    const entries = this.#between(before, after).map((receipt) => ({ keyHash: key.hash, receipt }));
+    return this.#add(this.journal.ballot, key, entries);
+  }
+
   /** For any change. It includes the receipts of arriving states that have lost the merge. */
-  of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [] }: Change): readonly Addition[] {
-    if (isRegisterBody(body) || this.injectedBugs.has("repair-skips-journal")) return NO_ADDITIONS;
+  of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [], outranked }: Change): readonly Addition[] {
+    if (this.injectedBugs.has("repair-skips-journal")) return NO_ADDITIONS;
+    if (isRegisterBody(body)) {
+      if (outranked === undefined || this.injectedBugs.has("loser-skips-journal"))
+        return this.ofRegister(key, before, body);
+      return this.#addNew(this.journal.ballot, key, this.#between(outranked, body));
+    }
     const { states } = this;
     const sources = merged.filter((each) => each.body === before || !this.injectedBugs.has("loser-skips-journal"));
     if (before !== undefined && before !== body && !sources.some((each) => each.body === before))
@@ -52,6 +65,14 @@ export class LeavingReceipts {
     if (replaced.length === 0) return NO_ADDITIONS;
     const receipts = operationsLeaving(replaced, state ?? states.decode(body)).map((past) => encodePast([past]));
     return this.#addNew(this.journal.dot, key, receipts);
+  }
+
+  #between(lower: Uint8Array, higher: Uint8Array): readonly Uint8Array[] {
+    if (!hasSpans(higher)) return [];
+    const { text } = this.states.primitives;
+    const old = decodeRegister(text, lower);
+    const named = this.injectedBugs.has("refusals-not-kept") ? { ...old, refusals: NO_RECEIPTS } : old;
+    return receiptsLeaving(named, decodeRegister(text, higher));
   }
 
   /** An old state may arrive many times. */

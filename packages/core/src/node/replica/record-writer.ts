@@ -141,6 +141,7 @@ export class RecordWriter {
     const old = bodyBefore && { body: bodyBefore, unlisted: unlistedIn(before as Uint8Array) };
     const unlisted = old?.unlisted === true && isSameDelete(old.body, body);
     const entries = this.#options.entries.changes(key, old, { body, unlisted }, isAlike);
+    const receipts = this.#leaving.ofRegister(key, bodyBefore, body);
     stats.changed(key, summaryBefore, summary);
     trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
     this.#apply(
@@ -149,7 +150,7 @@ export class RecordWriter {
       markOf(summary),
       entries,
       NO_RECORDS,
-      NO_ADDITIONS,
+      receipts,
       NO_META,
       this.#options.onChange(key, bodyBefore, body, digest, done),
     );

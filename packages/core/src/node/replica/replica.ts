@@ -202,8 +202,8 @@ export class Replica {
         const facts = isOfRegister ? this.#options.raiseWith(key.partition, ballotIn(merged.body)) : meta(merged.body);
         kept = { body: merged.body, changed: recordOf(held)?.body !== merged.body };
         if (facts !== undefined) {
-          const { body, state, incomplete, lifetime, reaped, voted } = merged;
-          return { body, state, merged: merged.merged, incomplete, lifetime, reaped, voted, meta: facts };
+          const { body, state, outranked, incomplete, lifetime, reaped, voted } = merged;
+          return { body, state, merged: merged.merged, outranked, incomplete, lifetime, reaped, voted, meta: facts };
         }
         end("refused");
         return undefined;
@@ -295,7 +295,8 @@ export class Replica {
 function copied(held: Held, arrived: Uint8Array, complete: boolean): Change {
   const record = recordOf(held);
   const incomplete = held.kind === "unknown" && held.damaged && !complete;
-  if (record !== undefined && laterOf(record.body, arrived) === record.body) return { ...record, incomplete };
+  if (record !== undefined && laterOf(record.body, arrived) === record.body)
+    return { ...record, incomplete, outranked: arrived };
   return { body: arrived, incomplete, lifetime: undefined };
 }
 

@@ -6,7 +6,7 @@ import { limits } from "../../base/limits.js";
 import { quorumProblem } from "../../base/quorum-arg.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Condition, Versions } from "../../consensus/conditions.js";
-import { PATCH, TOUCH, WRITE, type Patching } from "../../consensus/functions.js";
+import { expiryInResult, PATCH, TOUCH, WRITE, type Patching } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import type { Operation, Seen } from "../../consensus/operation.js";
 import type { OperationName } from "../../consensus/receipts.js";
@@ -70,7 +70,8 @@ export class RegisterRequests {
     errand.calls = callsOf(request);
     const end: Reply<Done> = (outcome) => {
       if (!outcome.ok) reply(outcome);
-      else if (command.patch === undefined) reply(ok(this.#done(request, command, expiry.value, outcome.value)));
+      else if (command.patch === undefined)
+        reply(ok(this.#done(request, command, expiryInResult(outcome.value.result) ?? expiry.value, outcome.value)));
       else {
         this.#patchedValue(request, outcome.value, (value) =>
           reply(
@@ -98,7 +99,7 @@ export class RegisterRequests {
   /** Empty if it is forgotten. The value of a later write would give two callers the same number of a counter. */
   #patchedValue({ key }: Request, done: Done, then: (value: Uint8Array) => void): void {
     const known = done.result.length > 0 ? done.result : ownValueOf(done)?.bytes;
-    if (known === undefined) this.node.registers.longResults.recall(key, done.ballot, then);
+    if (known === undefined) this.node.registers.answers.recall(key, done.ballot, then);
     else then(known);
   }
 

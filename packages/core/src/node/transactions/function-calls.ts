@@ -110,7 +110,7 @@ export class FunctionCalls implements Functions {
       errand.calls = callsOf(request);
       runPastIntents(registers, errand, (outcome) => {
         if (!outcome.ok || outcome.value.result.length > 0) return answer(outcome);
-        registers.longResults.recall(key, outcome.value.ballot, (result) => answer(ok({ ...outcome.value, result })));
+        registers.answers.recall(key, outcome.value.ballot, (result) => answer(ok({ ...outcome.value, result })));
       });
     });
   }

@@ -1,8 +1,10 @@
 /** A test cluster with the consistent bucket `c`, and requests on its keys. */
 import type { Outcome } from "../../../src/base/failure.js";
+import { idOf } from "../../../src/base/key-id.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { KVORUM_PATCH_TYPE } from "../../../src/merging/patch.js";
 import type { OperationTag, PutCommand, PutDone } from "../../../src/wire/messages.js";
+import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
 export const INCREMENT = '{"increment":{"/n":1}}';
@@ -22,7 +24,7 @@ export class RegisterCluster {
   }
 
   id(key: string): Uint8Array {
-    return this.cluster.node("n1").keyOf("c", key, "consistent").id;
+    return idOf(testPrimitives, "c", key, "consistent");
   }
 
   owners(key: string): [string, string, string] {

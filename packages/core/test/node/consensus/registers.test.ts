@@ -367,42 +367,7 @@ describe("retries", () => {
     ]);
   });
 
-  it("I353: are settled on a hot key by what the owners remember, also at a proposer that has restarted", () => {
-    const r = new RegisterCluster(3, { receiptsMax: 4 });
-    const { cluster } = r;
-    const [first] = r.owners("k");
-    const versions = Array.from({ length: 200 }, (_, n) =>
-      versionOf(r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(n) })),
-    );
-    cluster.kill(first);
-    cluster.restart(first);
-    cluster.timeline.run(1_000);
-    expect(versionOf(r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(0, "unknown") }))).toBe(versions[0]);
-    expect(codeOf(r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(200, "unknown") }))).toBe("ok");
-    expect(r.read(first, "k")?.value).toBe('{"n":201}');
-  });
-
-  it("I353: are still settled after all owners have restarted, one after the other", () => {
-    const r = new RegisterCluster(3, { receiptsMax: 4 });
-    const { cluster } = r;
-    const [first, second, third] = r.owners("k");
-    let n = 0;
-    const write = (): Outcome<PutDone> => r.put(first, "k", INCREMENT, { ...AS_PATCH, operation: tag(n++, "unknown") });
-    const version = versionOf(write());
-    for (const name of [second, third, first]) {
-      for (let i = 0; i < 10; i++) {
-        valueOf(write());
-        cluster.timeline.run(100);
-      }
-      cluster.kill(name);
-      cluster.restart(name);
-      cluster.timeline.run(1_000);
-    }
-    n = 0;
-    expect(versionOf(write())).toBe(version);
-  });
-
-  it.each([0, 1])("I353: are settled by owner %i if the one with the highest state has restarted", (proposer) => {
+  it.each([0, 1])("I597: are settled by owner %i if the one with the highest state has restarted", (proposer) => {
     const r = new RegisterCluster(3, { receiptsMax: 4, hints: false, antiEntropy: false });
     const { cluster } = r;
     const owners = r.owners("k");
@@ -428,7 +393,7 @@ describe("retries", () => {
   });
 
   it("I348: are told that their outcome is unknown if every owner has forgotten, and do not run again", () => {
-    const r = new RegisterCluster(3, { receiptsMax: 4, archivedReceiptBytesMax: 0 });
+    const r = new RegisterCluster(3, { receiptsMax: 4, journalBytesMax: 0 });
     for (let n = 0; n < 10; n++) r.put("n1", "k", INCREMENT, { ...AS_PATCH, operation: tag(n) });
     const retried = r.put("n2", "k", INCREMENT, { ...AS_PATCH, operation: tag(0, 500) });
     expect(retried).toMatchObject({ failure: { code: "outcome-unknown", effect: "unknown" } });

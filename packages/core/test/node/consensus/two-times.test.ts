@@ -58,7 +58,7 @@ class TwoTimes extends RegisterCluster {
 describe("after a majority's time was a year behind", () => {
   it.each([
     ["is not dropped as old", 1],
-    ["is archived when a busy key drops it for room", 2 * RECEIPTS_MAX],
+    ["goes to the journal when a busy key drops it for room", 2 * RECEIPTS_MAX],
   ])("I348: a receipt %s", (_, writes) => {
     const r = new TwoTimes();
     const version = r.whileBehind((behind) => r.create(behind));

@@ -29,11 +29,15 @@ export const backgroundMessages = {
   }),
   "function-reply": fc.record({ kind: kind("function-reply"), result: bytes(), isRepeat: fc.boolean() }),
   "find-receipts": fc.record({ kind: kind("find-receipts"), id: bytes(), of, ids: list(bytes()) }),
-  "receipts-reply": fc.record({
-    kind: kind("receipts-reply"),
-    receipts: list(bytes()),
-    horizon: fc.option(fc.record(aged), { nil: undefined }),
-  }),
+  "receipts-reply": fc.record(
+    {
+      kind: kind("receipts-reply"),
+      receipts: list(bytes()),
+      horizon: fc.option(fc.record(aged), { nil: undefined }),
+      abstains: fc.constant(true as const),
+    },
+    { requiredKeys: ["kind", "receipts", "horizon"] },
+  ),
   "pull-excerpt": fc.record({ kind: kind("pull-excerpt"), partition: u16, after: natural }),
   "excerpt-reply": fc.record({ kind: kind("excerpt-reply"), ...excerpt }),
   "store-excerpt": fc.record({ kind: kind("store-excerpt"), partition: u16, ...excerpt }),

@@ -1,17 +1,20 @@
-/** This node's archives of dropped receipts, for all busy registers (consensus/archive.ts). Owners lend them to each other. */
-import { MalformedError } from "../../base/bytes.js";
-import type { KeyId } from "../../base/key-id.js";
-import { limits } from "../../base/limits.js";
-import { Archive } from "../../consensus/archive.js";
-import { checkReceipts, countOf, NO_RECEIPTS, receiptsUpTo, type Place } from "../../consensus/receipts.js";
-import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
-import { bodyIn } from "../../replication/record.js";
-import type { ArchiveSaid, AskArchive } from "../../wire/register-messages.js";
-import type { Environment } from "../environment.js";
-import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
-import type { Replica } from "../replica/replica.js";
-import type { Gathered, Peers } from "../rpc/peers.js";
+/**
+ * Members of 0.2 have no journal, and cannot read a state with spans. Until the last one is upgraded, a state keeps 256
+ * receipts, and the owners remember earlier ones in archives, which they lend to each other.
+ */
+import { MalformedError } from "../../../base/bytes.js";
+import type { KeyId } from "../../../base/key-id.js";
+import { limits } from "../../../base/limits.js";
+import { checkReceipts, countOf, NO_RECEIPTS, type Place } from "../../../consensus/receipts.js";
+import { decodeRegister, NO_REGISTER, type Register } from "../../../consensus/register.js";
+import { bodyIn } from "../../../replication/record.js";
+import type { ArchiveSaid, AskArchive } from "../../../wire/register-messages.js";
+import type { Environment } from "../../environment.js";
+import type { Membership } from "../../membership/membership.js";
+import type { Placements } from "../../membership/placements.js";
+import type { Replica } from "../../replica/replica.js";
+import type { Gathered, Peers } from "../../rpc/peers.js";
+import { Archive, receiptsUpTo } from "./archive.js";
 
 export interface ArchivesOptions {
   readonly environment: Environment;
@@ -21,6 +24,9 @@ export interface ArchivesOptions {
   readonly replica: Pick<Replica, "glance">;
 }
 
+export const RECEIPTS_WITHOUT_JOURNALS = 256;
+/** What the journal's volumes leave of its memory. */
+const MEMORY_SHARE = 0.06;
 /** What an archive takes in memory beside its receipts. */
 const ARCHIVE_BYTES = 512;
 /** The key's operations may wait for a loan, so it is not waited for long, nor asked for often. */
@@ -60,9 +66,11 @@ export class Archives {
     return archive?.leadsTo(register) === true ? archive : undefined;
   }
 
-  /** This node replaces the key's state `before` by `after`, or builds on `after` as its proposer. */
-  follow(key: KeyId, before: Register, after: Register): void {
+  /** This node replaces the key's state `replaced` by `after`, or builds on `after` as its proposer. */
+  follow(key: KeyId, replaced: Register, after: Register): void {
     if (after.dropped === undefined) return;
+    // Receipts have gone to the journals between the last archived one and those of a state with spans.
+    const before = replaced.spans.length === 0 ? replaced : NO_REGISTER;
     const known = this.#take(key);
     if (this.#hasEnded(after.dropped, after.receipts)) return;
     const nowMs = this.#options.environment.clock.monotonicMs();
@@ -130,7 +138,7 @@ export class Archives {
     const { environment, membership } = this.#options;
     if ((atSeconds + 1) * 1000 > environment.clock.wallMs() - limits.receiptLifeMs) return false;
     // A state with room has dropped it for its age, which no proposer does while it doubts that.
-    return membership.ageDoubtMs === 0 || (kept !== undefined && countOf(kept) < environment.settings.receiptsMax);
+    return membership.ageDoubtMs === 0 || (kept !== undefined && countOf(kept) < RECEIPTS_WITHOUT_JOURNALS);
   }
 
   #loansOf(archive: Archive): Loans {
@@ -147,7 +155,7 @@ export class Archives {
   }
 
   #keep({ hash }: KeyId, archive: Archive): void {
-    const bytesMax = this.#options.environment.settings.archivedReceiptBytesMax;
+    const bytesMax = this.#options.environment.settings.journalMemoryBytes * MEMORY_SHARE;
     archive.shrink(bytesMax);
     this.#bytes += ARCHIVE_BYTES + archive.bytes;
     for (const [oldest, each] of this.#bytes > bytesMax ? this.#archives : []) {

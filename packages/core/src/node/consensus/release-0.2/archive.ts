@@ -1,21 +1,22 @@
 /**
- * The receipts that a busy register has dropped, as one owner remembers them. The state of a key with thousands of
- * writes a second has the receipts of some milliseconds only, and a retry comes later than that.
+ * The receipts that a busy register has dropped while the cluster had members of 0.2, as one owner remembers them.
  *
  * An owner also sees states that are never chosen. But a ballot names one operation, and with it all that came before.
  * So an archive that ends with the receipt which a state has dropped last is the past of that state, chosen or not.
  */
-import { Writer } from "../base/bytes.js";
-import { noText } from "../base/no-text.js";
-import { compareBallots } from "./ballot.js";
-import { findReceipt, idsIn, NO_RECEIPTS, partsOf, receiptsUpTo, type Place, type Receipt } from "./receipts.js";
-import type { Register } from "./register.js";
-
-/** The newest receipt that is known no more. */
-export interface Horizon extends Place {
-  /** On this node's monotonic clock: a moment at which it had been made. */
-  readonly madeByMs: number;
-}
+import { u64At, Writer } from "../../../base/bytes.js";
+import { noText } from "../../../base/no-text.js";
+import { compareBallots, type Ballot } from "../../../consensus/ballot.js";
+import {
+  after as behind,
+  findReceipt,
+  NO_RECEIPTS,
+  placeAt,
+  type Place,
+  type Receipt,
+} from "../../../consensus/receipts.js";
+import type { Register } from "../../../consensus/register.js";
+import type { Horizon } from "../../../consensus/retries.js";
 
 interface Page {
   receipts: Uint8Array;
@@ -43,7 +44,10 @@ export class Archive {
 
   /** All receipts, the oldest first, and those of the state if they follow. */
   receiptsWith(state: Register): Uint8Array {
-    return joined([...this.#pages.map(({ receipts }) => receipts), this.leadsTo(state) ? state.receipts : NO_RECEIPTS]);
+    return joined([
+      ...this.#pages.map(({ receipts }) => receipts),
+      this.leadsTo(state) && state.spans.length === 0 ? state.receipts : NO_RECEIPTS,
+    ]);
   }
 
   get #last(): Place | undefined {
@@ -115,4 +119,31 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
   );
   for (const part of parts) writer.raw(part);
   return writer.view();
+}
+
+function idsIn(receipts: Uint8Array): bigint[] {
+  const ids: bigint[] = [];
+  for (let at = 0; at < receipts.length; at = behind(receipts, at)) ids.push(u64At(receipts, at + 1));
+  return ids;
+}
+
+/** Cuts the receipts into parts of about `bytes`, each with its last receipt. */
+function* partsOf(
+  receipts: Uint8Array,
+  bytes: number,
+): Generator<{ readonly receipts: Uint8Array; readonly last: Place }> {
+  for (let from = 0, at = 0; at < receipts.length; at = behind(receipts, at)) {
+    const end = behind(receipts, at);
+    if (end - from < bytes && end < receipts.length) continue;
+    yield { receipts: receipts.subarray(from, end), last: placeAt(receipts, at) };
+    from = end;
+  }
+}
+
+/** The receipts up to the one with this ballot; undefined if that is not among them. */
+export function receiptsUpTo(receipts: Uint8Array, ballot: Ballot): Uint8Array | undefined {
+  for (let at = 0; at < receipts.length; at = behind(receipts, at)) {
+    if (compareBallots(placeAt(receipts, at).ballot, ballot) === 0) return receipts.subarray(0, behind(receipts, at));
+  }
+  return undefined;
 }

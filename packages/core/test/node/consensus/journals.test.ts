@@ -1,0 +1,121 @@
+/** Retries of writes whose receipts have left their register's state. */
+import { afterEach, describe, expect, it, vi } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import { Releases } from "../../../src/node/membership/releases.js";
+import { ReceiptService } from "../../../src/node/receipts/receipt-service.js";
+import { Volume } from "../../../src/receipts/volume.js";
+import type { OperationTag, PutDone } from "../../../src/wire/messages.js";
+import { AS_PATCH, codeOf, INCREMENT, RegisterCluster, tag, valueOf } from "./register-cluster.js";
+
+/** A counter whose value is too long for a receipt. */
+class Counter extends RegisterCluster {
+  readonly first: Outcome<PutDone>;
+  #sent = 0;
+
+  constructor(settings = {}) {
+    super(3, settings);
+    valueOf(this.put("n1", "k", JSON.stringify({ text: "x".repeat(100) })));
+    this.first = this.increment("n1", tag(this.#sent++));
+    this.busy(300);
+  }
+
+  increment(name: string, operation: OperationTag): Outcome<PutDone> {
+    return this.put(name, "k", INCREMENT, { ...AS_PATCH, operation });
+  }
+
+  busy(writes: number): void {
+    let left = writes;
+    for (let n = 0; n < writes; n++)
+      this.begin("n1", "k", INCREMENT, { ...AS_PATCH, operation: tag(this.#sent++) }, () => left--);
+    this.cluster.timeline.until(() => left === 0, 2_000, "the increments");
+  }
+
+  restart(...names: string[]): void {
+    for (const name of names) this.cluster.kill(name);
+    for (const name of names) this.cluster.restart(name);
+    this.cluster.timeline.run(2_000);
+  }
+
+  /** Neither attempt says how old it is, as over HTTP. */
+  expectOnce(name = "n1"): void {
+    expect(this.increment(name, tag(0, "unknown"))).toEqual(this.first);
+    expect(codeOf(this.increment(name, tag(this.#sent++, "unknown")))).toBe("ok");
+    expect(this.read(name, "k")?.value).toContain(`"n":${this.#sent}`);
+  }
+}
+
+afterEach(() => vi.restoreAllMocks());
+
+describe("I597, I598: a retry gets its first answer, and a new write runs", () => {
+  it("after a rolling restart, after all owners were killed, and while one is down", () => {
+    const r = new Counter();
+    for (const name of r.owners("k")) r.restart(name);
+    r.expectOnce();
+    r.restart(...r.owners("k"));
+    r.expectOnce();
+    const [first, second] = r.owners("k");
+    r.cluster.kill(first);
+    r.expectOnce(second);
+    expect(codeOf(r.increment(second, { ...tag(0, 500), check: 1n }))).toBe("idempotency-mismatch");
+  });
+
+  it("after all owners were replaced by new members", () => {
+    const r = new Counter();
+    for (const name of ["n4", "n5", "n6"]) r.cluster.start(name);
+    r.cluster.settle();
+    for (const name of ["n1", "n2", "n3"]) r.cluster.leave(name, "n4");
+    r.cluster.settle();
+    r.expectOnce("n4");
+  });
+
+  it("if the journal's pages are not in memory", () => {
+    const r = new Counter({ journalMemoryBytes: 100_000 });
+    r.expectOnce();
+    expect(r.increment("n2", tag(200)).ok).toBe(true);
+    r.expectOnce();
+  });
+
+  it("I353: beside members of 0.2, which get no state with spans, and after their upgrade", () => {
+    const areAllCurrent = vi.spyOn(Releases.prototype, "areAllCurrent", "get").mockReturnValue(false);
+    const added = vi.spyOn(Volume.prototype, "add");
+    const hasJournals = (): boolean => added.mock.contexts.some((volume) => (volume as Volume).kind === "ballot");
+    const r = new Counter();
+    for (const name of r.owners("k")) {
+      r.restart(name);
+      for (let n = 0; n < 3; n++) {
+        r.expectOnce();
+        r.cluster.timeline.run(300);
+      }
+    }
+    expect(hasJournals()).toBe(false);
+    areAllCurrent.mockRestore();
+    r.busy(300);
+    expect(hasJournals()).toBe(true);
+    r.restart(r.owners("k")[0]);
+    expect(r.increment("n1", tag(200, "unknown")).ok).toBe(true);
+    r.expectOnce();
+  });
+});
+
+describe("a proposer", () => {
+  it("asks the other owners only about earlier terms, and for a first attempt only during a minute", () => {
+    const searches = vi.spyOn(ReceiptService.prototype, "find");
+    const r = new Counter({ gossipIntervalMs: 1_000 });
+    r.expectOnce();
+    expect(searches).toHaveBeenCalledTimes(0);
+    r.restart(r.owners("k")[0]);
+    r.busy(1);
+    expect(searches).toHaveBeenCalledTimes(3);
+    r.cluster.timeline.run(63_000);
+    r.busy(50);
+    expect(searches).toHaveBeenCalledTimes(3);
+  });
+
+  it("I598: tells a retry with a TTL the expiry that its first attempt has set", () => {
+    const r = new RegisterCluster();
+    const first = valueOf(r.put("n1", "k", "a", { ttlSeconds: 60, operation: tag(1) }));
+    valueOf(r.put("n1", "k", "b"));
+    r.cluster.timeline.run(3_000);
+    expect(valueOf(r.put("n2", "k", "a", { ttlSeconds: 60, operation: tag(1, 3_000) }))).toEqual(first);
+  });
+});
