@@ -1,5 +1,5 @@
 /** Flushed data is lost: a whole disk, or records in which a bit flips. The atlas allows a loss only if no acknowledged write can be lost with it. */
-import type { KeyId } from "@kvorum/core";
+import type { KeyId, RecordKey } from "@kvorum/core";
 import {
   MOMENTS,
   POWER_CUT_MOMENTS,
@@ -14,6 +14,8 @@ import {
 export type LossFault =
   /** A part of a disk goes bad: this percentage of its records is damaged. */
   | { readonly kind: "rot"; readonly target: Target; readonly percent: number }
+  /** The same for the records of its journal. */
+  | { readonly kind: "rot-journal"; readonly target: Target; readonly percent: number }
   /** A bit flips in a fact that the node stores about itself. The node notices it at its next start, so its power is cut too. */
   | { readonly kind: "damage-fact"; readonly target: Target; readonly pick: number; readonly downMs: number }
   /** A bit flips in one record: that of the moment's key, or one chosen by `pick` (0 to 1). */
@@ -44,6 +46,8 @@ export const loss: Family<LossFault> = {
         return damage(fault, stage, subject);
       case "rot":
         return rot(fault, stage, subject);
+      case "rot-journal":
+        return rotJournal(fault, stage, subject);
       case "damage-fact":
         return damageFact(fault, stage, subject);
     }
@@ -78,10 +82,32 @@ function rot(fault: LossFault & { readonly kind: "rot" }, stage: Stage, subject:
   if (name === undefined) return false;
   const { world } = stage;
   const rng = world.rng(`rot/${name}/${world.nowMs}`);
-  const records = [...world.member(name).disk.proven.records()].filter(() => rng.chance(fault.percent / 100));
+  const records = recordsOf(stage, name, "keys").filter(() => rng.chance(fault.percent / 100));
   const damaged = records.filter((record) => damageKey(stage, name, world.keyOfId(record.key)));
   if (damaged.length > 0) world.chronicle.bit("rot");
   return damaged.length > 0;
+}
+
+function rotJournal(fault: LossFault & { readonly kind: "rot-journal" }, stage: Stage, subject: Subject): boolean {
+  const { world, atlas } = stage;
+  const name = targetOf(fault, stage, subject);
+  if (name === undefined || !atlas.mayWipe(name)) return false;
+  const rng = world.rng(`rot-journal/${name}`);
+  const damaged = recordsOf(stage, name, "journal").filter(
+    (record) => rng.chance(fault.percent / 100) && world.member(name).damage(record),
+  );
+  if (damaged.length === 0) return false;
+  for (const { partition, hash, key } of damaged) atlas.damaged(name, { partition, hash, id: key });
+  world.chronicle.fault("damage", name, "its journal");
+  world.chronicle.bit("rot-journal");
+  return true;
+}
+
+function recordsOf({ world }: Stage, name: string, part: "keys" | "journal"): RecordKey[] {
+  const journal = world.shape.partitions + 1;
+  return [...world.member(name).disk.proven.records()].filter(
+    ({ partition }) => (partition === journal) === (part === "journal"),
+  );
 }
 
 function damage(fault: LossFault & { readonly kind: "damage" }, stage: Stage, subject: Subject): boolean {
@@ -99,8 +125,8 @@ function damageKey({ world, atlas }: Stage, name: string, key: KeyId): boolean {
   return true;
 }
 
-function anyKey({ world }: Stage, name: string, pick: number): KeyId | undefined {
-  const records = [...world.member(name).disk.proven.records()];
+function anyKey(stage: Stage, name: string, pick: number): KeyId | undefined {
+  const records = recordsOf(stage, name, "keys");
   const record = records[Math.floor(pick * records.length)];
-  return record && world.keyOfId(record.key);
+  return record && stage.world.keyOfId(record.key);
 }

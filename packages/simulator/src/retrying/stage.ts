@@ -48,6 +48,9 @@ export function someOld<T>(rng: Rng, writes: readonly T[], each = 4): T[] {
 }
 
 /** Only damage, a lost disk or a small budget may cost receipts. A restart or a ring change may not. */
-export function mayHaveLostReceipts({ faults }: SimulatedWorld): boolean {
-  return ["wipe", "damage", "damage-fact", "torn"].some((fault) => faults.has(fault));
+export function mayHaveLostReceipts({ faults, shape }: SimulatedWorld): boolean {
+  return (
+    shape.journalBytesMax !== undefined ||
+    ["wipe", "damage", "damage-fact", "rot-journal", "torn"].some((fault) => faults.has(fault))
+  );
 }

@@ -83,13 +83,16 @@ function drawChurn(rng: Rng, config: RunConfig): Drawn[] {
   ]);
 }
 
-/** Where clients retry late, all members restart in the second half, and in some runs one joins. */
-function drawRestarts(rng: Rng, { retrying, activeMs }: RunConfig): Drawn[] {
+/** Where clients retry late, all members restart in the second half. In some runs one joins, or a journal is damaged. */
+function drawRestarts(rng: Rng, { retrying, activeMs, families }: RunConfig): Drawn[] {
   if (retrying === undefined) return [];
   const late = (): When => ({ at: "time", ms: Math.round((0.5 + 0.3 * rng.float()) * activeMs) });
   const fault: Fault = { kind: "restart-all", isRolling: rng.chance(0.5), pauseMs: 30 + rng.below(200) };
-  const restart: Drawn = { family: "crash", when: late(), fault };
-  return rng.chance(0.2) ? [restart, { family: "ring", when: late(), fault: { kind: "join" } }] : [restart];
+  const drawn: Drawn[] = [{ family: "crash", when: late(), fault }];
+  if (rng.chance(0.2)) drawn.push({ family: "ring", when: late(), fault: { kind: "join" } });
+  const rot: Fault = { kind: "rot-journal", target: "subject", percent: rng.pick([10, 100]) };
+  if (families.includes("loss")) drawn.push({ family: "loss", when: { at: "time", ms: activeMs / 2 }, fault: rot });
+  return drawn;
 }
 
 function drawCommon(rng: Rng, config: RunConfig, longerMs: number): Draw {

@@ -5,6 +5,7 @@ import { type Retried, retriedKinds, type RunConfig } from "./config.js";
 
 /** Of the runs that have room for them. */
 const SHARE_OF_RUNS = 0.75;
+const TINY_JOURNAL_SHARE = 0.3;
 const DRAWN: readonly Retried[] = [...retriedKinds, "keys", "keys", "consistent-table"];
 /** A sole owner's torn record stays unreadable, and these clients demand every answer in the end. */
 const OWNERS_MIN = 3;
@@ -25,6 +26,19 @@ export function withRetrying(rng: Rng, { contention: _, ...drawn }: RunConfig, r
     // With all families beside the restarts, there would seldom be a quorum.
     families: drawn.families.filter((family) => family === "ring" || rng.fork(family).chance(0.7)),
     ...(takesOneCopy(retrying) && { healers: allHealers }),
+    ...(!hasTables(retrying) && drawTinyJournal(rng.fork("journal"))),
+  };
+}
+
+/** The checkers of the ordinary clients trust the journal, so those name no writes then. */
+function drawTinyJournal(rng: Rng): Partial<RunConfig> {
+  if (!rng.chance(TINY_JOURNAL_SHARE)) return {};
+  return {
+    journalBytesMax: rng.pick([1_500, 6_000, 24_000]),
+    sloppyShare: 0,
+    ownShare: 0,
+    batchShare: 0,
+    ordered: false,
   };
 }
 

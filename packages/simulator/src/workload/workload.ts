@@ -100,6 +100,7 @@ export type WorkloadShape = Pick<
   | "ownShare"
   | "batchShare"
   | "shortLivedShare"
+  | "journalBytesMax"
   | "lull"
   | "contention"
 >;
@@ -131,7 +132,7 @@ function aroundLull(client: ClientPlan, notBeforeMs: number): ClientPlan {
 
 function drawStep(rng: Rng, name: string, shape: WorkloadShape, isLww: boolean, thinkMs: number): Step {
   const kind = rng.chance(GET_SHARE) ? "get" : rng.chance(0.1) ? "delete" : "put";
-  const isRetried = kind !== "get" && rng.chance(0.4);
+  const isRetried = kind !== "get" && rng.chance(0.4) && shape.journalBytesMax === undefined;
   const own = kind === "get" ? shape.r : shape.w;
   const quorum = rng.chance(0.06) ? rng.pick<QuorumArg>(["one", "all", "quorum"]) : own;
   return {

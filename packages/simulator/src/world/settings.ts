@@ -17,6 +17,7 @@ export function settingsOf(shape: WorldShape, zone: string, seeds: readonly stri
     ...{ zone, seeds, gossipIntervalMs, siblingsMax, requestsInFlightMax, handoffIntervalMs, hintRedirectAfterMs },
     antiEntropyIntervalMs: ANTI_ENTROPY_INTERVAL_MS,
     reapIntervalMs: shape.reapIntervalMs ?? REAP_INTERVAL_MS,
+    journalBytesMax: shape.journalBytesMax ?? defaultSettings.journalBytesMax,
     messageLifeMs: MESSAGE_LIFE_MS,
     ...shape.healers,
   };

@@ -19,6 +19,8 @@ export interface WorldShape {
   readonly hintRedirectAfterMs?: number;
   /** Default: much shorter than the product's own. */
   readonly reapIntervalMs?: number;
+  /** Default: the product's own, which no run fills. */
+  readonly journalBytesMax?: number;
   readonly siblingsMax: number;
   /** How many client requests a member works on at once. */
   readonly requestsInFlightMax: number;
