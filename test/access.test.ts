@@ -313,7 +313,7 @@ describe("with TLS", () => {
   });
 
   it.each(["consistent", "available"] as const)(
-    "I348: counts an increment once for each token, at all entrances (%s)",
+    "I610: applies a write once for each token, at all entrances (%s)",
     async (kind) => {
       const bucket = `visits-${kind}`;
       const [first, second] = [await create(`${kind}-1`, ALL, bucket), await create(`${kind}-2`, ALL, bucket)];
@@ -330,6 +330,21 @@ describe("with TLS", () => {
       const again = await run(["patch", bucket, "k", JSON.stringify(patch), "--idempotency-key", "same"], first);
       expect(JSON.parse(again.stdout)).toEqual({ n: 1 });
       expect(await byClient(second)).toEqual({ n: 2 });
+
+      await using program = await connectWith({ token: first });
+      const values =
+        kind === "available"
+          ? program.bucket(bucket, { codec: json() })
+          : program.consistentBucket(bucket, { codec: json() });
+      await values.put("v", { n: 1 }, { idempotencyKey: "put" });
+      await values.delete("v", { idempotencyKey: "delete" });
+      await values.put("v", { n: 2 });
+      expect((await run(["put", bucket, "v", '{"n":1}', "--idempotency-key", "put"], first)).code).toBe(0);
+      const headers = { authorization: `Bearer ${first}`, "idempotency-key": "delete" };
+      expect((await cluster().node(1).http.send("DELETE", kv(bucket, "v"), headers)).status).toBe(204);
+      expect(await values.get("v")).toMatchObject(
+        kind === "available" ? { siblings: [{ value: { n: 2 } }] } : { value: { n: 2 } },
+      );
     },
   );
 

@@ -91,5 +91,4 @@ export { operationsOf } from "./versions/retries.js";
 export { parseTouch } from "./versions/touch.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
-export { callersKey, callersPut, callersTransaction } from "./node/access/own-keys.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";

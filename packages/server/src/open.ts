@@ -45,7 +45,7 @@ export async function open({
   warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log"]);
   const config = openConfigOf(options);
   const node = await keptAlive(runPatiently(config, log));
-  const api = guardedApi(node.api, { access: node.access, primitives: node.primitives, token: token?.trim() });
+  const api = guardedApi(node.api, { ...node, token: token?.trim() });
   return new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
 }
 

@@ -14,6 +14,7 @@ import {
   type MessageOf,
   type PutCommand,
 } from "../wire/messages.js";
+import { unpackAlias } from "../wire/release-0.2/alias-messages.js";
 import { ClientGate } from "./access/client-gate.js";
 import type { Admission } from "./admin/admission.js";
 import type { BucketAdmin } from "./admin/bucket-admin.js";
@@ -104,7 +105,7 @@ export class Dispatcher {
   constructor(options: DispatcherOptions) {
     this.#options = options;
     const { primitives, identity } = options.environment;
-    this.#clientGate = new ClientGate(options.environment);
+    this.#clientGate = new ClientGate(options.environment, options.api.names);
     this.#messageCheck = new MessageCheck({
       primitives,
       partitions: identity.partitions,
@@ -217,6 +218,8 @@ export class Dispatcher {
       case "get":
       case "put":
         return this.#command(message, link, deadlineMs, answer);
+      case "aliased-put":
+        return this.#command(unpackAlias(message), link, deadlineMs, answer);
       case "run-function":
         return this.#runFunction(message, link, deadlineMs, answer);
       case "transact":

@@ -16,6 +16,7 @@ import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "
 import type { Transact, Transacted } from "../wire/transaction-messages.js";
 import { writeKindOf } from "../wire/put-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
+import { WriteNames } from "./access/write-names.js";
 import type { DoorReports } from "./admin/door-reports.js";
 import { nodeStats } from "./admin/node-stats.js";
 import type { TableAdmin } from "./admin/table-admin.js";
@@ -57,6 +58,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
   readonly doorReports: DoorReports;
   readonly valueHistory: MembersHistory;
+  readonly names: WriteNames;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;
   readonly tableBuckets: TableAdmin;
@@ -84,6 +86,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.self = parts.environment.self;
     this.streams = parts.streams;
     this.releases = parts.releases;
+    this.names = new WriteNames(parts.environment.primitives, parts.releases);
     this.cuts = parts.cuts;
     this.backupPauses = parts.backupPauses;
     this.#parts = parts;

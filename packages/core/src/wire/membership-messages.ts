@@ -24,6 +24,8 @@ export interface Join {
   readonly instance: number;
   readonly zone: string;
   readonly weight: number;
+  /** The latest that the joiner speaks. Its greeting tells none above 2. */
+  readonly protocol: number;
 }
 
 /** Accepts a new member. Contains what never changes (cluster id, secret, Q, N, the key by which members know each other) and all current facts, as encoded gossip. */
@@ -68,6 +70,7 @@ export const membershipMessages = {
   }),
   join: request<Join>({
     number: 15,
+    protocol: 3,
     size: "small",
     senders: ["joiner"],
     carries: "no-state",
@@ -76,13 +79,15 @@ export const membershipMessages = {
       writer.u48(message.instance);
       writer.string(message.zone);
       writer.uvarint(message.weight);
+      writer.u8(message.protocol);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "join",
       name: reader.string(),
       instance: reader.u48(),
       zone: reader.string(),
       weight: reader.uvarint(),
+      protocol: protocol < 3 ? protocol : reader.u8(),
     }),
   }),
   welcome: unserved<Welcome>({

@@ -18,6 +18,7 @@ import { reapMessages } from "./reap-messages.js";
 import { functionMessages } from "./function-messages.js";
 import { receiptMessages } from "./receipt-messages.js";
 import { registerMessages } from "./register-messages.js";
+import { aliasMessages } from "./release-0.2/alias-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
@@ -44,6 +45,7 @@ export type { Pull, Pulled } from "./transfer-messages.js";
 
 const topics = {
   ...adminMessages,
+  ...aliasMessages,
   ...clientMessages,
   ...cutMessages,
   ...exchangeMessages,

@@ -44,24 +44,6 @@ export function operationTagOf(
   return { id, check: checkOf(primitives, write), maybeRetry: attempt !== 1 };
 }
 
-/** Whether the write takes a {@link callersTag}. Release 0.1 knows all others, and a retry may reach one of its members. */
-export function takesCallersTag({ id, patch }: PutCommand): boolean {
-  return patch !== undefined || isRegister(id);
-}
-
-/**
- * The tag of a write as one of the token `caller`, which is empty if the cluster asks for none. The node
- * derives it from the sender's tag, because a client sends only a hash of its idempotency key.
- */
-export function callersTag(primitives: Primitives, caller: string, tag: OperationTag): OperationTag {
-  if (caller === "") return tag;
-  const writer = scratchFor(primitives.text);
-  writer.string(caller);
-  writer.raw(tag.id);
-  const id = primitives.keyedHash(NO_KEY, writer.view()).slice(0, 16);
-  return { id, check: tag.check, maybeRetry: tag.maybeRetry, ageMs: tag.ageMs };
-}
-
 /** A hash of everything that distinguishes two writes. */
 function checkOf(primitives: Primitives, write: Write): bigint {
   const { id, value, contentType, ttlSeconds, expiresAtMs, context } = write;

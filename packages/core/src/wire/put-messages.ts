@@ -26,6 +26,8 @@ export interface OperationTag {
   readonly maybeRetry: boolean;
   /** Of a retry: how many milliseconds ago the first attempt began. Without it, consistent buckets assume ten minutes. */
   readonly ageMs?: number | undefined;
+  /** The write's name on the other side of the upgrade from 0.2. Only a node sets it. */
+  readonly alias?: Pick<OperationTag, "id" | "check"> | undefined;
 }
 
 /** As `changes` of a write: the version gets no change record, not even from the coordinator. */

@@ -123,7 +123,10 @@ it("a client needs the rights to read and to write for a patch, whose answer sho
   const passes = (rights: readonly string[], asked: Asked): boolean => {
     const caller = { name: "c", isValid: true, buckets: undefined, may: (right: string) => rights.includes(right) };
     const access = { ...openAccess, isRequired: true, identify: () => caller };
-    const gate = new ClientGate({ access, primitives: testPrimitives, log: () => {} } as never);
+    const gate = new ClientGate(
+      { access, primitives: testPrimitives, log: () => {} } as never,
+      { put: (_, put) => put } as never,
+    );
     return "kind" in gate.pass(new TestCluster(1).putCommand(KEY, "{}", asked), { hello: { name: "c" } } as Link);
   };
   const asPatch = { patch: { r: undefined } };

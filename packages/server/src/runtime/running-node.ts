@@ -1,6 +1,6 @@
 /** What `runNode` takes, and the node that it returns. */
 import type { EmbeddedApi } from "@kvorum/client/internal";
-import type { Access, Primitives } from "@kvorum/core";
+import type { Access, NodeApi, Primitives } from "@kvorum/core";
 import type { Address } from "../config/address.js";
 import type { NodeConfig } from "../config/node-config.js";
 
@@ -35,6 +35,7 @@ export interface RunningNode {
 /** A node for the program that it runs in, which calls it through `api`. */
 export interface NodeInProcess extends RunningNode {
   readonly api: EmbeddedApi;
+  readonly names: NodeApi["names"];
   /** Its budget of memory. */
   readonly memoryBytes: number;
   readonly access: Access;

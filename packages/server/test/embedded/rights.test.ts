@@ -23,7 +23,7 @@ test.each(Object.entries(calls))("I156: an embedded program's %s needs its right
   onTestFinished(close);
   const withRights = (rights: string[]) => {
     const access = { identify: () => ({ name: "app", isValid: true, may: (right) => rights.includes(right) }) };
-    const api = guardedApi(node, { access, primitives, token: "token" });
+    const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
     return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
   };
   for (const missing of needed) {
@@ -38,7 +38,7 @@ test("I348: an embedded program's idempotency keys belong to its token", async (
   onTestFinished(close);
   const of = (name: string) => {
     const access = { identify: () => ({ name, isValid: true, may: () => true }) };
-    const api = guardedApi(node, { access, primitives, token: "token" });
+    const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
     return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
   };
   await of("a").setBucketConfig("b", { consistency: "consistent" }, {});

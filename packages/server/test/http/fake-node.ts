@@ -167,8 +167,15 @@ export class FakeNode implements NodeApi {
     return keyIdOf(testPrimitives, 256, bucket, key);
   }
 
-  operationOf(idempotencyKey: string, _write: unknown, attempt?: number): OperationTag {
-    this.operations.push({ idempotencyKey, attempt });
+  readonly names = {
+    transaction: (_token: string, command: unknown) => command,
+    keyedPut: (token: string, put: PutCommand, idempotencyKey: string, attempt?: number): PutCommand => {
+      this.operations.push({ idempotencyKey: token + idempotencyKey, attempt });
+      return { ...put, operation: this.operationOf(idempotencyKey, put, attempt) };
+    },
+  };
+
+  operationOf(_idempotencyKey: string, _write: unknown, attempt?: number): OperationTag {
     return { id: new Uint8Array(16).fill(7), check: 7n, maybeRetry: attempt !== 1 };
   }
 

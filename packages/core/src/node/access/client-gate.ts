@@ -18,23 +18,23 @@ import type { Link } from "../../ports/network.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import { rightsToWatch } from "../../wire/watch-messages.js";
+import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
 import { credentialOf } from "./access.js";
-import { callersPut, callersTransaction } from "./own-keys.js";
 
 export class ClientGate {
   readonly #access: AccessControl;
   readonly #buckets: BucketNames;
   readonly #log: Log;
-  readonly #primitives: Environment["primitives"];
+  readonly #names: Names;
   /** By the greeting of their connection. */
   readonly #callers = new WeakMap<Hello, Caller>();
 
-  constructor({ access, primitives, log }: Pick<Environment, "access" | "primitives" | "log">) {
+  constructor({ access, primitives, log }: Pick<Environment, "access" | "primitives" | "log">, names: Names) {
     this.#access = access;
     this.#buckets = new BucketNames(primitives);
     this.#log = log;
-    this.#primitives = primitives;
+    this.#names = names;
   }
 
   /**
@@ -64,8 +64,9 @@ export class ClientGate {
     if (refusal !== undefined) return this.#refuse(refusal, message, from, refusalText(refusal, needed));
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
-    if (message.kind === "transact") return callersTransaction(caller?.name ?? "", message);
-    if (message.kind === "put") return callersPut(this.#primitives, caller?.name ?? "", message);
+    if (message.kind === "transact") return this.#names.transaction(caller?.name ?? "", message);
+    if (message.kind === "put") return this.#names.put(caller?.name ?? "", message);
+    if (message.kind === "client-puts") return this.#names.puts(caller?.name ?? "", message);
     return message;
   }
 

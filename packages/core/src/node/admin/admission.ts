@@ -17,13 +17,13 @@ import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
 import type { StateFormat } from "../membership/state-format.js";
 import type { Peers } from "../rpc/peers.js";
 
 type Answer = (message: Message) => void;
 
 const NOT_KEPT = "this member could not write the join to its disk; ask another";
-const EARLIER_RELEASE = `all members run kvorum ${RELEASE} or later, and store values in a format that 0.1.0 cannot read; upgrade this node, and start it again`;
 /** How long a member whose name a joiner wants may take to show that it still runs. */
 const ALIVE_MS = 1_000;
 const WEIGHT_MAX = 1_000_000;
@@ -31,6 +31,7 @@ const WEIGHT_MAX = 1_000_000;
 export interface AdmissionOptions {
   readonly environment: Environment;
   readonly membership: Membership;
+  readonly releases: Releases;
   readonly peers: Peers;
   readonly table: AssignmentTable;
   readonly boot: Boot;
@@ -51,8 +52,10 @@ export class Admission {
   }
 
   admit(join: Join, { hello: { credential: token }, protocol }: Link, answer: Answer): void {
-    const { stateFormat, buckets } = this.#options;
-    if (protocol === 1 && (stateFormat.isKnownToAll || buckets.kinds.size > 0)) return refuse(answer, EARLIER_RELEASE);
+    const { stateFormat, releases, buckets } = this.#options;
+    if (protocol === 1 && (stateFormat.isKnownToAll || buckets.kinds.size > 0))
+      return refuse(answer, tooEarly("0.1.0"));
+    if (join.protocol < 3 && releases.areAllCurrent) return refuse(answer, tooEarly("0.2.0"));
     const joiner = `${join.name}/${join.instance}/${token}`;
     const waiting = this.#waiting.get(joiner);
     if (waiting !== undefined) {
@@ -145,6 +148,10 @@ export class Admission {
     const event = "members hold few replicas each; the next cluster wants more partitions";
     environment.log("warn", event, { ...warning });
   }
+}
+
+function tooEarly(release: string): string {
+  return `all members run a later release, and store values in a format that ${release} cannot read; upgrade this node to kvorum ${RELEASE}, and start it again`;
 }
 
 function placingProblem(join: Join): string | undefined {

@@ -14,6 +14,7 @@ import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
 import type { CutApi } from "./cuts.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
+import type { Names } from "./names.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { WatchApi } from "./watch.js";
 import type {
@@ -104,6 +105,7 @@ export interface NodeApi {
    * attempts are possible.
    */
   operationOf(idempotencyKey: string, write: Omit<PutCommand, "operation" | "kind">, attempt?: number): OperationTag;
+  readonly names: Names;
 
   /**
    * Creates the object that accompanies a read or write through the node. Each caller makes one and passes it to {@link

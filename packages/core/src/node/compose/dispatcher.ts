@@ -22,6 +22,10 @@ export function composeDispatcher(
     ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api },
     cuts: parts.cuts,
     refusal: () => served.intake.refusal(),
-    admission: new Admission({ environment, stateFormat, buckets, membership, peers, table: assignments, boot }),
+    admission: new Admission({
+      ...{ environment, stateFormat, buckets, membership, peers, boot },
+      releases: parts.releases,
+      table: assignments,
+    }),
   });
 }

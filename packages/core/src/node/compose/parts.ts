@@ -225,7 +225,7 @@ export class NodeParts {
     const { memberTable } = membership;
     this.catchUp = new CatchUp(clock, facts, membership);
     this.stateFormat = new StateFormat(facts, memberTable);
-    this.releases = new Releases(facts, memberTable);
+    this.releases = new Releases(facts, memberTable, environment.clock);
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
@@ -353,7 +353,7 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
-    this.cuts = new Cuts({ environment, peers, membership });
+    this.cuts = new Cuts({ environment, peers, membership, releases });
     this.backupPauses = new BackupPauses(clock);
     this.streams = this.registers.outboxes = new Streams({
       environment,

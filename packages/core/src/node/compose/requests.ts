@@ -68,9 +68,10 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
   const fastPath = { self, clock, calls: parts.calls, deadlines, replica, ownersAtRest, sharedService };
   const isFast = hasFastPath(environment);
   const fastWrites = isFast
-    ? new FastWrites({ self, actors, membership, buckets, replica, states, journal: parts.journal })
+    ? new FastWrites({ self, actors, membership, buckets, replica, states, dotSearch: parts.receipts.dotSearch })
     : undefined;
-  const forwarding = { self, identity, clock, rng, deadlines, peers, membership, placements, fence: parts.fence };
+  const { fence, releases } = parts;
+  const forwarding = { self, identity, clock, rng, deadlines, peers, membership, placements, fence, releases };
   const writing = {
     self,
     identity,

@@ -5,7 +5,6 @@
  */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
-import type { Journal } from "../../receipts/journal.js";
 import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
@@ -15,6 +14,7 @@ import type { PutCommand } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { DotSearch } from "../receipts/dot-search.js";
 import type { Actors } from "../replica/actors.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
@@ -25,7 +25,7 @@ export interface FastWritesOptions {
   readonly membership: Pick<Membership, "stamp">;
   readonly buckets: Pick<Buckets, "floorOf">;
   readonly replica: Replica;
-  readonly journal: Journal;
+  readonly dotSearch: Pick<DotSearch, "mayHave">;
   readonly states: States;
 }
 
@@ -66,8 +66,9 @@ export class FastWrites {
     const before = this.#held;
     const { operation } = command;
     // Even a first attempt may arrive twice.
-    if (operation !== undefined && (before.names(operation.id) || this.#options.journal.dot.mayHave(key, operation.id)))
+    if (operation !== undefined && (before.names(operation.id) || this.#options.dotSearch.mayHave(key, operation)))
       return undefined;
+    if (operation?.alias !== undefined && before.names(operation.alias.id)) return undefined;
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);

@@ -91,9 +91,7 @@ export class KeyLister {
 
   /** A list keeps the order in which it has begun. Its next page may be asked of any member, also of one that is down now (I562). */
   #goesByHash({ cursor }: KeyQuery): boolean {
-    const { membership } = this.parts;
-    if (cursor !== undefined) return !cursor.startsWith(CURSOR_MARK);
-    return membership.memberTable.members().some(({ name }) => membership.lacksProtocol3(name));
+    return cursor === undefined ? !this.parts.releases.areAllCurrent : !cursor.startsWith(CURSOR_MARK);
   }
 
   #stateOf(item: PageItem): Uint8Array {

@@ -275,12 +275,6 @@ export class Membership {
     return fact && facts.decodeVersion(this.#options.environment.primitives, fact);
   }
 
-  /** Whether the member is known to run a release without the messages of protocol 3. */
-  lacksProtocol3(name: string): boolean {
-    if (this.#options.facts.isEarlier(this.memberTable.member(name)?.instance)) return true;
-    return this.versionOf(name)?.startsWith("0.2.") === true;
-  }
-
   /** Whether other machines can use the member without tokens or TLS, as it has said itself. */
   isExposed(name: string): boolean {
     const member = this.memberTable.member(name);

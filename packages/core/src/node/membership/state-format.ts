@@ -11,6 +11,7 @@ export class StateFormat {
     readonly memberTable: Pick<MemberTable, "members">,
     readonly ownKey: string = adminKey,
     readonly allKey: string = upgradedKey,
+    readonly allValue: () => Uint8Array = () => YES,
   ) {
     this.#isKnownToAll = facts.entries(allKey).length > 0;
     facts.watch(allKey, () => (this.#isKnownToAll = true));
@@ -32,6 +33,6 @@ export class StateFormat {
       return;
     this.#isKnownToAll = true;
     // If this disk refuses the fact, another member publishes it.
-    facts.publish(this.allKey, YES, () => {});
+    facts.publish(this.allKey, this.allValue(), () => {});
   }
 }

@@ -10,7 +10,7 @@ import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering
 import { within } from "../../ordering/span.js";
 import type { AskNames, AskRange, Message, PartSaid } from "../../wire/messages.js";
 import type { Fence } from "../membership/fence.js";
-import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
@@ -20,7 +20,7 @@ import type { RangeService } from "./range-service.js";
 export interface PageCallsParts extends PageReadParts {
   readonly calls: Pick<Calls, "atTurnsEnd">;
   readonly peers: Peers;
-  readonly membership: Pick<Membership, "seemsAlive" | "lacksProtocol3">;
+  readonly releases: Releases;
   readonly fence: Fence;
   readonly service: RangeService;
 }
@@ -171,7 +171,7 @@ export class PageCalls {
   }
 
   #send(member: string, asked: readonly { readonly question: Question; readonly withStates: boolean }[]): void {
-    const { environment, membership, peers, service } = this.parts;
+    const { environment, releases, peers, service } = this.parts;
     const { ask, send } = this.asking;
     const { from, to, reverse, limit, prefix, bytesMax } = ask;
     const parts = asked.map(({ question: { partition, epoch }, withStates }) => ({ partition, epoch, withStates }));
@@ -195,7 +195,7 @@ export class PageCalls {
     if (this.#isOver) return;
     if (send !== undefined) send(member, message, hear);
     else if (member === environment.self) service.handle(message, member, hear);
-    else if (ask.kind === "names" && membership.lacksProtocol3(member)) hear({ kind: "unsent" });
+    else if (ask.kind === "names" && !releases.isCurrent(member)) hear({ kind: "unsent" });
     else this.#requestIds.push(peers.ask(member, message, this.read.leftMs, hear));
   }
 

@@ -31,12 +31,12 @@ export class RangeService {
   }
 
   handle(ask: Ask, from: string, answer: (said: RangeSaid) => void): void {
-    const { order, membership, expired } = this.parts;
+    const { order, releases, expired } = this.parts;
     const say = (parts: readonly PartSaid[]): void => answer({ kind: "range-said", parts });
     const read = (): void => expired.check((isListed) => this.#read(ask, isListed && order.base.isBuilt, say));
     if (!isInOrder(ask)) say(ask.parts.map(() => UNKNOWN));
     // Such a member asks again without a pause.
-    else if (!order.base.isBuilt && membership.lacksProtocol3(from)) order.waitBriefly(read);
+    else if (!order.base.isBuilt && !releases.isCurrent(from)) order.waitBriefly(read);
     else read();
   }
 

@@ -6,6 +6,7 @@ import { groupsOf, idAt, keyAt, partitionOfGroup, spanOfPart, isUnder } from "..
 import { mergePages, type Entry } from "../../ordering/owner-page.js";
 import type { Got } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { ONE_VALUE } from "../replica/states.js";
 import type { Coordinator } from "../requests/coordinator.js";
@@ -14,7 +15,8 @@ import { PageCalls, type Asking, type PageCallsParts } from "./page-calls.js";
 import type { PageRead, Source } from "./page-read.js";
 
 export interface WalkParts extends PageCallsParts {
-  readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt" | "lacksProtocol3">;
+  readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
+  readonly releases: Releases;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly coordinator: Pick<Coordinator, "gotOf">;
 }

@@ -12,7 +12,7 @@ import type { KeyState } from "../../versions/key-state.js";
 import { isSameCheck, type Operation } from "../../versions/operation.js";
 import { decodePast, isPast, type PastOperation } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
-import type { Message } from "../../wire/messages.js";
+import type { Message, OperationTag } from "../../wire/messages.js";
 import type { FindReceipts } from "../../wire/receipt-messages.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
@@ -33,6 +33,8 @@ export interface DotSearchOptions {
   readonly journal: Journal;
   readonly receiptService: ReceiptService;
 }
+
+type Named = Pick<OperationTag, "id" | "check" | "alias">;
 
 export interface Searched {
   readonly receipts: readonly PastOperation[];
@@ -55,8 +57,20 @@ export class DotSearch {
     this.#options = options;
   }
 
-  mayHave(key: KeyId, { id }: Operation): boolean {
-    return this.#options.journal.dot.mayHave(key, id);
+  mayHave(key: KeyId, operation: Named): boolean {
+    const { dot } = this.#options.journal;
+    const alias = this.#aliasOf(operation);
+    return dot.mayHave(key, operation.id) || (alias !== undefined && dot.mayHave(key, alias.id));
+  }
+
+  /** The ids under which an earlier attempt may have left its receipt. */
+  idsOf(operation: Named): Uint8Array[] {
+    const alias = this.#aliasOf(operation);
+    return alias === undefined ? [operation.id] : [operation.id, alias.id];
+  }
+
+  #aliasOf({ alias }: Named): Operation | undefined {
+    return alias !== undefined && this.#options.releases.isUpgrading ? alias : undefined;
   }
 
   /** Even a first attempt may arrive twice, or after its own retry. */
@@ -118,14 +132,17 @@ export class DotSearch {
    * An attempt that the state does not cover is on too few disks, so the write must run again. Receipts may have left this
    * node's state since the search; those are still in memory.
    */
-  earlier(key: KeyId, { id, check }: Operation, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
+  earlier(key: KeyId, named: Named, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
     const { clock, injectedBugs } = this.#options.environment;
-    const own = this.#options.journal.dot.atHand(key, id).flatMap((receipt) => decodePast(receipt));
+    const ids = this.idsOf(named);
+    const own = ids
+      .flatMap((id) => this.#options.journal.dot.atHand(key, id))
+      .flatMap((receipt) => decodePast(receipt));
     const receipts = [...operationsOf(state), ...own, ...searched.receipts]
-      .filter(({ operation }) => equalBytes(operation.id, id))
+      .filter(({ operation }) => ids.some((id) => equalBytes(operation.id, id)))
       .sort((a, b) => compareDots(a.dot, b.dot));
     return earlierAttempt(receipts, {
-      isSame: ({ operation }) => isSameCheck(check, operation.check),
+      isSame: ({ operation }) => isSameCheck(named.check, operation.check) || operation.check === named.alias?.check,
       isCovered: ({ dot }) => state.vector.covers(dot) || injectedBugs.has("uncovered-receipt-counts"),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,

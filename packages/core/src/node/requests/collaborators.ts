@@ -116,6 +116,7 @@ export interface FunctionParts extends Pick<Environment, "self" | "settings" | "
 
 /** Passing a request on to an owner. */
 export interface ForwardingParts extends Pick<Environment, "self" | "identity" | "clock" | "rng"> {
+  readonly releases: Pick<Releases, "isCurrent">;
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;

@@ -253,7 +253,9 @@ export class Coordinator {
     const { operation } = command;
     if (operation?.maybeRetry !== true || command.hops > 0) return reply;
     const id = operation.id.join(".");
-    const end = this.#memory.use(id, operation.check, this.node.clock.monotonicMs());
+    const { check, alias } = operation;
+    const nowMs = this.node.clock.monotonicMs();
+    const end = this.#memory.use(id, check, nowMs) ?? (alias && this.#memory.use(id, alias.check, nowMs));
     if (end !== undefined) {
       return (outcome) => {
         end(outcome.ok || outcome.failure.effect === "unknown");

@@ -13,6 +13,7 @@ import { forwardedOperation, OPERATION_ID_BYTES } from "../../versions/operation
 import type { TracedAnswer } from "../../base/trace.js";
 import type { FunctionReply } from "../../wire/function-messages.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
+import { packAlias } from "../../wire/release-0.2/alias-messages.js";
 import type { Fenced } from "../../wire/ring-messages.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
@@ -34,7 +35,7 @@ const OWNER_SHARE = 0.9;
 interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly request: Request;
   /** The message for the next owner. `again`: an owner that was asked earlier may have started the request. */
-  readonly message: (again: boolean) => Message;
+  readonly message: (again: boolean, owner: string) => Message;
   readonly reply: Reply<T>;
   readonly wanted: T["kind"];
   /** The request may go to the next owner even if an earlier one may have started it. */
@@ -79,7 +80,10 @@ export class Forwarding {
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.pass({
       ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
-      message: (again) => ({ ...named(again), hops: 1 }),
+      message: (again, owner) => {
+        const put = { ...named(again), hops: 1 };
+        return this.node.releases.isCurrent(owner) ? packAlias(put) : put;
+      },
       reply,
       here: (again, answer) => here(named(again), answer),
       asFallback,
@@ -123,7 +127,7 @@ export class Forwarding {
       this.#askOnce(
         request,
         owner,
-        message(mayHaveBegun),
+        message(mayHaveBegun, owner),
         { patienceMs, leftMs: isWrite ? leftMs : patienceMs },
         (answer) => {
           if (answer.kind === wanted) return reply(ok(answer as T));

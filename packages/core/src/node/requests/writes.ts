@@ -104,8 +104,8 @@ export class Writes {
       // An empty state covers no receipt, so a new key needs no search.
       if (operation === undefined || merged === undefined || this.#earlier(order, state).kind === "done") goOn();
       else if (operation.maybeRetry)
-        this.node.dotSearch.searchOwners(request, [operation.id], received - fallbacks, goOn);
-      else this.node.dotSearch.searchHere(request.key, [operation.id], goOn);
+        this.node.dotSearch.searchOwners(request, this.node.dotSearch.idsOf(operation), received - fallbacks, goOn);
+      else this.node.dotSearch.searchHere(request.key, this.node.dotSearch.idsOf(operation), goOn);
     });
   }
 
@@ -161,7 +161,7 @@ export class Writes {
     if (fast === undefined && operation !== undefined && searched === undefined) {
       const goOn = (here: Searched): void => this.#write({ ...order, searched: here }, earlier, reply);
       if (this.node.dotSearch.mayHave(request.key, operation))
-        return this.node.dotSearch.searchHere(request.key, [operation.id], goOn);
+        return this.node.dotSearch.searchHere(request.key, this.node.dotSearch.idsOf(operation), goOn);
     }
     if (fast === undefined && earlier === undefined && this.#mayReplaceUnheld(order)) {
       const goOn = (found: readonly PastOperation[]): void => this.#write({ ...order, found }, undefined, reply);
@@ -398,7 +398,9 @@ function contextWithOwn({ command, context }: WriteOrder, { siblings }: KeyState
   if (replacesOwn !== true || operation === undefined) return context;
   let seen = context;
   for (const earlier of siblings) {
-    const isOwn = earlier.operation !== undefined && isEarlierOfClient(earlier.operation, operation);
+    const isOwn = [operation, operation.alias].some(
+      (name) => name && earlier.operation && isEarlierOfClient(earlier.operation, name),
+    );
     if (isOwn && !seen.vector.covers(earlier.dot)) seen = union(seen, { vector: earlier.clock, stamp: earlier.stamp });
   }
   return seen;

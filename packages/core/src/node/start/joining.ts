@@ -7,6 +7,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import { assignmentProblem } from "../../ring/assignment-check.js";
 import type { PartitionAssignment } from "../../ring/assignment.js";
+import { PROTOCOL_VERSION } from "../../wire/frame.js";
 import { OWN_PROCESS } from "../../wire/handshake.js";
 import type { Message, Waiting, Welcome } from "../../wire/messages.js";
 import type { NodeSettings } from "../api/settings.js";
@@ -101,7 +102,7 @@ export class Joining {
     this.#asked++;
     this.#questions.set(this.#asked, { seed, atMs: clock.monotonicMs() });
     this.#questions.delete(this.#asked - QUESTIONS_MAX);
-    const message = { kind: "join", name, instance, zone, weight } as const;
+    const message = { kind: "join", name, instance, zone, weight, protocol: PROTOCOL_VERSION } as const;
     network.send(seed, { requestId: this.#asked, deadlineMs: RETRY_MS, message });
   }
 

@@ -1,9 +1,10 @@
 /** Snapshots that members take at different moments restore whole transactions and whole streams, by a cut (I501) or a pause (I487). */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import type { CutView } from "../../../src/node/api/cuts.js";
 import type { StreamRead } from "../../../src/node/api/streams.js";
+import { Releases } from "../../../src/node/membership/releases.js";
 import { beginNewCluster } from "../../../src/node/start/restoring.js";
 import { count } from "../../counts.js";
 import { testPrimitives } from "../../primitives.js";
@@ -214,7 +215,8 @@ describe("a cut", () => {
 
   test("is not begun while a member of 0.2.0 runs", () => {
     const { cluster } = new Bank();
-    cluster.node("n1").membership.versionOf = (name) => (name === "n3" ? "0.2.0" : "0.3.0");
+    const spy = vi.spyOn(Releases.prototype, "isCurrent").mockImplementation((name) => name !== "n3");
+    onTestFinished(() => spy.mockRestore());
     expect(cutLate(cluster)).toEqual({ copies: [], view: "earlier-release" });
   });
 });

@@ -25,7 +25,14 @@ export const clusterMessages = {
       clock: fc.option(fc.record({ wallMs: natural.filter((ms) => ms > 0), clusterMs: natural }), { nil: undefined }),
     })
     .map(({ clock, ...gossip }) => (clock === undefined ? gossip : { ...gossip, clock })),
-  join: fc.record({ kind: kind("join"), name: text, instance: u48, zone: text, weight: natural }),
+  join: fc.record({
+    kind: kind("join"),
+    name: text,
+    instance: u48,
+    zone: text,
+    weight: natural,
+    protocol: fc.nat(255),
+  }),
   waiting: fc.record({ kind: kind("waiting"), instance: u48, first: u48, seeds: list(text) }),
   welcome: fc.record({
     kind: kind("welcome"),

@@ -1,7 +1,7 @@
 /** Arbitrary messages of every kind, for property tests. Leaving out a kind does not compile. */
 import fc from "fast-check";
 import type { Envelope, Message } from "../../../src/wire/messages.js";
-import { u32, u64, type ByKind } from "./fields.js";
+import { kind, u32, u64, type ByKind } from "./fields.js";
 import { clientMessages } from "./client-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { registerMessages } from "./register-messages.js";
@@ -14,6 +14,11 @@ export const messagesByKind: ByKind = {
   ...registerMessages,
   ...backgroundMessages,
   ...clusterMessages,
+  "aliased-put": fc.record({
+    kind: kind("aliased-put"),
+    alias: fc.record({ id: fc.uint8Array({ minLength: 16, maxLength: 16 }), check: u64 }),
+    put: clientMessages.put,
+  }),
 };
 
 export const anyMessage: fc.Arbitrary<Message> = fc.oneof(...Object.values<fc.Arbitrary<Message>>(messagesByKind));

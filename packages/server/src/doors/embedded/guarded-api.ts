@@ -2,8 +2,6 @@
 import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
   ALL_BUCKETS,
-  callersPut,
-  callersTransaction,
   everyone,
   fail,
   listConflictsIn,
@@ -17,19 +15,23 @@ import {
   SLASH,
   type Authorizer,
   type Needs,
+  type NodeApi,
   type Primitives,
   type Refusal,
   type Reply,
 } from "@kvorum/core";
 
+interface Guarding extends Pick<NodeApi, "names"> {
+  readonly access: Authorizer;
+  readonly primitives: Primitives;
+  readonly token: string | undefined;
+}
+
 /**
  * Limits what a program may do through its own node. Without a token it may do everything: it can read the data folder
  * anyway.
  */
-export function guardedApi(
-  api: EmbeddedApi,
-  { access, primitives, token }: { access: Authorizer; primitives: Primitives; token: string | undefined },
-): EmbeddedApi {
+export function guardedApi(api: EmbeddedApi, { access, names, primitives, token }: Guarding): EmbeddedApi {
   if (token === undefined) return api;
   /** Calls `run`, or answers with a refusal. */
   const guard = <T>(needs: Needs, bucket: string, reply: Reply<T>, run: () => void): void => {
@@ -50,12 +52,12 @@ export function guardedApi(
     },
     put: (request, command, reply) => {
       guard(rightsFor(command), bucketOf(command.id), reply, () =>
-        api.put(request, callersPut(primitives, callerName(), command), reply),
+        api.put(request, names.put(callerName(), command), reply),
       );
     },
     transact: (command, options, reply) => {
       const refused = refusalOfTransaction(access.identify({ token }), command.operations);
-      if (refused === undefined) api.transact(callersTransaction(callerName(), command), options, reply);
+      if (refused === undefined) api.transact(names.transaction(callerName(), command), options, reply);
       else reply(fail(refused.code, refused.detail));
     },
     watches: {

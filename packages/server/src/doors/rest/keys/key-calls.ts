@@ -1,6 +1,5 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { callersKey, callersTag, takesCallersTag } from "@kvorum/core";
-import type { Got, OperationTag, PutCommand, PutDone, Reply } from "@kvorum/core";
+import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
 import type { Conditions } from "./conditions.js";
@@ -65,7 +64,8 @@ export function writing(
     explain,
     operation: undefined,
   };
-  const operation = idempotencyKey === undefined ? undefined : tagOf(exchange, idempotencyKey, write, attempt);
+  const named =
+    idempotencyKey === undefined ? write : node.names.keyedPut(exchange.caller.name, write, idempotencyKey, attempt);
   const asked = node.request(id, {
     door: "http",
     timeoutMs,
@@ -73,12 +73,5 @@ export function writing(
     requestId: exchange.id,
     caller: exchange.caller.name,
   });
-  return (reply) => node.put(asked, operation === undefined ? write : { ...write, operation }, reply);
-}
-
-function tagOf(exchange: Exchange, idempotencyKey: string, write: PutCommand, attempt?: number): OperationTag {
-  const { node, primitives } = exchange.door;
-  if (!takesCallersTag(write))
-    return node.operationOf(callersKey(exchange.caller.name, idempotencyKey), write, attempt);
-  return callersTag(primitives, exchange.caller.name, node.operationOf(idempotencyKey, write, attempt));
+  return (reply) => node.put(asked, named, reply);
 }

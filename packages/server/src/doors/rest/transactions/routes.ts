@@ -1,5 +1,5 @@
 /** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
-import { callersTransaction, entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
+import { entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
 import type { Steps, Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { NO_ROOM_TO_READ, type Turn } from "../../../http/reading.js";
@@ -33,7 +33,7 @@ function transact(exchange: Exchange, target: Target): void {
   // Base64 and JSON's escapes make values longer.
   readInSteps(exchange, 2 * door.limits.clientFrameBytesMax, read, (operations) => {
     authorize(exchange, operations);
-    const command = callersTransaction(caller.name, { kind: "transact", operations, idempotencyKey, writer } as const);
+    const command = door.node.names.transaction(caller.name, { kind: "transact", operations, idempotencyKey, writer });
     const run = (leftMs: number, reply: Reply<Transacted>): void =>
       door.node.transact(command, { door: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
         if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
