@@ -22,10 +22,11 @@ export type { Content, Value } from "./consensus/register.js";
 export { firstPageAt } from "./consensus/streams/shard.js";
 export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export * from "./merging/answers.js";
+export * from "./merging/beside-conflicts.js";
+export * from "./merging/json-view.js";
 export { JsonNumber, compareDecimals } from "./merging/decimal.js";
 export { patchComputations, RECORD_CHANGES } from "./merging/patching.js";
 export * from "./merging/paths.js";
-export { hasReceipt, receiptsIn } from "./merging/record/codec.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
 export * from "./merging/versions-function.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
@@ -76,7 +77,7 @@ export { verdictLevels, type Verdict } from "./replication/verdict.js";
 export { assignmentProblem } from "./ring/assignment-check.js";
 export { decodeAssignments } from "./ring/assignment-codec.js";
 export type { CausalContext } from "./versions/context.js";
-export { asCounting, asExpiring, asRestoring, isRestoring } from "./versions/operation.js";
+export { asExpiring, asRestoring, isRestoring } from "./versions/operation.js";
 export {
   conflictReasons,
   conflictStory,
@@ -88,7 +89,6 @@ export {
   type ContentKind,
 } from "./versions/reading/conflict.js";
 export { operationsOf } from "./versions/retries.js";
-export { parseTouch } from "./versions/touch.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";

@@ -44,7 +44,7 @@ function changedAt(
   );
 }
 
-function identityOf(element: Json, by: string | undefined): Json | undefined {
+export function identityOf(element: Json, by: string | undefined): Json | undefined {
   if (by === undefined) return element;
   return isJsonObject(element) ? memberOf(element, by) : undefined;
 }

@@ -39,13 +39,9 @@ export function isRestoring(operation: Operation | undefined): boolean {
 }
 
 /**
- * The operation as that of a write whose change record has a receipt (decision 64). If it gets two dots, both versions stay: a
+ * Release 0.2 marks an increment of an item so (decision 64). If it gets two dots, both versions stay: a
  * merge counts the increment once, but only if each writer that covers one of the dots has also seen its receipt.
  */
-export function asCounting<O extends Operation>(operation: O): O {
-  return marked(operation, COUNTING);
-}
-
 export function isCounting({ check }: Operation): boolean {
   return check >> 32n === COUNTING;
 }

@@ -6,7 +6,7 @@ import { formatDot } from "../../src/versions/actor.js";
 import type { CausalContext } from "../../src/versions/context.js";
 import { EMPTY_CONTEXT, contextOfAdopted } from "../../src/versions/context.js";
 import { valued, versionsOf } from "../../src/versions/key-state.js";
-import { asCounting } from "../../src/versions/operation.js";
+import { marked } from "../../src/versions/operation.js";
 import { compareStrings } from "../../src/versions/order.js";
 import { count } from "../counts.js";
 import { Replica, canon, decoded, encoded, operationOf, stepsArbitrary } from "./support.js";
@@ -99,7 +99,7 @@ describe("two dots of one operation are one version wherever they meet", () => {
 
   it("keeps both dots of a write that counts by its receipt, until a writer has seen each", () => {
     const [a, b] = cluster();
-    const operation = asCounting(retry);
+    const operation = marked(retry, 0x636e7472n);
     const shown = a.put({ operation, value: "v" });
     b.put({ operation, value: "v" });
     a.receive(b.state);

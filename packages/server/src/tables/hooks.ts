@@ -1,13 +1,14 @@
 /** What the core must be told of tables when a node is composed. */
-import type { RegisterFunction, StartOptions } from "@kvorum/core";
+import type { KeyFunction, StartOptions } from "@kvorum/core";
 import { indexDefinitionsOf } from "../dynamodb/items/index-keys.js";
+import { MERGE_ITEM, STORE_MERGE } from "../dynamodb/items/merge-function.js";
 import { WRITE_ITEM } from "../dynamodb/items/write-function.js";
 import { recorderOf } from "../dynamodb/streams/records.js";
 import type { Catalogue } from "./catalogue.js";
 import { CHANGE_TABLE } from "./entry.js";
 
 /** What every member must be able to run, whether it opens the door or not. */
-const tableFunctions: readonly RegisterFunction<unknown>[] = [WRITE_ITEM, CHANGE_TABLE];
+const tableFunctions: readonly KeyFunction[] = [WRITE_ITEM, MERGE_ITEM, STORE_MERGE, CHANGE_TABLE];
 
 export function tableHooks(
   catalogue: Pick<Catalogue, "ofBucket" | "find">,

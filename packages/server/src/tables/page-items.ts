@@ -1,6 +1,6 @@
 /** The items of a table in a page of its bucket. */
 import { versionsOf, type PageItem, type Primitives } from "@kvorum/core";
-import { MERGE_ITEM } from "../dynamodb/items/computations.js";
+import { SHOW_ITEM } from "../dynamodb/items/computations.js";
 import { stateIn } from "../dynamodb/items/merging.js";
 import { computed } from "../pacing.js";
 
@@ -14,7 +14,7 @@ export async function storedIn(
   for (const item of items) {
     const { value } = item;
     const bytes =
-      value ?? (await computed(primitives, MERGE_ITEM, { versions: versionsOf(stateIn(primitives, item.got)) })).bytes;
+      value ?? (await computed(primitives, SHOW_ITEM, { versions: versionsOf(stateIn(primitives, item.got)) })).bytes;
     if (bytes !== undefined && (bytes === value || isShownAt(bytes, item))) stored.push(bytes);
   }
   return stored;

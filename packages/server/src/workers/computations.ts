@@ -1,20 +1,26 @@
 /** All that a worker process can compute. */
 import { patchComputations, type Computation } from "@kvorum/core";
 import { MERGE_READ } from "../doors/rest/keys/merge-document.js";
-import { MERGE_ITEM, PLAN_WRITE, RECORD_TOUCH } from "../dynamodb/items/computations.js";
+import { SHOW_ITEM } from "../dynamodb/items/computations.js";
+import { MERGE_ITEM, STORE_MERGE } from "../dynamodb/items/merge-function.js";
 import { APPLY_WRITE } from "../dynamodb/items/write-function.js";
 import { inboxComputations } from "../inbox/computations.js";
 import { rememberingRepeats } from "./repeats.js";
 
 /** A key takes no other write while one of these runs for it. */
-export const writeComputations: readonly Computation<unknown, unknown>[] = [...patchComputations, APPLY_WRITE];
+export const writeComputations: readonly Computation<unknown, unknown>[] = [
+  ...patchComputations,
+  APPLY_WRITE,
+  MERGE_ITEM,
+  STORE_MERGE,
+];
 
 export const computations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,
   rememberingRepeats(APPLY_WRITE),
   ...inboxComputations,
   MERGE_READ,
+  SHOW_ITEM,
   MERGE_ITEM,
-  PLAN_WRITE,
-  RECORD_TOUCH,
+  STORE_MERGE,
 ];

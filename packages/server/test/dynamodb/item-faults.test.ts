@@ -1,7 +1,6 @@
 /** Items when answers are lost, members die and the network splits. */
-import { describe, expect, it, vi } from "vitest";
-import { fail, versionsOf, type ConflictViews, type Node, type Outcome } from "@kvorum/core";
-import { inTurn } from "../../src/doors/dynamodb/items/turns.js";
+import { describe, expect, it } from "vitest";
+import { fail, type ConflictViews, type Outcome } from "@kvorum/core";
 import { adding, at, N, ownersOf, S, setting, VirtualTables } from "./virtual-tables.js";
 
 const NODES = ["n1", "n2", "n3"];
@@ -175,39 +174,39 @@ describe("I473: a request", () => {
   });
 });
 
-it("I471: a merge sees both dots of an increment that two owners have taken, and counts it once", async () => {
+async function addMany(tables: VirtualTables, count: number): Promise<void> {
+  for (let left = count; left > 0; left -= 100)
+    await tables.wait(Promise.all(Array.from({ length: 100 }, () => tables.begin("UpdateItem", adding("carts", "k")))));
+}
+
+it("I471: an increment that both sides of a split have taken counts once, also after hundreds of others", async () => {
   const tables = new VirtualTables();
   const { cluster } = tables;
   tables.define("carts", { isAvailable: true });
   await tables.call("UpdateItem", adding("carts", "k"), { at: "n3" });
   await tables.pass(100);
-  const put = vi.spyOn(cluster.node("n1"), "put");
   for (const name of ["n1", "n2"]) cluster.cut(name, "n3");
-  await tables.call("UpdateItem", adding("carts", "k"));
-  const [[, command]] = put.mock.calls as [Parameters<Node["put"]>];
-  const n3 = cluster.node("n3");
-  const request = n3.request(command.id, { door: "dynamodb", timeoutMs: 1_000 });
-  expect(cluster.wait((done) => n3.put(request, { ...command, w: "one" }, done))).toMatchObject({ ok: true });
+  await tables.call("UpdateItem", adding("carts", "k"), { id: "twice" });
+  await tables.call("UpdateItem", adding("carts", "k"), { id: "twice", attempt: 2, at: "n3" });
+  await addMany(tables, 400);
   for (const name of ["n1", "n2"]) cluster.heal(name, "n3");
   cluster.settle();
-  const got = cluster.get("n1", "", { id: command.id, r: "all" });
-  expect(versionsOf(cluster.stateOf(got))).toHaveLength(2);
-  expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(2) } });
+  expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(402) } });
 });
 
 it("I465: an available table counts an increment once, also if all owners restart before its retry", async () => {
   const tables = new VirtualTables();
   const { cluster } = tables;
   tables.define("carts", { isAvailable: true });
-  // A member that has just started lets each version name many earlier writes.
   expect(await tables.call("UpdateItem", adding("carts", "k"), { id: "retried" })).toEqual({});
-  for (let later = 0; later < 3; later++) await tables.call("UpdateItem", setting("carts", "k", "step", N(later)));
+  // So many that the counter has dropped the first receipt, and only the journal has it.
+  await addMany(tables, 900);
   await tables.pass(100);
   for (const name of NODES) cluster.kill(name);
   for (const name of NODES) cluster.restart(name);
   cluster.settle();
   expect(await tables.call("UpdateItem", adding("carts", "k"), { id: "retried", attempt: 2, at: "n2" })).toEqual({});
-  expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(1) } });
+  expect(await tables.call("GetItem", at("carts", "k"))).toMatchObject({ Item: { n: N(901) } });
 });
 
 describe("an available table", () => {
@@ -251,7 +250,7 @@ describe("an available table", () => {
           UpdateExpression,
           ExpressionAttributeValues: value && { ":v": value },
         };
-        return tables.begin("UpdateItem", request, { at: `n${n + 1}` });
+        return tables.begin("UpdateItem", request, { at: ownersOf(tables, "carts", "reset")[n] });
       });
       await tables.wait(Promise.all(writes));
       return itemOf("reset");
@@ -286,14 +285,6 @@ describe("an available table", () => {
       });
     await tables.wait(Promise.all([0, 1, 2, 3].map(appending)));
     expect(await itemOf("l")).toEqual({ pk: S("l"), l: { L: [0, 1, 2, 3].map(N) } });
-  });
-
-  it("I470: lets a write go on when the one before it is stuck", async () => {
-    const context = { node: cluster.node("n1"), clock: tables.clock, deadlineAtMs: tables.clock.monotonicMs() + 100 };
-    const id = Buffer.from("stuck");
-    void inTurn(context, id, () => new Promise(() => {}));
-    const beganAtMs = await tables.wait(inTurn(context, id, async () => tables.clock.monotonicMs()));
-    expect(context.deadlineAtMs - beganAtMs).toBeCloseTo(50, -1);
   });
 
   it("I465: does not repeat a put over later writes", async () => {

@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as hashing } from "../../../core/test/primitives.js";
 import type { Stamp } from "../../../core/src/base/hlc.js";
+import type { FunctionInput } from "../../../core/src/merging/versions-function.js";
 import { EMPTY_STATE, type KeyState } from "../../../core/src/versions/key-state.js";
 import type { Sibling } from "../../../core/src/versions/sibling.js";
 import { parseTouch, touchOf } from "../../../core/src/versions/touch.js";
@@ -11,7 +12,7 @@ import { write } from "../../../core/src/versions/write.js";
 import { readExpressions } from "../../src/dynamodb/expressions/read.js";
 import type { Update } from "../../src/dynamodb/expressions/tree.js";
 import { applyUpdate } from "../../src/dynamodb/expressions/update.js";
-import { besideConflicts } from "../../src/dynamodb/items/beside-conflicts.js";
+import { MERGE_ITEM, mergingOf, type Merging } from "../../src/dynamodb/items/merge-function.js";
 import { changesOf, merged } from "../../src/dynamodb/items/merging.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "../../src/dynamodb/items/stored.js";
 import type { Item } from "../../src/dynamodb/values/value.js";
@@ -37,7 +38,7 @@ function updateOf(UpdateExpression: string): Update {
   return readExpressions({ UpdateExpression, ...values }, "update").update as Update;
 }
 
-/** One item with real dots and clocks, written as the door writes it. */
+/** One item with real dots and clocks, written by its function. */
 class Record {
   state: KeyState = EMPTY_STATE;
   #writes = 0;
@@ -53,15 +54,13 @@ class Record {
 
   /** `read`: the versions that the writer has seen. Writes with the same `name` are attempts of one call. */
   update(expression: string, read = this.state.siblings, node = 1, name = 1000 + this.#writes): this {
-    const update = updateOf(expression);
-    const shown = merged(hashing, read);
-    const after = encodeItem(applyUpdate(update, shown.bytes ? decodeItem(shown.bytes) : {}));
-    const whole = { replaced: read, value: after, touches: [] };
-    const { replaced, value, touches } = besideConflicts(hashing, read, shown, update, after) ?? whole;
+    const argument = mergingOf({ rules: { action: "update", update: updateOf(expression) }, given: encodeItem({}) });
     const receipt = new Uint8Array(Float64Array.of(name).buffer);
-    this.store(value, replaced, node, changesOf(hashing, replaced, value, update, receipt));
-    for (const each of touches)
-      this.store(each.value, each.replaced, node, changesOf(hashing, each.replaced, each.value, [], receipt), true);
+    const input = { argument, versions: read, receipt, isPrepared: true } as Partial<FunctionInput<Merging>>;
+    const made = MERGE_ITEM.run(input as FunctionInput<Merging>, hashing);
+    if (!made.ok) throw new Error(made.failure.detail);
+    for (const { value, replaces, changes, isTouch } of made.value.versions)
+      this.store(value, replaces?.map((at) => read[at] as Sibling) ?? read, node, changes, isTouch);
     return this;
   }
 
@@ -128,6 +127,18 @@ describe("I471: concurrent updates", () => {
     record.update("SET c = :9");
     expect([record.shown?.["c"], record.state.siblings.length]).toEqual([{ N: "9" }, 1]);
   });
+
+  it.each(["SET n = :9", "REMOVE a, b", "SET a = :1, b = :1"])(
+    "I603: keeps a conflict through %s, which concerns both sides",
+    (expression) => {
+      const record = new Record()
+        .update("SET n = :0")
+        .race("SET c = :x, a = :x ADD n :1", "SET c = :y, b = :y ADD n :1");
+      const after = applyUpdate(updateOf(expression), record.shown as Item);
+      expect([record.update(expression).shown, record.open]).toEqual([after, ["c"]]);
+      expect(record.race("ADD n :1", "ADD n :1").shown?.["n"]).toEqual({ N: String(Number(after["n"]?.N) + 2) });
+    },
+  );
 
   it("shows no item if a delete is the newest version", () => {
     const record = new Record().update("SET a = :x");
@@ -211,7 +222,7 @@ describe("I471: concurrent updates", () => {
     const { bytes } = merged(hashing, conflict);
     counts.forEach((count, at) => {
       const own = (): Sibling[] => record.state.siblings.filter(({ dot }) => dot.actor.instance === at + 3);
-      record.store(bytes, conflict, at + 3, changesOf(hashing, conflict, bytes as Uint8Array, [], new Uint8Array()));
+      record.store(bytes, conflict, at + 3, changesOf(hashing, conflict, bytes as Uint8Array, [], {}));
       for (let i = 0; i < count; i++) record.update("ADD n :1", own(), at + 3);
     });
     const sum = 9 + counts[0] + counts[1];

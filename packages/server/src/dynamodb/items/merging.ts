@@ -1,6 +1,7 @@
 /** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
 import { isDeepStrictEqual } from "node:util";
-import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, receiptsIn, recordChanges } from "@kvorum/core";
+import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, recordChanges } from "@kvorum/core";
+import type { Counting, JsonView, Shown } from "@kvorum/core";
 import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
 import { type Action, type Path, type Term, type Update, valueAt } from "../expressions/tree.js";
 import { readItem, Allowance, readValue } from "../values/read.js";
@@ -20,8 +21,6 @@ export interface Merged {
   readonly places?: readonly (readonly Step[])[];
 }
 
-/** How many bytes of receipts a change record keeps: those of about the last 300 increments. */
-const RECEIPT_BYTES = 4096;
 const SET_TYPES = ["SS", "NS", "BS"] as const;
 /** A merge may be larger than any write could make it. */
 const UNLIMITED = new Allowance(Infinity);
@@ -135,13 +134,13 @@ export function buildsOnConflict(update: Update, { places = NONE }: Merged): boo
   );
 }
 
-/** The change record of a write that replaces these versions. `receipt`: 8 bytes that all its attempts share. */
+/** The change record of a write that replaces these versions. */
 export function changesOf(
   { text, keyedHash }: Hashing,
   replaced: readonly Sibling[],
   value: Uint8Array,
   update: Update,
-  receipt: Uint8Array,
+  counting: Counting,
 ): Uint8Array | undefined {
   // Behind a delete, the writer has seen no item, even if older versions have one.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
@@ -155,9 +154,33 @@ export function changesOf(
   };
   const increments = new Set(update.filter(isCounted).map(({ path }) => JSON.stringify(stepsToNumber(path))));
   const isIncremented = (steps: readonly Step[]): boolean => increments.has(JSON.stringify(steps));
-  const isCrowded = replaced.some(({ changes }) => receiptsIn(changes).length > RECEIPT_BYTES);
-  const counting = increments.size === 0 ? {} : { receipt, isIncremented, isSettled: () => isCrowded };
-  return recordChanges(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, { text, keyedHash, ...counting });
+  const options = {
+    text,
+    keyedHash,
+    ...counting,
+    isIncremented,
+    receipt: increments.size > 0 ? counting.receipt : undefined,
+  };
+  return recordChanges(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, options);
+}
+
+/** An attribute is decided as a whole. */
+export function shownOf({ bytes, open }: Merged): Shown {
+  return { value: bytes && (decodeItem(bytes) as Json), open: [...new Set(open)].map((name) => ({ steps: [name] })) };
+}
+
+export function itemView(hashing: Hashing, update: Update, counting: Counting): JsonView {
+  return {
+    show: (versions, choose) => shownOf(merged(hashing, versions, choose)),
+    version(replaced, item, isTouch) {
+      const value = encodeItem(item as Item);
+      return {
+        value,
+        contentType: ITEM_TYPE,
+        changes: changesOf(hashing, replaced, value, isTouch ? [] : update, counting),
+      };
+    },
+  };
 }
 
 /** Whether the write means the same if it takes the item for absent, and is merged with it later. */

@@ -110,7 +110,7 @@ const ATTRIBUTES = Buffer.from('{"attributes":');
 /** No item has this text, since "table" is no type. */
 const USAGE = ',"usage":{"table":';
 
-function resultOf({ attributes, usage }: Written): Uint8Array {
+export function resultOf({ attributes, usage }: Written): Uint8Array {
   if (attributes === undefined) return usage ? Buffer.from(JSON.stringify({ usage })) : NOTHING_TO_TELL;
   return Buffer.concat([ATTRIBUTES, attributes, Buffer.from(usage ? `,"usage":${JSON.stringify(usage)}}` : "}")]);
 }

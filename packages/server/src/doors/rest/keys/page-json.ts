@@ -13,7 +13,7 @@ import {
   type Sibling,
 } from "@kvorum/core";
 import { contextText, siblingsOf } from "./envelope.js";
-import { MERGE_ITEM } from "../../../dynamodb/items/computations.js";
+import { SHOW_ITEM } from "../../../dynamodb/items/computations.js";
 import { computed } from "../../../pacing.js";
 import { stateIn } from "../../../dynamodb/items/merging.js";
 import type { Pieces } from "../../../json-pieces.js";
@@ -44,7 +44,7 @@ export async function mergedFields(primitives: Primitives, { items }: ItemPage):
   for (const [at, { got }] of items.entries()) {
     const versions = versionsOf(stateIn(primitives, got));
     if (versions.length < 2) continue;
-    const { bytes } = await computed(primitives, MERGE_ITEM, { versions });
+    const { bytes } = await computed(primitives, SHOW_ITEM, { versions });
     fields[at] = `"merged":${bytes === undefined ? "null" : valueDocument(bytes).value},`;
   }
   return fields;

@@ -1,0 +1,153 @@
+/** The writes of an available table's item, as functions on its versions. docs/formats/items.md has the bytes. */
+import { asExpiring, besideConflicts, conflictStory, countingOf, ok } from "@kvorum/core";
+import type {
+  Edit,
+  FunctionInput,
+  Hashing,
+  Json,
+  KeyState,
+  Made,
+  NewVersion,
+  Sibling,
+  VersionsFunction,
+} from "@kvorum/core";
+import type { Update } from "../expressions/tree.js";
+import { applyUpdate } from "../expressions/update.js";
+import type { Item } from "../values/value.js";
+import { unitsOf } from "./capacity.js";
+import { SHOW_ITEM, weightOfAll } from "./computations.js";
+import {
+  buildsOnConflict,
+  changesOf,
+  hasIncrement,
+  itemView,
+  merged,
+  needsNoItem,
+  shownOf,
+  type Merged,
+} from "./merging.js";
+import { weightOf } from "./outline.js";
+import { decodeItem, ITEM_TYPE } from "./stored.js";
+import { decodeWrite, encodeWrite, refusalOf, resultOf, type EncodedWrite } from "./write-function.js";
+import { applyWrite, returned, type Applied, type ItemWrite, type WriteRules } from "./write.js";
+
+export interface Merging extends EncodedWrite {
+  readonly needsItem: boolean;
+}
+
+export const mergingOf = (write: ItemWrite): Merging => ({
+  ...encodeWrite(write),
+  needsItem: !needsNoItem(write.rules),
+});
+
+export const MERGE_ITEM: VersionsFunction<Merging> = {
+  name: "merge-item",
+  needs: ({ needsItem }) => (needsItem ? "one-replica" : "nothing"),
+  weightOf: (input) => weightOfAll(input) + weightOf(input.argument.rules) + weightOf(input.argument.given),
+  run(input, hashing) {
+    const write = decodeWrite(input.argument);
+    const { rules } = write;
+    const shown = merged(hashing, input.versions);
+    if (input.attempt === "done") return ok(repeated(rules, shown));
+    let applied: Applied;
+    try {
+      applied = applyWrite(write, shown.bytes);
+    } catch (error) {
+      return refusalOf(error);
+    }
+    // A write that decides a conflict replaces the whole value, and can't be merged with others. So the decision goes first.
+    if (!input.isPrepared && shown.bytes !== undefined && buildsOnConflict(rules.update ?? [], shown))
+      return ok({ versions: [touchWith(hashing, input.versions, shown.bytes)], isPreparation: true });
+    const { stored, written } = applied;
+    const versions = stored === undefined ? deletion(input, rules) : replacement(hashing, input, rules, shown, stored);
+    return ok({ versions, result: resultOf(written) });
+  },
+  write(writer, { rules, given, needsItem }) {
+    writer.blob(rules);
+    writer.blob(given);
+    writer.u8(Number(needsItem));
+  },
+  read: (reader) => ({ rules: reader.blob(), given: reader.blob(), needsItem: reader.u8() !== 0 }),
+};
+
+/** Stores the merge of versions that leave nothing to decide, so that they leave the inbox. The argument is the bucket. */
+export const STORE_MERGE: VersionsFunction<string> = {
+  name: "store-merge",
+  weightOf: (input) => SHOW_ITEM.weightOf(input),
+  run({ argument: bucket, versions, vector }, hashing) {
+    const { bytes, open } = merged(hashing, versions);
+    const isDue = bytes !== undefined && open.length === 0 && hasOnlyValues(bucket, { siblings: versions, vector });
+    return ok({ versions: isDue ? [touchWith(hashing, versions, bytes)] : [] });
+  },
+  write: (writer, bucket) => writer.string(bucket),
+  read: (reader) => reader.string(),
+};
+
+/** Whether the inbox shows several versions of the item, and no delete among them. */
+export function hasOnlyValues(bucket: string, state: KeyState): boolean {
+  const { versions } = conflictStory(bucket, state, 0);
+  return versions.length > 1 && versions.every(({ deleted }) => !deleted);
+}
+
+function touchWith(hashing: Hashing, versions: readonly Sibling[], value: Uint8Array): NewVersion {
+  return { value, contentType: ITEM_TYPE, changes: changesOf(hashing, versions, value, [], {}), isTouch: true };
+}
+
+/** No answer is kept, so a retry is shown the item of now, at the least cost. It gets no result if it asks for old values. */
+function repeated(rules: WriteRules, { bytes }: Merged): Made {
+  if (rules.returns === "ALL_OLD" || rules.returns === "UPDATED_OLD") return { versions: [] };
+  const attributes = returned(rules, undefined, bytes && decodeItem(bytes));
+  return { versions: [], result: resultOf({ attributes, usage: unitsOf(1) }) };
+}
+
+/**
+ * A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one. A retry leaves it
+ * too, so that an earlier attempt that arrives late deletes no later item.
+ */
+function deletion(
+  { versions, isFromQuorum, attempt, operation }: FunctionInput<Merging>,
+  { action }: WriteRules,
+): NewVersion[] {
+  const isNeedless = action !== "delete" || (isFromQuorum && attempt === "first");
+  if (isNeedless && versions.every(({ deleted }) => deleted)) return [];
+  return [{ value: undefined, operation: operation && action === "expire" ? asExpiring(operation) : operation }];
+}
+
+/** An update must not decide conflicts in attributes that it does not name: they wait for a person. */
+function replacement(
+  hashing: Hashing,
+  input: FunctionInput<Merging>,
+  { action, update = [] }: WriteRules,
+  shown: Merged,
+  value: Uint8Array,
+): readonly NewVersion[] {
+  const { versions } = input;
+  const counting = countingOf(input);
+  const beside =
+    action === "update" && shown.open.length > 0
+      ? besideConflicts(itemView(hashing, update, counting), versions, editOf(shown, update, decodeItem(value)))
+      : undefined;
+  const operation = hasIncrement(update) ? undefined : input.operation;
+  if (beside !== undefined) return beside.map((version) => ({ ...version, operation }));
+  return [{ value, contentType: ITEM_TYPE, changes: changesOf(hashing, versions, value, update, counting), operation }];
+}
+
+function editOf(shown: Merged, update: Update, after: Item): Edit {
+  const named = new Set(update.map(({ path }) => path[0]));
+  const onSide = (item: Item): Item[] => {
+    const kept = Object.entries(item).filter(([name]) => !named.has(name));
+    const copied = Object.fromEntries([...kept, ...Object.entries(after).filter(([name]) => named.has(name))]);
+    try {
+      // Where other sides have changed a number or a set too, only the update's own change must be added to theirs.
+      return [copied, applyUpdate(update, item)];
+    } catch {
+      return [copied];
+    }
+  };
+  return {
+    before: shownOf(shown),
+    after: after as Json,
+    decides: [...named].map((name) => [name]),
+    onSide: (value) => onSide(value as Item) as Json[],
+  };
+}
