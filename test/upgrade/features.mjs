@@ -10,9 +10,9 @@ async function send(url, { headers, ...request } = {}) {
   return JSON.parse(text);
 }
 
-export function ask(node, operation, request) {
+export function ask(node, operation, request, marks) {
   const service = /Stream|Shard|Records/.test(operation) ? "DynamoDBStreams" : "DynamoDB";
-  const headers = { "x-amz-target": `${service}_20120810.${operation}` };
+  const headers = { "x-amz-target": `${service}_20120810.${operation}`, ...marks };
   return send(node.dynamodb, { method: "POST", headers, body: JSON.stringify(request) });
 }
 

@@ -17,6 +17,7 @@ import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
 import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
 import { FIRST_RELEASE, releases, useRelease } from "./releases.js";
+import { inRounds, keyWrites, tableWrites } from "./retried-writes.js";
 import { nodeOn } from "./stored.js";
 
 type Client = typeof today;
@@ -143,6 +144,8 @@ describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %
     const transfers = hasRegisters ? programs.map(({ client, kvorum }) => keepTransferring(client, kvorum)) : [];
     const settings = {};
     await changeSettings(nodes, settings);
+    const retry = hasRegisters ? inRounds(await keyWrites(programs)) : undefined;
+    await retry?.(nodes);
     const ready = new Set(nodes);
     const clients = new ServiceClients(ready, 500, 20);
     const upgrade = async (node: KvorumNode): Promise<void> => {
@@ -150,6 +153,7 @@ describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %
       // Both kinds of members have to see each other as up, and agree on the ring.
       await cluster().settled();
       await changeSettings(nodes, settings);
+      await retry?.(nodes);
       for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-${node.name}`);
     };
     await restartAll(nodes, ready, { delayMs: 100, readyMs: 500, start: upgrade });
@@ -185,7 +189,7 @@ describe("a cluster of cddfcbf4 with a table", () => {
   const release = useRelease("cddfcbf4");
   const cluster = useCluster({ count: 4, program: release.program, hasDynamodb: true });
 
-  it("I574: serves ranges, lists and indexes while the operator goes on after each `ready`", async () => {
+  it("I574: serves ranges, lists, indexes and retries while the operator goes on after each `ready`", async () => {
     const { nodes } = cluster();
     let batches = 0;
     await createOrders(cluster().node(0));
@@ -194,6 +198,8 @@ describe("a cluster of cddfcbf4 with a table", () => {
       await addBatch(through[batches % through.length] as KvorumNode, batches++);
       await Promise.all(through.map((node) => expectBatches(node, batches)));
     };
+    const retry = inRounds(await tableWrites(cluster().node(0)));
+    await retry(nodes);
     for (const node of nodes) {
       const ended = new AbortController();
       const upgrade = node
@@ -202,9 +208,24 @@ describe("a cluster of cddfcbf4 with a table", () => {
         .finally(() => ended.abort());
       while (!ended.signal.aborted) await work(nodes.filter((other) => other !== node));
       await upgrade;
+      await retry(nodes);
     }
     await work(nodes);
+    await retry(nodes);
+    const late = await cluster().plan("late");
+    await expect(late.start(), "I613").rejects.toThrow("0.2.0 cannot read; upgrade this node");
     expect(nodes.flatMap(({ log }) => log).filter((line) => line.includes("invalid message"))).toEqual([]);
+  });
+});
+
+describe("a member of cddfcbf4", () => {
+  const cluster = useCluster({ count: 1, program: useRelease("cddfcbf4").program });
+
+  it("admits a node of today, which admits another of 0.2", async () => {
+    const current = await cluster().plan("current");
+    await current.start({ program: undefined });
+    await (await cluster().plan("old")).start({ seeds: [current.peer] });
+    await until("it has admitted the node", () => current.log.some((line) => line.includes("member joined")));
   });
 });
 

@@ -92,3 +92,4 @@ export { operationsOf } from "./versions/retries.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
+export { OVERTAKEN } from "./node/transactions/first-attempts.js";

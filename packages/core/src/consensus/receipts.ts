@@ -12,6 +12,8 @@ export interface OperationName {
   readonly id: bigint;
   /** 32 bits of a hash of what it does. The same id with another check is a mistake of the client. */
   readonly check: number;
+  /** Of the first attempt of an SDK's call: its id if another call has used `id`. It stays at the node that took the request. */
+  readonly spareId?: bigint;
 }
 
 /** Where an operation stands in a register's history. */

@@ -2,6 +2,7 @@
  * Computes one proposal: applies the operations that wait for a key to its state, in order, each with a ballot of its
  * own. Only the last state is proposed, and no answer is given before it is chosen.
  */
+import { ANY_ATTEMPT, isFirstAttempt } from "../base/call-check.js";
 import { failureOfThrown } from "../base/computation.js";
 import { fail, failureCodes, type Failure, type Outcome } from "../base/failure.js";
 import type { Stamp } from "../base/hlc.js";
@@ -58,9 +59,6 @@ const UNSEARCHED: Searched = { receipts: [], isComplete: false };
 /** A state that has this many receipts is proposed unchanged at the start of a term, so that the next round can drop some. */
 const CROWDED_RECEIPTS = 512;
 
-const MISMATCH = refused(
-  fail("idempotency-mismatch", "this idempotency key was used for another write; send a new key with a new write"),
-);
 const UNSETTLED = refused(
   fail(
     "outcome-unknown",
@@ -173,7 +171,7 @@ export class Round {
     if (earlier.kind === "unknown") return UNSETTLED;
     if (earlier.kind !== "new") {
       this.repeats++;
-      return earlier.kind === "done" ? this.#repeated(earlier.receipt, operation, occasion) : MISMATCH;
+      return earlier.kind === "done" ? this.#repeated(earlier.receipt, operation, occasion) : refused(earlier.refusal);
     }
     if (name !== undefined && this.#isCrowded) return { kind: "refused", failure: RECEIPTS_FULL };
     if (hasExpired(this.#content, latestMs) && operation.function.runsInDoubt !== true) return TIME_IN_DOUBT;
@@ -267,7 +265,13 @@ export class Round {
     const isCovered = (receipt: Receipt): boolean =>
       receipt === own || covers(base.spans, receipt.ballot) || setting.injectedBugs.has("uncovered-receipt-counts");
     return earlierAttempt(searched.receipts.filter(hasId), {
-      isSame: (receipt) => receipt.check === check,
+      // The refusal of a call's retry also holds for its first attempt.
+      isSame: (receipt) =>
+        receipt.check === check ||
+        check === ANY_ATTEMPT ||
+        (receipt.isRefusal === true && receipt.check === ANY_ATTEMPT),
+      isFirstOfCall: isFirstAttempt(check),
+      checkOf: (receipt) => receipt.check,
       isCovered,
       isRecent: isCovered,
       isComplete: () => searched.isComplete && this.#isBeyondDropped(attempt),

@@ -1,5 +1,6 @@
 /** Identifies a client's write across its retries. */
-import { compareBytes } from "../base/bytes.js";
+import { compareBytes, low32 } from "../base/bytes.js";
+import { isFirstAttempt } from "../base/call-check.js";
 import { compareBigints } from "./order.js";
 
 /** The same `id` with another `check` means that the client used the id for another write, which is an error. */
@@ -83,5 +84,10 @@ export function isEarlierOfClient(earlier: Operation, later: Operation): boolean
 }
 
 export function compareOperations(a: Operation, b: Operation): number {
-  return a === b ? 0 : compareBytes(a.id, b.id) || compareBigints(a.check, b.check);
+  return a === b ? 0 : compareBytes(a.id, b.id) || compareBigints(withoutAttempt(a.check), withoutAttempt(b.check));
+}
+
+/** If the first attempt of a call and its retry both get a dot, they are still one write. */
+function withoutAttempt(check: bigint): bigint {
+  return isFirstAttempt(low32(check)) ? (check >> 32n) << 32n : check;
 }

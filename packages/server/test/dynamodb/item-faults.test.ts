@@ -84,7 +84,9 @@ describe("I465: the attempts of one call", () => {
     expect(await call("UpdateItem", request, { id: "x", attempt: 2, at: "n2" })).toEqual(first);
     expect(await call("UpdateItem", request, { id: "y" })).toEqual({ Attributes: { n: N(2) } });
     expect(await call("UpdateItem", request, { id: "x", attempt: 3, at: "n3" })).toEqual(first);
-    expect(await call("UpdateItem", request, { id: "x", attempt: 1, at: "n4" })).toEqual(first);
+    expect(await call("UpdateItem", request, { id: "x", attempt: 1, at: "n4" })).toMatchObject({
+      error: "idempotency-mismatch",
+    });
     // The same id with another body is another write, and so is each request without one.
     await call("UpdateItem", adding("once", "a", 10), { id: "x" });
     await call("UpdateItem", request);
@@ -148,7 +150,7 @@ describe("I465: the attempts of one call", () => {
     restart(proposer);
     restart(second);
     expect(await call("DeleteItem", request, { id: "d", attempt: 2, at: proposer })).toEqual({ Attributes: Item });
-    expect(await call("DeleteItem", request, { id: "d", attempt: 1, at: second })).toEqual({ Attributes: Item });
+    expect(await call("DeleteItem", request, { id: "d", attempt: 3, at: second })).toEqual({ Attributes: Item });
     restart(third);
     expect(await call("DeleteItem", request, { id: "d", attempt: 3 })).toMatchObject({ error: "InternalServerError" });
     expect(await call("GetItem", at("once", "d"))).toEqual({ Item: { pk: S("d"), n: N(1) } });

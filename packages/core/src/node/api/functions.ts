@@ -2,6 +2,7 @@
 import type { Outcome } from "../../base/failure.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { Operation, RegisterFunction } from "../../consensus/operation.js";
+import type { OperationName } from "../../consensus/receipts.js";
 import type { Content } from "../../consensus/register.js";
 import type { VersionsFunction } from "../../merging/versions-function.js";
 import type { KeyState } from "../../versions/key-state.js";
@@ -49,6 +50,8 @@ export interface FunctionTransaction<Argument> {
 export interface Functions {
   /** The earliest that the time can be, in milliseconds since the epoch. What has expired by then may be deleted (I83). */
   earliestMs(): number;
+  /** The name for one request of a call whose `id` covers all that it does. `isFirst`: its sender says that it is no retry (I611). */
+  nameOfCall(id: bigint, isFirst: boolean): OperationName;
   /** A linearizable read of what is committed. */
   read(request: Request, reply: Reply<{ readonly content: Content }>): void;
   /** Reads an available key from a quorum, or from one replica if none answers (I470). */

@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { equalBytes } from "../../base/bytes.js";
+import { ANY_ATTEMPT, isFirstAttempt } from "../../base/call-check.js";
 import { computedHere, isOffloaded } from "../../base/computation.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -11,13 +12,14 @@ import { limits } from "../../base/limits.js";
 import { lastExpiry } from "../../deciding/write-back.js";
 import { hasReceipt } from "../../merging/record/codec.js";
 import type { FunctionInput, Made } from "../../merging/versions-function.js";
+import type { EarlierAttempt } from "../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../versions/actor.js";
 import { contextOf, EMPTY_CONTEXT } from "../../versions/context.js";
 import { EMPTY_STATE, live, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
 import { decodePast, encodePast, type PastOperation } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { Sibling } from "../../versions/sibling.js";
-import { MISMATCH, type Searched } from "../receipts/dot-search.js";
+import type { Searched } from "../receipts/dot-search.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import { timedReadRefusal } from "../requests/clock-check.js";
@@ -88,13 +90,13 @@ export class VersionsRound {
 
   /** What the function would get if it were applied next. */
   inputOf({ call, isPrepared }: Pending): Outcome<FunctionInput<unknown>> {
-    const { buckets, clock, dotSearch, membership, primitives, settings } = this.node;
+    const { buckets, clock, membership, primitives, settings } = this.node;
     const { argument, operation, receipt } = call;
     const state = this.#state;
     const unclear = membership.clockDoubt && timedReadRefusal(membership.clockDoubt, state);
     if (unclear !== undefined) return unclear;
-    const earlier = operation && dotSearch.earlier(this.key, operation, state, this.#searched(call)).kind;
-    if (earlier === "mismatch") return MISMATCH;
+    const earlier = this.#earlier(call);
+    if (earlier.kind === "mismatch") return earlier.refusal;
     const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     return ok({
@@ -102,7 +104,7 @@ export class VersionsRound {
       versions: versionsOf(withoutExpired(state, nowMs)),
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
-      attempt: earlier === "done" ? earlier : operation?.maybeRetry === true ? "retry" : "first",
+      attempt: earlier.kind === "done" ? "done" : operation?.maybeRetry === true ? "retry" : "first",
       isPrepared,
       operation: operation && attemptOn(primitives, operation, state.vector),
       receipt,
@@ -164,12 +166,18 @@ export class VersionsRound {
   }
 
   /** A counter's receipts count too: they reach members that have no journal of that time. */
-  #searched({ operation, receipt }: Call): Searched {
-    const counted = this.#state.siblings.flatMap((each) =>
-      operation && receipt && hasReceipt([each], receipt) ? { operation, dot: each.dot, stamp: each.stamp } : [],
-    );
-    const receipts = [...this.#receipts, ...(this.#last?.receipts ?? []), ...counted];
-    return { ...this.gathered.searched, receipts };
+  #earlier({ operation, receipt }: Call): EarlierAttempt<PastOperation> {
+    if (operation === undefined) return { kind: "new" };
+    const among = (receipts: readonly PastOperation[]): EarlierAttempt<PastOperation> =>
+      this.node.dotSearch.earlier(this.key, operation, this.#state, { ...this.gathered.searched, receipts });
+    const earlier = among([...this.#receipts, ...(this.#last?.receipts ?? [])]);
+    if (earlier.kind === "done" || earlier.kind === "mismatch") return earlier;
+    const counter = receipt && this.#state.siblings.find((each) => hasReceipt([each], receipt));
+    if (counter === undefined) return earlier;
+    // They have no check. A first attempt that has not run before cannot have left one.
+    const check =
+      isFirstAttempt(Number(operation.check)) && !operation.maybeRetry ? BigInt(ANY_ATTEMPT) : operation.check;
+    return among([{ operation: { id: operation.id, check }, dot: counter.dot, stamp: counter.stamp }]);
   }
 
   /** Makes all versions or none (I600). Returns the context of the last. */

@@ -1,6 +1,6 @@
 /** Finds out whether a write of an available key was done already (I13). A retry asks the owners, a first attempt only this node. */
-import { equalBytes } from "../../base/bytes.js";
-import { fail } from "../../base/failure.js";
+import { equalBytes, low32 } from "../../base/bytes.js";
+import { isFirstAttempt } from "../../base/call-check.js";
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -43,10 +43,6 @@ export interface Searched {
 }
 
 export const NOT_SEARCHED: Searched = { receipts: [], isComplete: true };
-export const MISMATCH = fail(
-  "idempotency-mismatch",
-  "this idempotency key was used for another write; send a new key with a new write",
-);
 
 export class DotSearch {
   /** How many possible retries have run although their first attempt could not be ruled out. */
@@ -143,6 +139,8 @@ export class DotSearch {
       .sort((a, b) => compareDots(a.dot, b.dot));
     return earlierAttempt(receipts, {
       isSame: ({ operation }) => isSameCheck(named.check, operation.check) || operation.check === named.alias?.check,
+      isFirstOfCall: isFirstAttempt(Number(named.check)),
+      checkOf: ({ operation }) => low32(operation.check),
       isCovered: ({ dot }) => state.vector.covers(dot) || injectedBugs.has("uncovered-receipt-counts"),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,

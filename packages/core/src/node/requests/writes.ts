@@ -21,7 +21,7 @@ import { compute, isOffloaded } from "../../base/computation.js";
 import { RECORD_CHANGES } from "../../merging/patching.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
-import { MISMATCH, NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
+import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
@@ -124,10 +124,10 @@ export class Writes {
    */
   #writeAfterRead(order: WriteOrder, read: ReadResult, state: KeyState, reply: Reply<PutDone>): void {
     const seen = read.merged;
-    const earlier = this.#earlier(order, state).kind;
-    if (earlier === "done") return this.#write(order, seen, reply);
-    if (earlier === "mismatch") return reply(MISMATCH);
-    if (earlier === "unknown") this.node.dotSearch.uncertainRetries++;
+    const earlier = this.#earlier(order, state);
+    if (earlier.kind === "done") return this.#write(order, seen, reply);
+    if (earlier.kind === "mismatch") return reply(earlier.refusal);
+    if (earlier.kind === "unknown") this.node.dotSearch.uncertainRetries++;
     const doubt = this.node.membership.clockDoubt;
     const isByLiveness = order.command.ifAbsent || isBlindDelete(order.command);
     const refusal = doubt && isByLiveness ? timedReadRefusal(doubt, state) : undefined;
@@ -365,7 +365,7 @@ export class Writes {
   #adopted(order: WriteOrder, state: KeyState): Outcome<CausalContext> | undefined {
     const earlier = this.#earlier(order, state);
     if (earlier.kind === "done") return ok(contextOfAdopted(order.context, earlier.receipt.dot, earlier.receipt.stamp));
-    return earlier.kind === "mismatch" ? MISMATCH : undefined;
+    return earlier.kind === "mismatch" ? earlier.refusal : undefined;
   }
 
   #earlier({ command, request, searched = NOT_SEARCHED }: WriteOrder, state: KeyState): EarlierAttempt<PastOperation> {

@@ -1,8 +1,10 @@
 /** Runs the doors' own functions: on one key of either kind, or on registers as a transaction. Each call passes the intake like any request. */
+import { ANY_ATTEMPT } from "../../base/call-check.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_BALLOT } from "../../consensus/ballot.js";
 import { UNMARK, WRITE_MARKED } from "../../consensus/marks.js";
 import type { Operation, Seen } from "../../consensus/operation.js";
+import type { OperationName } from "../../consensus/receipts.js";
 import { claiming } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
 import type { Found, KeyOperation } from "../../consensus/transactions/operation-function.js";
@@ -21,8 +23,10 @@ import type { Request, RequestOptions } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Placements } from "../membership/placements.js";
+import type { Releases } from "../membership/releases.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import type { Intake } from "../requests/intake.js";
+import { firstAttemptName, runAsOwnCall } from "./first-attempts.js";
 import type { MetIntents } from "./met-intents.js";
 import { recordNameBeside, recordNameOf } from "./record-name.js";
 import { readSnapshot, SNAPSHOTS_MAX, type Findings, type KeyRead } from "./snapshot.js";
@@ -34,6 +38,7 @@ export interface FunctionCallsOptions {
   readonly registers: Registers;
   readonly intents: MetIntents;
   readonly placements: Placements;
+  readonly releases: Releases;
   readonly epochs: InFlightEpochs;
   readonly functions: readonly KeyFunction[];
 }
@@ -91,27 +96,44 @@ export class FunctionCalls implements Functions {
     );
   }
 
+  nameOfCall(id: bigint, isFirst: boolean): OperationName {
+    const { releases, intents } = this.#options;
+    // A member of 0.2 would refuse a retry whose check differs from that of its first attempt.
+    return isFirst && releases.areAllCurrent
+      ? firstAttemptName(intents.environment.rng, id)
+      : { id, check: ANY_ATTEMPT };
+  }
+
   run<Argument>(
     request: Request,
     operation: Operation<Argument> | VersionsOperation<Argument>,
     ageMs: number | undefined,
     reply: Reply<Ran>,
   ): void {
-    const { intake, registers } = this.#options;
-    const { key, deadlineAtMs } = request;
     request.operation = "put";
-    intake.takeWrite(request, 0, reply, (answer) => {
-      if (isOnVersions(operation)) {
-        return this.#options.coordinator.functions.run(request, operation, ageMs !== undefined, (outcome) =>
-          answer(outcome.ok ? ok({ ...outcome.value, ballot: NO_BALLOT }) : outcome),
-        );
-      }
-      const errand = registers.errand(key, operation, ageMs, deadlineAtMs);
-      errand.calls = callsOf(request);
-      runPastIntents(registers, errand, (outcome) => {
-        if (!outcome.ok || outcome.value.result.length > 0) return answer(outcome);
-        registers.answers.recall(key, outcome.value.ballot, (result) => answer(ok({ ...outcome.value, result })));
-      });
+    this.#options.intake.takeWrite(request, 0, reply, (answer) =>
+      runAsOwnCall(operation, (named, done) => this.#run(request, named, ageMs, done), answer),
+    );
+  }
+
+  #run<Argument>(
+    request: Request,
+    operation: Operation<Argument> | VersionsOperation<Argument>,
+    ageMs: number | undefined,
+    answer: Reply<Ran>,
+  ): void {
+    const { registers } = this.#options;
+    const { key, deadlineAtMs } = request;
+    if (isOnVersions(operation)) {
+      return this.#options.coordinator.functions.run(request, operation, ageMs !== undefined, (outcome) =>
+        answer(outcome.ok ? ok({ ...outcome.value, ballot: NO_BALLOT }) : outcome),
+      );
+    }
+    const errand = registers.errand(key, operation, ageMs, deadlineAtMs);
+    errand.calls = callsOf(request);
+    runPastIntents(registers, errand, (outcome) => {
+      if (!outcome.ok || outcome.value.result.length > 0) return answer(outcome);
+      registers.answers.recall(key, outcome.value.ballot, (result) => answer(ok({ ...outcome.value, result })));
     });
   }
 

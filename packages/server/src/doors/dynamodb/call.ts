@@ -6,10 +6,10 @@ import type { Table } from "../../dynamodb/table.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import type { Sender } from "./callers.js";
 import type { Context, Served } from "./operation.js";
+import { attemptIn, invocationIdIn } from "./sdk-marks.js";
 
 /** A request is held for so many timeouts of the node: a member that hangs takes one, and must be noticed. */
 const TIMEOUTS_HELD = 4;
-const ATTEMPT = /attempt=(\d{1,6})/;
 const REVOKED = fail("unauthorized", "the token has been revoked or has expired while the request was held").failure;
 const UNAWAITED = fail("stopping", "the client waits for no answer any more").failure;
 
@@ -22,7 +22,6 @@ export function contextOf(
   const { node, primitives, catalogue, registry, sizes, access, account, accounts, provided } = served;
   const { clock, log, limits, metrics } = exchange.door;
   const { headers, socket } = exchange.request;
-  const attempt = ATTEMPT.exec(String(headers["amz-sdk-request"]))?.[1];
   const deadlineAtMs = clock.monotonicMs() + TIMEOUTS_HELD * limits.requestTimeoutMs;
 
   const options = (kind?: "read" | "write"): RequestOptions => ({
@@ -73,9 +72,9 @@ export function contextOf(
     reading: (plan) => exchange.reading(plan),
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",
-    invocationId: headers["amz-sdk-invocation-id"] as string | undefined,
+    invocationId: invocationIdIn(headers),
     invocation: undefined,
-    attempt: attempt === undefined ? undefined : Number(attempt),
+    attempt: attemptIn(headers),
   };
   return context;
 }

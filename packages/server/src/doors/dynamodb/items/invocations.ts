@@ -4,29 +4,24 @@ import { limits, type OperationName } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import type { Calling } from "./holding.js";
 
-/**
- * An SDK does not say how long ago its first attempt began. Each earlier attempt counts as this long: balancers and
- * SDKs give a silent request up after a minute. It matters only for an item so busy that receipts of that age are gone.
- */
-const ATTEMPT_MS = 65_000;
-
 /** The same for all attempts of a call. A call without an invocation id gets a new one, for the door's own retries. */
-export function invocationOf(context: Calling): bigint {
+function invocationOf(context: Calling): bigint {
   if (context.invocation !== undefined) return context.invocation;
   const { primitives, accessKeyId, invocationId = randomUUID(), operation, body } = context;
   const seed = primitives.hash64(Buffer.from(`${accessKeyId} ${invocationId} ${operation}`));
   return (context.invocation = primitives.hash64(body, seed));
 }
 
-/** `step` tells the writes of one request apart, which may be of the same item. */
+/** `step` tells the writes of one request apart, which may be of the same item. The door's own retries must keep the result. */
 export function operationName(context: Calling, step: number): OperationName {
-  return { id: invocationOf(context) ^ BigInt(step), check: 0 };
+  const isFirst = earlierAttemptsMs(context) === undefined;
+  return context.node.functions.nameOfCall(invocationOf(context) ^ BigInt(step), isFirst);
 }
 
 /** At most how long before this request its first attempt began; undefined if this is the first. */
 export function earlierAttemptsMs({ invocationId, attempt = Infinity }: Calling): number | undefined {
-  if (invocationId === undefined || attempt <= 1) return undefined;
-  return Math.min((attempt - 1) * ATTEMPT_MS, limits.operationMemoryMs);
+  // An SDK does not tell the age.
+  return invocationId === undefined || attempt <= 1 ? undefined : limits.operationMemoryMs;
 }
 
 /** The SDK repeats the call after this error, in vain and without harm. Made-up values would be worse. */

@@ -1,5 +1,5 @@
 /** Writes or reads several items as one transaction. */
-import { canonicalJson, type Json, type Outcome, JSON_PIECE_BYTES } from "@kvorum/core";
+import { canonicalJson, type Json, type Outcome, JSON_PIECE_BYTES, OVERTAKEN } from "@kvorum/core";
 import { parsingBody } from "../../../dynamodb/body.js";
 import { DynamoError, invalid, SchemaMismatch } from "../../../dynamodb/errors.js";
 import { operandsOf } from "../../../dynamodb/expressions/tree.js";
@@ -21,7 +21,7 @@ import { mapInSteps } from "../steps.js";
 import { printed } from "./answers.js";
 import { held } from "./holding.js";
 import { areDistinct, itemId } from "./ids.js";
-import { earlierAttemptsMs, invocationOf } from "./invocations.js";
+import { earlierAttemptsMs, operationName } from "./invocations.js";
 import { noRoom, sourceOf } from "./several.js";
 
 export interface Reason {
@@ -41,6 +41,8 @@ export interface Committed {
 interface Kept {
   /** The call that has run it. */
   readonly invocation: string;
+  /** The request that has run it, if that was a first attempt. */
+  readonly first?: string | undefined;
   readonly reasons?: readonly Reason[];
   readonly usages?: readonly (Usage | null)[];
 }
@@ -95,18 +97,21 @@ function reasonOf({ type, message, members }: DynamoError): Reason {
   };
 }
 
-/** All writes or none. `token`: the request's `ClientRequestToken`. */
+/** All writes or none. `clientToken`: the request's `ClientRequestToken`. */
 export async function writeTogether(
   context: Context,
   writes: readonly PlannedWrite[],
-  token: string | undefined,
+  clientToken: string | undefined,
+  name = operationName(context, 0),
 ): Promise<Committed> {
+  // An SDK draws both, so they are equal only if a test has fixed its generator. Then the token names nothing.
+  const token = clientToken === context.invocationId ? undefined : clientToken;
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
   const items = writes.map(({ given }) => given);
   const bytes = await oversizeOf(context, items, await mapInSteps(context, writes, expressionBytes));
   if (bytes !== undefined) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
-  const invocation = invocationOf(context).toString(16);
+  const [invocation, first] = [name.id.toString(16), name.spareId?.toString(16)];
   const meanings = await mapInSteps(context, writes, (write) => Buffer.from(canonicalJson(meaningOf(write) as Json)));
   const transaction = {
     token:
@@ -114,7 +119,7 @@ export async function writeTogether(
     request: primitives.hash64(printed(meanings.map((json) => new RawJson(json)))),
     function: WRITE_ITEM,
     steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
-    answerOf: (outcomes: Outcomes) => printed(keptOf(invocation, outcomes)),
+    answerOf: (outcomes: Outcomes) => printed({ ...keptOf(invocation, outcomes), first }),
     // A token stands for a transaction that took effect. One that was cancelled is tried again by the next call.
     isOutdated(answer: Uint8Array): boolean {
       const [, by = invocation] = CANCELLED_BY.exec(textOf(answer.subarray(0, 64))) ?? [];
@@ -125,6 +130,12 @@ export async function writeTogether(
     node.functions.transact(transaction, context.options("write"), reply),
   ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
   const { reasons, usages = [], ...kept } = await keptIn(answer);
+  // As with a single write, a first attempt never passes for another request with its invocation id (I611).
+  if (name.spareId !== undefined && kept.invocation === invocation && kept.first !== first) {
+    if (kept.first !== undefined)
+      return writeTogether(context, writes, token, node.functions.nameOfCall(name.spareId, false));
+    if (token === undefined && reasons === undefined) throw new NodeFailure(OVERTAKEN.failure);
+  }
   if (reasons !== undefined) throw cancelled(reasons);
   const isReplayed = kept.invocation !== invocation;
   // The step's write units tell the item's size in KB.

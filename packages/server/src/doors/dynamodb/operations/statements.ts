@@ -149,6 +149,8 @@ function ownError(error: unknown): DynamoError {
   // No SDK repeats a batch after a conflict, and the application would conclude that no statement has run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
+  if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
+    return invalid(error.problem.detail);
   // The failure's own effect says nothing about the other statements.
   throw error instanceof NodeFailure ? new NodeFailure({ ...error.problem, effect: "unknown" }) : error;
 }
