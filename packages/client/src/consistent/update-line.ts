@@ -1,7 +1,7 @@
 /**
  * The updates of one key by one client. If each ran on its own, all but one would lose every round. So those that wait share a round: one read,
  * their changes one after the other, and one write on the condition that the key still has the version of the read. Between clients,
- * the member that answers the reads keeps the order (core's update-turns.ts).
+ * the member that answers the reads keeps the order (core's key-lines.ts).
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ConditionFailedError, ValidationError } from "../errors.js";

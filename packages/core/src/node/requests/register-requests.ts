@@ -19,8 +19,8 @@ import type { Request } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents, type Done } from "../consensus/past-intents.js";
 import { agreedExpiry } from "./clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
+import { KeyLines } from "./key-lines.js";
 import { sentPatch } from "./patch-check.js";
-import { UpdateTurns } from "./update-turns.js";
 import type { RegisterPlan } from "./write-plan.js";
 
 const NOTHING = new Uint8Array();
@@ -32,17 +32,17 @@ const VALUE_FORGOTTEN = fail(
 );
 
 export class RegisterRequests {
-  readonly #turns: UpdateTurns;
+  readonly #lines: KeyLines;
 
   constructor(readonly node: RegisterParts) {
-    this.#turns = new UpdateTurns(node.clock);
+    this.#lines = new KeyLines(node.clock, node.primitives);
   }
 
   get(request: Request, command: GetCommand, reply: Reply<Got>): void {
     const problem = quorumProblem("r", command.r);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     if (command.lostForMs === undefined) this.#read(request, reply);
-    else this.#turns.read(request, command.lostForMs, (answer) => this.#read(request, answer), reply);
+    else this.#lines.update(request, command.lostForMs, (answer) => this.#read(request, answer), reply);
   }
 
   /** What this node's own record says, for operators. It may be out of date, or a write that never takes effect. */
@@ -79,7 +79,7 @@ export class RegisterRequests {
           ),
         );
       }
-      this.#turns.written(request.key.hash, command);
+      this.#lines.written(request.key.hash, (got) => isMadeFrom(command, got));
     };
     if (command.patch === undefined) return runPastIntents(this.node.registers, errand, end);
     // A proposer of release 0.2 takes an invalid patch for a damaged message.
@@ -172,6 +172,10 @@ export class RegisterRequests {
 /** The value that a write has made, if the answer shows the key and no later write has replaced it. */
 function ownValueOf({ ballot, seen }: Done): Value | undefined {
   return seen !== undefined && compareBallots(seen.content.version, ballot) === 0 ? seen.content.value : undefined;
+}
+
+function isMadeFrom({ ifAbsent, ifMatch }: PutCommand, { version }: Got): boolean {
+  return version === undefined ? ifAbsent : typeof ifMatch === "object" && ifMatch.includes(version);
 }
 
 function majorityFor({ placement }: Request): number {

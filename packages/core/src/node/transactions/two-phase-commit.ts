@@ -12,7 +12,7 @@ import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transac
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
-import { CONFLICT, type Turn } from "./key-lines.js";
+import { CONFLICT, type Turn } from "../requests/key-lines.js";
 import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
 
 /** What a transaction does at one key. `function` comes from `claiming`. */

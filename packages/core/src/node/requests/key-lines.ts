@@ -1,6 +1,7 @@
 /**
- * Lets the transactions of this node that need the same key run one after the other, in the order of their arrival. A crowd that runs at
- * once spends the members' time on claims and aborts. A turn only delays a transaction, so no guarantee depends on it (I491).
+ * Lets those that read a key in order to write it go one by one, the oldest first: transactions (I491) and clients' updates (I385).
+ * If all ran at once, all but one would work in vain, and the unlucky would starve. A turn that waits for a client lapses, and
+ * a line widens while its turns write nothing. A turn only delays a request, so no guarantee depends on it.
  *
  * Reservations have lines of their own. Their turns last as long as clients' functions, for which other transactions have no time.
  */
@@ -9,18 +10,24 @@ import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Clock } from "../../ports/clock.js";
+import type { Got } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
+import type { Request } from "../api/request.js";
 
-/** A refusal suggests that the conditions of the next transactions are outdated too. So this many more of them run together. */
+/** A turn without a write suggests that the next ones will have none either. So this many more of them run together. */
 const WIDENING = 3;
-/** The part of its time for which a transaction waits. It needs the rest to run. */
+/** The part of its time for which a request waits. It needs the rest to run. */
 const WAITING_SHARE = 0.8;
 /** How long a reservation keeps its turn. Less than a line may stand still, so that a client that is gone does not dissolve it. */
 const KEPT_MS = limits.transactionPatienceMs / 2;
-/** How long the ticket of a transaction whose time has ended is kept for its retry. */
+/** How long an update keeps its turn. Its write may never come: a change can be slow, or decide against writing. */
+const UPDATE_MS = 100;
+/** How long the age of a transaction whose time has ended is kept for its retry. */
 const RETRY_MS = 2_000;
-/** The tickets of urgent transactions are this much lower than all others. */
-const HEAD_START = 2 ** 50;
+/** Urgent transactions count as this much older. */
+const HEAD_START_MS = 2 ** 32;
 
+const TOO_LATE = fail("overloaded", "so many clients update this key that the time ended before this one's turn");
 export const CONFLICT = fail(
   "transaction-conflict",
   "other transactions held a key until the request's time was over; try again",
@@ -36,8 +43,12 @@ export interface Wish {
   readonly isUrgent: boolean;
 }
 
-/** `failed`: it has come to no decision. */
-type Ending = "done" | "refused" | "failed";
+/**
+ * - `refused`: it has written nothing.
+ * - `failed`: it has come to no decision.
+ * - `unreadable`: those behind it are likely to fail too, and must hear why within their time.
+ */
+type Ending = "done" | "refused" | "failed" | "unreadable";
 
 export interface Turn {
   readonly hasWaited: boolean;
@@ -50,22 +61,24 @@ export interface Turn {
 
 interface Line {
   readonly hash: bigint;
-  /** Also of the transactions that run. */
+  /** Also those that run. */
   readonly places: Place[];
   /** So many of the first places may run. */
   width: number;
-  /** When a transaction of the line was last decided, or else when the line began. */
+  /** When a turn last came to a decision, or else when the line began. */
   movedAtMs: number;
 }
 
 interface Place {
   readonly lines: readonly Line[];
-  /** The hash of its name. */
-  readonly hash: bigint;
-  readonly isReservation: boolean;
-  /** In every line, the places that wait are in the order of their tickets. So no two wait for each other. */
-  readonly ticket: number;
+  /** The hash of a transaction's name. */
+  readonly hash?: bigint;
+  readonly isReservation?: boolean;
+  /** In every line, the places that wait are in this order, and then in that of their arrival. So no two wait for each other. */
+  readonly sinceMs: number;
   readonly run: (turn: Outcome<Turn>) => void;
+  /** What an update has read. */
+  got?: Got;
   state: "waiting" | "running" | "ended";
   cancel?: () => void;
 }
@@ -74,14 +87,14 @@ export class KeyLines {
   readonly #lines = new BusyKeys<Line>();
   /** By the hash of their name. */
   readonly #places = new BusyKeys<Place>();
-  #tickets = 0;
-  /** Places whose turn may have come. Transactions that fail at once would else nest as deep as their line is long. */
-  readonly #due: Place[] = [];
+  /** Places whose turn may have come. Requests that fail at once would else nest as deep as their line is long. */
+  readonly #due = new Set<Place>();
+  #isPassing = false;
 
   constructor(
     readonly clock: Clock,
     readonly primitives: Pick<Primitives, "hash64">,
-    readonly stats: { waits: number },
+    readonly stats = { waits: 0 },
   ) {}
 
   /** Calls `run` once. If the transaction has to wait, returns a function that lets it run out of turn. */
@@ -93,11 +106,44 @@ export class KeyLines {
     const nowMs = this.clock.monotonicMs();
     const lines = [...new Set(ids.map((id) => this.#lineOf(this.primitives.hash64(id, BigInt(isReservation)), nowMs)))];
     const hash = this.primitives.hash64(name);
-    const ticket = this.#places.get(hash)?.ticket ?? this.#tickets++ - (isUrgent ? HEAD_START : 0);
-    const place: Place = { lines, hash, isReservation, ticket, run, state: "waiting" };
+    const sinceMs = this.#places.get(hash)?.sinceMs ?? nowMs - (isUrgent ? HEAD_START_MS : 0);
+    const place: Place = { lines, hash, isReservation, sinceMs, run, state: "waiting" };
     this.#places.set(hash, place);
+    return this.#enter(place, deadlineAtMs);
+  }
+
+  /** Calls `read` in the update's turn, which lasts until {@link written}. Only an update that has lost begins a line. */
+  update(
+    { key: { hash }, deadlineAtMs }: Pick<Request, "key" | "deadlineAtMs">,
+    lostForMs: number,
+    read: (reply: Reply<Got>) => void,
+    reply: Reply<Got>,
+  ): void {
+    if (lostForMs === 0 && this.#lines.get(hash) === undefined) return read(reply);
+    const nowMs = this.clock.monotonicMs();
+    const answer: Reply<Got> = (outcome) => {
+      if (outcome.ok) {
+        place.got = outcome.value;
+        this.#lapse(place, UPDATE_MS, "refused");
+      }
+      reply(outcome);
+      if (!outcome.ok) this.#end(place, "unreadable");
+    };
+    const run: Place["run"] = (turn) => (turn.ok ? read(answer) : reply(TOO_LATE));
+    const place: Place = { lines: [this.#lineOf(hash, nowMs)], sinceMs: nowMs - lostForMs, run, state: "waiting" };
+    this.#enter(place, deadlineAtMs);
+  }
+
+  /** A write has ended. The updates that have read what it was made from have won, or cannot win any more. */
+  written(hash: bigint, isMadeFrom: (got: Got) => boolean): void {
+    const over = this.#lines.get(hash)?.places.filter(({ got }) => got !== undefined && isMadeFrom(got));
+    over?.forEach((place) => this.#end(place, "done"));
+  }
+
+  #enter(place: Place, deadlineAtMs: number): (() => void) | undefined {
+    const { lines, sinceMs } = place;
     for (const { places } of lines) {
-      const at = places.findIndex((other) => other.state === "waiting" && other.ticket > ticket);
+      const at = places.findIndex((other) => other.state === "waiting" && other.sinceMs > sinceMs);
       places.splice(at < 0 ? places.length : at, 0, place);
     }
     if (linesBefore(place).length === 0) {
@@ -105,6 +151,7 @@ export class KeyLines {
       return undefined;
     }
     this.stats.waits++;
+    const nowMs = this.clock.monotonicMs();
     const leftMs = deadlineAtMs - nowMs;
     this.#wait(place, nowMs + leftMs * WAITING_SHARE, Math.min(limits.transactionPatienceMs, leftMs / 2));
     return () => (place.state === "waiting" ? this.#run(place) : undefined);
@@ -120,7 +167,7 @@ export class KeyLines {
   /** A node that stops would refuse the commits that follow its reservations. So it sends those that wait elsewhere. */
   stop(why: Outcome<never>): void {
     for (const place of this.#places.values())
-      if (place.isReservation && place.state === "waiting") this.#dismiss(place, why);
+      if (place.isReservation === true && place.state === "waiting") this.#dismiss(place, why);
   }
 
   #lineOf(hash: bigint, nowMs: number): Line {
@@ -146,13 +193,15 @@ export class KeyLines {
 
   #dismiss(place: Place, why: Outcome<never> = CONFLICT): void {
     this.#end(place, "failed");
-    this.#places.set(place.hash, place);
-    this.clock.after(RETRY_MS, () => this.#forget(place));
+    if (place.hash !== undefined) {
+      this.#places.set(place.hash, place);
+      this.clock.after(RETRY_MS, () => this.#forget(place));
+    }
     place.run(why);
   }
 
   #forget(place: Place): void {
-    if (this.#places.get(place.hash) === place) this.#places.delete(place.hash);
+    if (place.hash !== undefined && this.#places.get(place.hash) === place) this.#places.delete(place.hash);
   }
 
   #run(place: Place, hasWaited = true): void {
@@ -162,9 +211,13 @@ export class KeyLines {
       hasWaited,
       isReleased: () => place.state === "ended",
       end: (ending) => this.#end(place, ending),
-      keep: () => void (place.cancel = this.clock.after(KEPT_MS, () => this.#end(place, "done"))),
+      keep: () => this.#lapse(place, KEPT_MS, "done"),
     };
     place.run(ok(turn));
+  }
+
+  #lapse(place: Place, afterMs: number, ending: Ending): void {
+    place.cancel = this.clock.after(afterMs, () => this.#end(place, ending));
   }
 
   #end(place: Place, ending: Ending): void {
@@ -172,21 +225,25 @@ export class KeyLines {
     place.state = "ended";
     place.cancel?.();
     this.#forget(place);
-    const isNested = this.#due.length > 0;
     for (const line of place.lines) {
       line.places.splice(line.places.indexOf(place), 1);
       if (line.places.length === 0) this.#lines.delete(line.hash);
+      else if (ending === "unreadable") line.width = Infinity;
       else if (ending !== "failed") {
         line.movedAtMs = this.clock.monotonicMs();
         line.width = ending === "refused" ? line.width + WIDENING : 1;
       }
-      this.#due.push(...line.places.slice(0, line.width));
+      for (const next of line.places.slice(0, line.width)) if (next.state === "waiting") this.#due.add(next);
     }
-    if (isNested) return;
+    if (this.#isPassing) return;
+    this.#isPassing = true;
     try {
-      for (const next of this.#due) if (next.state === "waiting" && linesBefore(next).length === 0) this.#run(next);
+      for (const next of this.#due) {
+        this.#due.delete(next);
+        if (next.state === "waiting" && linesBefore(next).length === 0) this.#run(next);
+      }
     } finally {
-      this.#due.length = 0;
+      this.#isPassing = false;
     }
   }
 }

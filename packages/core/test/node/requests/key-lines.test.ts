@@ -2,14 +2,17 @@
 import { expect, test } from "vitest";
 import { fail, ok, type Outcome } from "../../../src/base/failure.js";
 import type { KeyId } from "../../../src/base/key-id.js";
-import { UpdateTurns } from "../../../src/node/requests/update-turns.js";
+import { KeyLines } from "../../../src/node/requests/key-lines.js";
 import type { Clock } from "../../../src/ports/clock.js";
-import type { Got, PutCommand } from "../../../src/wire/messages.js";
+import type { Got } from "../../../src/wire/messages.js";
+import { testPrimitives } from "../../primitives.js";
+import { Bank } from "../transactions/bank.js";
+import { updateAtOnce } from "../transactions/updaters.js";
 
 function line() {
-  const timers = new Set<() => void>();
-  const after: Clock["after"] = (_, run) => (timers.add(run), () => void timers.delete(run));
-  const turns = new UpdateTurns({ after, monotonicMs: () => 1_000 } as Clock);
+  const timers = new Map<() => void, number>();
+  const after: Clock["after"] = (ms, run) => (timers.set(run, ms), () => void timers.delete(run));
+  const turns = new KeyLines({ after, monotonicMs: () => 1_000 } as Clock, testPrimitives);
   const answered: string[] = [];
   const key = { found: ok({ version: "1" } as Got) as Outcome<Got> };
   return {
@@ -17,7 +20,7 @@ function line() {
     key,
     timers,
     ask: (name: string, lostForMs: number, deadlineAtMs = 2_000) =>
-      turns.read(
+      turns.update(
         { key: { hash: 7n } as KeyId, deadlineAtMs },
         lostForMs,
         (reply) => reply(key.found),
@@ -25,9 +28,9 @@ function line() {
       ),
     write: (from: string, to: string) => {
       key.found = ok({ version: to } as Got);
-      turns.written(7n, { ifMatch: [from] } as unknown as PutCommand);
+      turns.written(7n, ({ version }) => version === from);
     },
-    lapse: () => [...timers].forEach((run) => run()),
+    lapse: () => [...timers].forEach(([run, ms]) => ms <= 100 && run()),
   };
 }
 
@@ -40,14 +43,19 @@ test("nothing waits until an update has lost; then each write lets the oldest re
   ask("young", 10);
   ask("old", 500);
   ask("too late", 900, 1_000);
-  expect(answered.splice(0)).toEqual(["a", "b", "loser"]);
+  expect(answered.splice(0)).toEqual(["a", "b", "loser", "too late"]);
   write("1", "2");
   // A second writer with the same version has lost, and ends no further turn.
   write("1", "2");
-  expect(answered).toEqual(["too late", "old"]);
+  expect(answered).toEqual(["old"]);
   for (const version of [2, 3, 4]) write(String(version), String(version + 1));
   ask("later", 0);
-  expect([answered, timers.size]).toEqual([["too late", "old", "young", "new", "later"], 0]);
+  expect([answered, timers.size]).toEqual([["old", "young", "new", "later"], 0]);
+});
+
+test("in a crowd, each client loses only before the line has begun", () => {
+  const { attempts, successes } = updateAtOnce(new Bank(), 16, 4, () => 1);
+  expect(attempts - successes).toBeLessThanOrEqual(16);
 });
 
 test("updates that do not write hold the others up only briefly, and a failed read not at all", () => {
