@@ -97,6 +97,13 @@ export class KvorumApi {
     return storedOf(expect(await this.#timed({ method: "PUT", path, headers, body, offer }, options), 204));
   }
 
+  /** `body`: the JSON of a `SiblingsOrder`. */
+  async putSiblings(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<void> {
+    const headers = { "content-type": "application/json", ...writeHeaders(options, this.writer) };
+    const path = `/v1/conflicts/${namesPath(bucket, key)}${query({ sort: itemOf(key).sort })}`;
+    expect(await this.http.send({ method: "PUT", path, headers, body, offer: options.offer ?? false }), 200);
+  }
+
   /** Returns the new value, too. */
   async patch(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<Stored & { value: Buffer }> {
     const headers = { "content-type": options.contentType ?? "", ...writeHeaders(options, this.writer) };

@@ -14,7 +14,7 @@ import { NodeFailure } from "../node-failure.js";
 import { readNotes } from "./notes.js";
 import { decideByRule, resolve } from "./resolve.js";
 import { ITEM_WRITE } from "./computations.js";
-import { ChangedSince, undo, UNFINISHED, UnknownResolution } from "./undo.js";
+import { ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
 
@@ -192,7 +192,8 @@ export async function undoRule(
 ): Promise<UndonePage> {
   const [done, next] = await Promise.all([readPage(keys, id, page), readPage(keys, id, page + 1)]);
   if (done.length === 0) throw new UnknownResolution();
-  return await afterChanges(UNFINISHED, undoPage(keys, id, done, next.length === 0 ? null : String(page + 1), by));
+  const state = "the undo is not finished, and goes on when it is sent again";
+  return await afterChanges(state, undoPage(keys, id, done, next.length === 0 ? null : String(page + 1), by));
 }
 
 /** `cursor`: null for the last page, after which the history shows the rule as undone. */

@@ -4,8 +4,9 @@
 import {
   EMPTY_STATE,
   Reader,
-  asRestoring,
+  WRITE_SIBLINGS,
   decodeState,
+  limits,
   type Clock,
   type Computation,
   type MergeRules,
@@ -15,7 +16,7 @@ import {
   type NodeApi,
   type Primitives,
 } from "@kvorum/core";
-import type { ConflictQuery, ConflictViews, Got, PutDone, Reply, Sibling } from "@kvorum/core";
+import type { ConflictQuery, ConflictViews, Got, PutDone, Reply, Sibling, Siblings } from "@kvorum/core";
 import type { Table } from "../dynamodb/table.js";
 import { asked, NodeFailure } from "../node-failure.js";
 import { computed } from "../pacing.js";
@@ -62,12 +63,18 @@ export interface KeyWrite {
   readonly operation?: string;
   /** This is the first attempt, so the owners need not search for an earlier one. */
   readonly isFirst?: boolean;
-  /** An undo writes a version that the key has held before. Needs `operation`. */
-  readonly restores?: boolean;
   /** The value is known to be an item of the table to which the bucket belongs. Other writes are refused there. */
   readonly isOfTable?: boolean;
   /** The change record. Without one the coordinator makes it, if it can. */
   readonly changes?: Uint8Array | undefined;
+}
+
+export interface SiblingsCall extends Pick<KeyWrite, "isOfTable"> {
+  /** Identifies the write, so that a repeated one has no further effect. */
+  readonly operation: string;
+  /** A hash of the write, unless `operation` determines it. */
+  readonly check?: number;
+  readonly isRetry: boolean;
 }
 
 export interface KeysOptions {
@@ -183,8 +190,7 @@ export class NodeKeys {
       ifAbsent: false,
       hops: 0,
     };
-    const named = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
-    const tag = named !== undefined && write.restores === true ? asRestoring(named) : named;
+    const tag = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
     const done = await this.ask<PutDone>((reply) => {
       const request = node.request(id, {
         door: write.isOfTable === true ? "dynamodb" : "http",
@@ -193,6 +199,18 @@ export class NodeKeys {
       node.put(request, { kind: "put", ...put, operation: tag, changes: write.changes }, reply);
     });
     return done.context;
+  }
+
+  /** Writes all versions or none. */
+  async writeSiblings(name: Name, argument: Siblings, call: SiblingsCall): Promise<void> {
+    const { node, primitives } = this.#options;
+    const door = call.isOfTable === true ? "dynamodb" : "http";
+    const request = node.request(this.keyOf(name).id, { door, timeoutMs: this.leftMs() });
+    const once = { id: primitives.hash64(Buffer.from(call.operation)), check: call.check ?? 0 };
+    const ageMs = call.isRetry ? limits.operationMemoryMs : undefined;
+    await this.ask((reply) =>
+      node.functions.run(request, { function: WRITE_SIBLINGS, argument, name: once }, ageMs, reply),
+    );
   }
 
   /** Runs what follows a write that has succeeded, and must not make its request fail. Undefined if it failed. */

@@ -3,19 +3,11 @@
  * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
  * last write.
  */
-import { NO_CHANGES, clockJson, compareAge, conflictStory, equalBytes, isRestoring, versionsOf } from "@kvorum/core";
-import type { KeyState, Sibling } from "@kvorum/core";
+import { asRestoring, clockJson, compareAge, conflictStory, equalBytes, isRestoring, versionsOf } from "@kvorum/core";
+import type { GivenVersion, KeyState, Sibling } from "@kvorum/core";
+import { NodeFailure } from "../node-failure.js";
 import { ITEMS_TO_RESTORE } from "./computations.js";
-import {
-  afterChanges,
-  decisionWrite,
-  expiring,
-  isWrittenBy,
-  shownIn,
-  undoWrite,
-  unharmed,
-  writeAmong,
-} from "./decision-writes.js";
+import { decisionWrite, expiring, isWrittenBy, shownIn, undoWrite, unharmed, writeAmong } from "./decision-writes.js";
 import { remember } from "./history.js";
 import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
 import type { KeyWrite, Name, NodeKeys } from "./node-keys.js";
@@ -30,13 +22,26 @@ export class UnknownResolution extends Error {
 }
 
 const RESOLVED_AGAIN = "it was resolved again since";
-export const UNFINISHED = "the undo is not finished, and goes on when it is sent again";
+const TRIES_MAX = 3;
 
 /**
- * Restores the versions that a decision replaced, each with its own type and expiry, and returns the number of values.
- * After a failure, a second call continues where the first one stopped.
+ * Restores the versions that a decision replaced in one write, each with its own type and expiry, and returns the number
+ * of values. Repeating it has no further effect.
  */
 export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await undoAsRead(keys.renewed(), name, id, by);
+    } catch (error) {
+      // The owner has found the key in another state. The next read tells whether that forbids the undo.
+      if (!(error instanceof NodeFailure) || error.problem.code !== "condition-failed") throw error;
+      const detail = "the key's replicas do not agree yet; try again";
+      if (tries === TRIES_MAX) throw new NodeFailure({ ...error.problem, code: "overloaded", detail });
+    }
+  }
+}
+
+async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
   const known = await readRecord(keys, name);
   const resolution = known?.resolutions.find((each) => each.id === id);
   if (known === undefined || resolution === undefined) throw new UnknownResolution();
@@ -56,9 +61,7 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   // Release 0.1 marked a decision as undone before it restored the versions, so its undo may be unfinished.
   if (resolution.undone !== null && known.wrote !== undefined) return values;
 
-  // All restored versions are written with this context, so that each replaces the result and none replaces another.
-  // The context is stored first, because a second attempt after a failure must use the same one. A key whose tombstone
-  // is gone has none, and a delete without one would remove the versions that were restored before it.
+  // The context is stored first: it tells that the undo has begun, and all attempts name their versions by it.
   const undoneWith = known.undoneWith ?? (Buffer.from(context).toString("base64url") || known.shown);
   if (known.undoneWith === null) {
     const begin = (now = known): KeyRecord => {
@@ -69,18 +72,14 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
   }
   const placeOf = writeAmong(keys, name, names);
   const standing = new Set(versionsOf(state).map(placeOf));
-  for (const write of due) {
-    if (standing.has(writes.indexOf(write))) continue;
-    // Compared with the decision, an old value would look like a change, and a merge might prefer it (SPEC, I297).
-    const restoring = {
-      ...write,
-      restores: true,
-      changes: NO_CHANGES,
-      isOfTable: keys.tableOf(name.bucket) !== undefined,
-    };
-    const writing = keys.renewed().write(name, { ...restoring, context: Buffer.from(undoneWith, "base64url") });
-    await (write === due[0] ? writing : afterChanges(UNFINISHED, writing));
-  }
+  const missing = due.filter((write) => !standing.has(writes.indexOf(write)));
+  const versions = missing.map((write) => versionOf(keys, name, write, Buffer.from(undoneWith, "base64url")));
+  await keys.renewed().writeSiblings(
+    name,
+    // An earlier release may have restored some of them.
+    { versions, keepsOthers: missing.length < due.length, expected: state.vector },
+    { operation: `undo ${id}`, isRetry: known.undoneWith !== null, isOfTable: keys.tableOf(name.bucket) !== undefined },
+  );
 
   const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
   await keys.afterwards("an undo is not in the history", async (later) => {
@@ -91,6 +90,17 @@ export async function undo(keys: NodeKeys, name: Name, id: string, by: string | 
 }
 
 type Restoring = Omit<KeyWrite, "context"> & { readonly operation: string };
+
+/** It has no change record. Compared with the decision, an old value would look like a change, and a merge might prefer it (I297). */
+function versionOf(
+  keys: NodeKeys,
+  name: Name,
+  { operation, ...version }: Restoring,
+  context: Uint8Array,
+): GivenVersion {
+  const put = { contentType: "", context, w: undefined, sloppy: true, ifAbsent: false, hops: 0, ...version };
+  return { ...version, operation: asRestoring(keys.node.operationOf(operation, { ...put, id: keys.keyOf(name).id })) };
+}
 
 /** If the decision gave the key its first value, a delete takes it back. */
 function writesThatRestore(id: string, versions: readonly Sibling[]): readonly Restoring[] {

@@ -296,15 +296,11 @@ test("a version that is written while the person decides remains, and the comman
 const unreached = (): Promise<never> =>
   Promise.reject(new NodeFailure(fail("quorum-not-met", "too few replicas answered").failure));
 
-test("after an undo that fails half way, u goes on with it and leaves the decision before it alone", async () => {
+test("after an undo that fails, u tries it again and leaves the decision before it alone", async () => {
   for (const key of ["a", "b"]) for (const value of ["1", "2"]) await put(key, value, `writer${value}`);
-  const write = Reflect.get(NodeKeys.prototype, "write");
-  const restored: string[] = [];
-  vi.spyOn(NodeKeys.prototype, "write").mockImplementation(function (this: NodeKeys, name, what) {
-    return what.restores === true && restored.push(name.key) === 2 ? unreached() : write.call(this, name, what);
-  });
+  const writes = vi.spyOn(NodeKeys.prototype, "writeSiblings").mockImplementationOnce(unreached);
   expect(await walk(["B", "B", "u", "u", "q"])).toContain("too few replicas answered");
-  const [last = ""] = restored;
+  const last = writes.mock.calls[0]?.[0].key ?? "";
   expect([await valueOf(last), await valueOf(last === "a" ? "b" : "a")]).toEqual(["siblings", "2"]);
 });
 

@@ -49,16 +49,22 @@ test("a rule that cannot store which items it has resolved", async () => {
   expect(problem).toMatchObject({ effect: "unknown", detail: expect.stringContaining("has resolved 1 of") });
 });
 
-test("an undo that has restored one of two versions, and goes on when it is sent again", async () => {
+test.each([
+  ["that has lost its answer", 2],
+  ["that release 0.2 has left half done", 1],
+])("an undo %s can be sent again", async (_, restored) => {
   const { tables, keys, name, shown, problemOf } = await inConflict();
   await tables.wait(applyRule(keys, RULE));
   const id = (await shown()).resolutions[0]?.id as string;
-  refuse(({ restores }) => restores === true);
-  expect(await problemOf(undo(keys, name, id, undefined))).toMatchObject({ effect: "none" });
-  refuse(({ operation }) => operation === `undo ${id} 1`);
+  vi.spyOn(NodeKeys.prototype, "writeSiblings").mockImplementationOnce(async (_name, write, call) => {
+    const operation = restored === 2 ? call.operation : "a put";
+    await keys.writeSiblings(name, { ...write, versions: write.versions.slice(0, restored) }, { ...call, operation });
+    throw new NodeFailure(fail("quorum-not-met", "cut off", "unknown").failure);
+  });
   expect(await problemOf(undo(keys, name, id, undefined))).toMatchObject({ effect: "unknown" });
-  vi.restoreAllMocks();
+  expect((await shown()).story.versions).toHaveLength(restored);
   expect(await tables.wait(undo(keys, name, id, undefined))).toBe(2);
+  expect((await shown()).story.versions).toHaveLength(2);
 });
 
 test("the undo of a rule that has restored the items, and cannot write the history", async () => {

@@ -2,7 +2,6 @@
 import { describe, expect, test } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { keyText } from "../../src/dynamodb/values/keys.js";
-import { Expirer } from "../../src/doors/dynamodb/items/expirer.js";
 import { showConflict } from "../../src/inbox/inbox.js";
 import { NodeKeys } from "../../src/inbox/node-keys.js";
 import { resolve } from "../../src/inbox/resolve.js";
@@ -196,32 +195,4 @@ describe("an undo restores the item that SDKs saw, and its conflicts", () => {
     const after = await tables.wait(showConflict(keys, name));
     expect([after.restored, after.merge]).toEqual([true, before.merge]);
   });
-});
-
-test("an item does not expire by the first version that an undo restores, while the others are on their way", async () => {
-  const tables = new VirtualTables(1);
-  const { cluster, catalogue, clock } = tables;
-  tables.define("carts", { isAvailable: true, ttlAttribute: "ends" });
-  const options = { node: cluster.node("n1"), primitives, clock, log: () => {}, timeoutMs: 600_000 };
-  const keys = new NodeKeys({ ...options, tables: catalogue });
-  const itemOf = (key: string, seconds: number) => ({ pk: S(key), ends: N(1_700_000_000 + seconds) });
-  const restore = (key: string, seconds: number) => {
-    const name = { bucket: catalogue.find("carts")?.bucket as string, key, sort: "" };
-    const value = Buffer.from(JSON.stringify(itemOf(key, seconds)));
-    const write = {
-      value,
-      contentType: "application/json",
-      context: new Uint8Array(),
-      operation: key + String(seconds),
-    };
-    return tables.wait(keys.write(name, { ...write, restores: true, isOfTable: true }));
-  };
-  new Expirer({ ...options, catalogue }).start();
-  for (const key of ["extended", "over"]) await restore(key, -1);
-  await tables.pass(3_000);
-  expect(await tables.call("GetItem", at("carts", "extended"))).toEqual({ Item: itemOf("extended", -1) });
-  await restore("extended", 86_400);
-  await tables.pass(10_000);
-  expect(await tables.call("GetItem", at("carts", "extended"))).toEqual({ Item: itemOf("extended", 86_400) });
-  expect(await tables.call("GetItem", at("carts", "over"))).toEqual({});
 });

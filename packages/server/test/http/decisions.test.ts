@@ -4,6 +4,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Clock, Node } from "@kvorum/core";
 import { systemClock } from "../../../client/src/system-clock.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
+import { KvorumApi } from "../../src/cli/api.js";
+import { problemError } from "../../src/cli/exit.js";
 import { runCli } from "../cli/run-cli.js";
 import { openDoor, type Answer, type Harness } from "./harness.js";
 
@@ -91,6 +93,10 @@ function forget(key: string): void {
   vi.spyOn(node, "put").mockImplementation((request, command, reply) => {
     if (isKey(command.id)) reads.mockRestore();
     write(request, command, reply);
+  });
+  vi.spyOn(node.functions, "run").mockImplementationOnce((...call) => {
+    reads.mockRestore();
+    node.functions.run(...call);
   });
 }
 
@@ -259,11 +265,17 @@ describe("undo", () => {
     expect([(await undo()).status, await values("b/k")]).toEqual([200, ["first"]]);
   });
 
-  test("continues after a failure, and counts as done only then", async () => {
+  test("is refused if a write comes between its check and its own write", async () => {
     const undo = await decide("b/k", { value: "c" });
-    const write = node.put.bind(node);
-    const writes = vi.spyOn(node, "put").mockImplementation((request, command, reply) => {
-      if (Buffer.from(command.value ?? []).toString() !== "b") return write(request, command, reply);
+    vi.spyOn(node.functions, "run").mockImplementationOnce((...call) => {
+      void put("b/k", "later", { context: "current" }).then(() => node.functions.run(...call));
+    });
+    expect([(await undo()).status, await values("b/k")]).toEqual([409, ["later"]]);
+  });
+
+  test("can be repeated after a failure, and counts as done only then", async () => {
+    const undo = await decide("b/k", { value: "c" });
+    const writes = vi.spyOn(node.functions, "run").mockImplementation((_request, _operation, _ageMs, reply) => {
       reply({ ok: false, failure: { code: "overloaded", detail: "busy", effect: "none" } });
     });
     expect((await undo()).status).toBe(503);
@@ -289,6 +301,47 @@ describe("undo", () => {
     const context = { "kvorum-context": headers["kvorum-context"] };
     expect((await door.ask("PUT", `/v1/kv/${recordOf("b/k")}`, { headers: context, body: old })).status).toBe(204);
     expect([(await undo()).status, await values("b/k")]).toEqual([200, ["a", "b"]]);
+  });
+});
+
+describe("siblings are imported in one write (I605)", () => {
+  const siblingsOf = (texts: string[]) => texts.map((value) => ({ value }));
+  const load = async (texts: string[], ...flags: string[]) => {
+    const stdin = `${JSON.stringify({ key: "k", siblings: siblingsOf(texts) })}\n`;
+    // A node in memory has no peer port to look for.
+    const view = vi.spyOn(KvorumApi.prototype, "cluster").mockRejectedValue(new Error("hidden"));
+    const { exit } = await runCli(["import", "b", "-", ...flags, "--url", `http://127.0.0.1:${door.port}`], { stdin });
+    view.mockRestore();
+    return [exit === 0, await values("b/k")];
+  };
+
+  test("all or none", async () => {
+    await put("b/k", "old");
+    expect(await load(["a", "b".repeat(MIB + 1)])).toEqual([false, ["old"]]);
+    expect(await load(["a", "b"])).toEqual([true, ["a", "b"]]);
+    expect(await load(["c", "d"], "--blind")).toEqual([true, ["a", "b", "c", "d"]]);
+  });
+
+  test("or one by one, at a node without the route", async () => {
+    await put("b/k", "old");
+    const refusal = problemError({ type: "urn:kvorum:method-not-allowed", title: "", detail: "", status: 405 }, 405);
+    const route = vi.spyOn(KvorumApi.prototype, "putSiblings").mockRejectedValue(refusal);
+    expect(await load(["a", "b"]).finally(() => route.mockRestore())).toEqual([true, ["a", "b"]]);
+  });
+
+  test("once for an idempotency key, and only in a bucket that keeps siblings", async () => {
+    const send = async (key: string, texts: string[]) => {
+      const headers = { "content-type": "application/json", "idempotency-key": "once" };
+      const body = JSON.stringify({ siblings: siblingsOf(texts), replace: true });
+      return (await door.ask("PUT", `/v1/conflicts/${key}`, { headers, body })).status;
+    };
+    expect(await send("b/k", ["a", "b"])).toBe(200);
+    await put("b/k", "later", { context: "current" });
+    expect([await send("b/k", ["a", "b"]), await send("b/k", ["a", "c"])]).toEqual([200, 422]);
+    expect(await values("b/k")).toEqual(["later"]);
+    await post("/v1/buckets/last", { conflicts: "lww" }, "PUT");
+    await post("/v1/buckets/one", { consistency: "consistent" }, "PUT");
+    for (const key of ["last/k", "one/k"]) expect(await send(key, ["a", "b"])).toBe(400);
   });
 });
 

@@ -13,6 +13,7 @@ import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../w
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
 import type { CutApi } from "./cuts.js";
+import type { Functions } from "./functions.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
 import type { Names } from "./names.js";
 import type { Request, RequestOptions } from "./request.js";
@@ -106,6 +107,7 @@ export interface NodeApi {
    */
   operationOf(idempotencyKey: string, write: Omit<PutCommand, "operation" | "kind">, attempt?: number): OperationTag;
   readonly names: Names;
+  readonly functions: Functions;
 
   /**
    * Creates the object that accompanies a read or write through the node. Each caller makes one and passes it to {@link

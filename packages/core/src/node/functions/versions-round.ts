@@ -185,9 +185,11 @@ export class VersionsRound {
     let [state, change, last] = [this.#state, this.#change, this.#last];
     let unwritten = made.isPreparation === true ? undefined : call.operation;
     let context: Uint8Array | undefined;
-    for (const version of made.versions) {
+    // Encoding the state after each of many siblings would take quadratic time.
+    const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
+    for (const [at, version] of made.versions.entries()) {
       const order = orderOf(this.node, call, version, input, state);
-      const minted = order.ok ? this.writes.mint(order.value, state, change ?? this.#local) : order;
+      const minted = order.ok ? this.writes.mint(order.value, state, change ?? this.#local, at >= lastValue) : order;
       if (!minted.ok) return minted;
       const { dot } = minted.value;
       const sibling = minted.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
@@ -204,6 +206,7 @@ export class VersionsRound {
       change = minted.value.change;
       context = minted.value.value.context;
     }
+    if (change?.body.length === 0) change = { ...change, state, body: this.node.states.encode(state) };
     [this.#state, this.#change, this.#last] = [state, change, last];
     return ok(context);
   }

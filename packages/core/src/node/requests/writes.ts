@@ -276,6 +276,7 @@ export class Writes {
     order: WriteOrder,
     state: KeyState,
     local: Omit<Change, "body">,
+    needsBody = true,
   ): Outcome<Decided & Pick<WriteResult, "state" | "dot">> {
     const { actors, clock, identity, states, self, injectedBugs } = this.node;
     const { command } = order;
@@ -312,7 +313,7 @@ export class Writes {
       isCurrentInstance: (instance) =>
         this.node.membership.memberTable.members().some((member) => member.instance === instance),
     });
-    const body = states.encode(written.state);
+    const body = needsBody ? states.encode(written.state) : new Uint8Array();
     const shown = live(written.state, clock.wallMs());
     const refused = command.value && this.#tooManySiblings(state, shown, body.length);
     if (refused !== undefined) return refused;

@@ -22,6 +22,7 @@ import type {
 import type { Request, RequestOptions } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
 import type { Registers } from "../consensus/registers.js";
+import { WRITE_SIBLINGS } from "../functions/write-siblings.js";
 import type { Placements } from "../membership/placements.js";
 import type { Releases } from "../membership/releases.js";
 import type { Coordinator } from "../requests/coordinator.js";
@@ -61,6 +62,7 @@ export class FunctionCalls implements Functions {
     this.#options = options;
     options.registers.define(WRITE_MARKED);
     options.registers.define(UNMARK);
+    options.coordinator.functions.define(WRITE_SIBLINGS);
     for (const each of options.functions) {
       if ("run" in each) options.coordinator.functions.define(each);
       else for (const form of [each, claiming(each)]) options.registers.define<unknown>(form);

@@ -2,6 +2,7 @@
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange } from "@kvorum/core";
 import type { LazyBody } from "../http/messages.js";
+import { readAll } from "../io.js";
 
 export interface ImportEntry extends ItemKey {
   readonly bytes: number;
@@ -49,6 +50,11 @@ export function shownItem({ key, sort }: ItemKey): string {
 /** All versions of an entry, the oldest first. */
 export function versionsOf(entry: ImportEntry): readonly ImportEntry[] {
   return entry.later === undefined ? [entry] : [entry, ...entry.later];
+}
+
+export async function bytesOf(entry: ImportEntry): Promise<Uint8Array> {
+  const body = await bodyOf(entry);
+  return "open" in body ? await readAll(body.open()) : body;
 }
 
 export async function bodyOf({ value }: ImportEntry): Promise<Uint8Array | LazyBody> {

@@ -7,7 +7,8 @@ import type { SiblingView } from "../http/envelope.js";
 import { CliError } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import { allKeys } from "./all-keys.js";
-import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
+import { bodyOf, bytesOf, versionsOf, type ImportEntry } from "./entry.js";
+import { OneByOne } from "./release-0.2/one-by-one.js";
 import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkBucket, BulkStore, ListedKey } from "./store.js";
 
@@ -18,6 +19,7 @@ const RETRY_AFTER_MAX_MS = 10_000;
 export class HttpStore implements BulkStore {
   readonly width = 32;
   retries = 0;
+  readonly #oneByOne = new OneByOne();
 
   constructor(
     readonly api: KvorumApi,
@@ -30,7 +32,25 @@ export class HttpStore implements BulkStore {
 
   gather(): undefined {}
 
-  async write(entry: ImportEntry, blind: boolean): Promise<void> {
+  write(entry: ImportEntry, blind: boolean): Promise<void> {
+    const each = (): Promise<void> => this.#putEach(entry, blind);
+    return entry.later === undefined ? each() : this.#oneByOne.unless(() => this.#putSiblings(entry, blind), each);
+  }
+
+  async #putSiblings(entry: ImportEntry, blind: boolean): Promise<void> {
+    const siblings = [];
+    for (const version of versionsOf(entry)) {
+      const value = Buffer.from(await bytesOf(version)).toString("base64");
+      siblings.push({ value, encoding: "base64", contentType: version.contentType, expires: version.expires });
+    }
+    const body = Buffer.from(JSON.stringify({ siblings, replace: !blind }));
+    const idempotencyKey = randomUUID();
+    await this.#persist((attempt) =>
+      this.api.putSiblings(this.bucket.name, entry, body, { idempotencyKey, attempt, offer: attempt > 1 }),
+    );
+  }
+
+  async #putEach(entry: ImportEntry, blind: boolean): Promise<void> {
     const context =
       blind || this.bucket.isConsistent
         ? undefined

@@ -159,7 +159,7 @@ class Importer {
   async store(entry: ImportEntry): Promise<void> {
     if (this.gone !== undefined) throw this.gone;
     try {
-      await this.#window.write(entry.bytes, () => this.#write(entry));
+      await this.#window.write(sizeOf(entry), () => this.#write(entry));
     } catch (error) {
       if (isGone(error)) throw error;
     }
@@ -197,7 +197,7 @@ class Importer {
     if (error === undefined) {
       this.summary.stored++;
       this.keys.add(identityOf(entry));
-      for (const { bytes } of versionsOf(entry)) this.summary.bytes += bytes;
+      this.summary.bytes += sizeOf(entry);
       return;
     }
     if (isTooLarge(error)) return this.#tooLarge(entry);
@@ -207,11 +207,16 @@ class Importer {
   };
 
   #tooLarge(entry: ImportEntry): void {
-    const bytes = Math.max(...versionsOf(entry).map((version) => version.bytes));
+    // Siblings may be refused for their sum, which says nothing about smaller values.
+    const bytes = sizeOf(entry);
     this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
     const reason = `${bytes} bytes are more than the server takes`;
     this.summary.tooLarge.push({ where: shownItem(entry), reason, kind: "failed" });
   }
+}
+
+function sizeOf({ bytes, later }: ImportEntry): number {
+  return later?.reduce((sum, version) => sum + version.bytes, bytes) ?? bytes;
 }
 
 /** Equal for entries that replace each other. No key has a lone surrogate. */

@@ -16,9 +16,9 @@ import {
 import { NO_CHANGES, type ClusterView } from "@kvorum/core";
 import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
-import { readAll } from "../io.js";
 import { allKeys } from "./all-keys.js";
-import { bodyOf, versionsOf, type ImportEntry } from "./entry.js";
+import { bytesOf, type ImportEntry } from "./entry.js";
+import { HttpStore } from "./http-store.js";
 import { KeyFilter } from "./key-filter.js";
 import type { BulkBucket, BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
 
@@ -49,6 +49,8 @@ export class MemberStore implements BulkStore {
     readonly bucket: BulkBucket,
     readonly raw: RawClient,
     readonly transport: RetryingTransport,
+    /** For keys with siblings. They are rare, and their values together need not fit into a client's frame. */
+    readonly http: HttpStore,
   ) {}
 
   /** Undefined if no member of this cluster can be reached at its peer address. */
@@ -63,14 +65,20 @@ export class MemberStore implements BulkStore {
     if (raw === undefined) return undefined;
     // If the URL leads through a tunnel, the members' own addresses may lead to another cluster from here.
     if (raw.cluster === cluster) {
-      return new MemberStore(api, bucket, raw, new RetryingTransport(raw, PATIENCE_MS));
+      return new MemberStore(
+        api,
+        bucket,
+        raw,
+        new RetryingTransport(raw, PATIENCE_MS),
+        new HttpStore(api, bucket, cluster),
+      );
     }
     await raw.close();
     return undefined;
   }
 
   get retries(): number {
-    return this.#counts.retries;
+    return this.#counts.retries + this.http.retries;
   }
 
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering {
@@ -108,18 +116,17 @@ export class MemberStore implements BulkStore {
     const mayExist = this.#known.add(this.raw.keyOf(this.bucket.name, key).hash) || !this.#isListed;
     if (mayExist) await this.#batches?.ended(key);
     if (++this.#written === FEW_KEYS && !blind) void this.#list();
-    const context = blind || !mayExist ? undefined : await this.#contextOf(key);
-    for (const version of versionsOf(entry)) await this.#put(version, context);
+    if (entry.later !== undefined) return this.http.write(entry, blind);
+    await this.#put(entry, blind || !mayExist ? undefined : await this.#contextOf(key));
   }
 
   async #put(entry: ImportEntry, context: Uint8Array | undefined): Promise<void> {
     const { contentType, expires } = entry;
-    const body = await bodyOf(entry);
-    const value = "open" in body ? await readAll(body.open()) : body;
+    const value = await bytesOf(entry);
     await this.transport.put(this.bucket.name, this.#keyOf(entry), value, {
       consistent: this.bucket.isConsistent,
       context,
-      // Compared with the value that it replaces, one of two imported siblings could look unchanged, and lose a merge.
+      // An imported value is no edit of the one that it replaces.
       changes: context && NO_CHANGES,
       contentType,
       ttl: expires === null ? 0 : undefined,

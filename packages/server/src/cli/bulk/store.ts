@@ -37,7 +37,7 @@ export interface BulkStore {
    * was not stored.
    */
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
-  /** Stores one key; its versions get the same context, which makes them siblings. `blind`: existing values remain as siblings; else it replaces those that a quorum has. */
+  /** Stores one key, with all of its versions or none. `blind`: existing values remain as siblings; else it replaces those that a quorum has. */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
   /** All keys with this prefix, or all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;

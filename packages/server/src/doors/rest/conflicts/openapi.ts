@@ -64,6 +64,20 @@ export const conflictOperations: readonly OperationDescription[] = [
     parameters: [...keyInPath, parameters.timeout],
     responses: { "200": json("Conflict", "The versions"), ...problems(...read) },
   },
+  {
+    method: "put",
+    path: KEY,
+    operationId: "putSiblings",
+    tags,
+    summary: "Store several versions as siblings of each other, all or none, as an import does",
+    parameters: [
+      ...keyInPath,
+      ...parameters.writeHeaders.filter(({ name }) => name !== "Kvorum-Context"),
+      parameters.timeout,
+    ],
+    requestBody: { required: true, content: jsonContent("SiblingsOrder") },
+    responses: { "200": json("SiblingsStored", "On w disks"), ...problems(...write, "too-large") },
+  },
   order("post", `${KEY}/resolve`, {
     id: "resolveConflict",
     summary: "Write one value in place of the versions that were shown; what was written since stays",

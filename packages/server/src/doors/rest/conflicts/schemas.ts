@@ -192,6 +192,18 @@ export const valueHistory = z.object({
     .meta({ description: "The newest first, without the value that stands now" }),
 });
 
+const givenVersion = z.strictObject({
+  value: z.string(),
+  encoding: z.enum(["utf8", "base64"]).optional(),
+  contentType: z.string().optional(),
+  expires: z.int().min(1).nullish().meta({ description: "In ms since the epoch; null: never. Default: by the bucket" }),
+});
+
+export const siblingsOrder = z.strictObject({
+  siblings: z.array(givenVersion).min(1).meta({ description: "The oldest first" }),
+  replace: z.boolean().optional().meta({ description: "They replace what a quorum has now, which otherwise stays" }),
+});
+
 export const restoreOrder = z.strictObject({
   dot: z.string().max(200).meta({ description: "Of a version in the key's history" }),
   context: shownContext.optional(),
@@ -275,6 +287,8 @@ export const conflictDocuments = {
   ResolveOrder: resolveOrder,
   Resolved: resolved,
   Resolutions: resolutions,
+  SiblingsOrder: siblingsOrder,
+  SiblingsStored: z.object({ stored: count }),
   RestoreOrder: restoreOrder,
   Restored: restored,
   UndoOrder: undoOrder,

@@ -1,0 +1,50 @@
+/** `PUT /v1/conflicts/:bucket/:key`: stores the versions of an export as siblings again, in one write (I605). */
+import { randomUUID } from "node:crypto";
+import { limits, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
+import { expiring } from "../../../inbox/decision-writes.js";
+import type { Exchange } from "../exchange.js";
+import { order } from "../keys/key-work.js";
+import { valueIn } from "../keys/operation-body.js";
+import { attemptOf, idempotencyKeyOf } from "../keys/write-headers.js";
+import { keyNamesOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Target } from "../target.js";
+import { siblingsOrder } from "./schemas.js";
+
+const NOT_TAKEN = ["kvorum-context", "kvorum-ttl", "kvorum-expires", "if-match", "if-none-match"];
+
+export function putSiblings(exchange: Exchange, target: Target): void {
+  const { door, request, caller } = exchange;
+  const { headers } = request;
+  const name = keyNamesOf(door, target);
+  const foreign = NOT_TAKEN.find((header) => headers[header] !== undefined);
+  if (foreign !== undefined)
+    throw new ProblemError(
+      "bad-parameter",
+      `${foreign} is not taken here: the body says what is replaced, and what expires`,
+    );
+  const key = idempotencyKeyOf(headers["idempotency-key"], door.limits);
+  const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
+  // One value, and the most that any setting allows beside it, in base64.
+  const bytesMax = Math.ceil(1.5 * (door.limits.valueBytesMax + limits.valueBytesCeiling));
+  order(exchange, target, siblingsOrder, bytesMax, async (keys, { siblings, replace = false }, writer) => {
+    if (keys.keepsLastWrite(name.bucket))
+      throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
+    const versions = siblings.map(({ contentType, expires, ...encoded }) => {
+      // An export has each type as it was stored, also one that no header could carry.
+      const { value, contentType: guessed } = valueIn(encoded);
+      return { value, contentType: contentType ?? guessed, ...expiring(expires), writer };
+    });
+    const write = { versions, keepsOthers: !replace };
+    const operation = `${caller.name}\n${key ?? randomUUID()}`;
+    await keys.writeSiblings(name, write, { operation, check: checkOf(door.primitives, write), isRetry });
+    return { stored: versions.length };
+  });
+}
+
+/** Never 0, which would match every other write with the same idempotency key. */
+function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
+  const add = (hash: bigint, { value = new Uint8Array(), writer: _, ...fields }: GivenVersion): bigint =>
+    primitives.hash64(value, primitives.hash64(Buffer.from(JSON.stringify(fields)), hash));
+  return Number(BigInt.asUintN(32, versions.reduce(add, BigInt(keepsOthers)))) || 1;
+}
