@@ -10,9 +10,9 @@ import { rememberingRepeats } from "./repeats.js";
 /** A key takes no other write while one of these runs for it. */
 export const writeComputations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,
-  APPLY_WRITE,
   MERGE_ITEM,
   STORE_MERGE,
+  APPLY_WRITE,
 ];
 
 export const computations: readonly Computation<unknown, unknown>[] = [

@@ -218,12 +218,12 @@ test("a request is not held for a table or an index that is deleted while it run
   expect(await errorOf(scan)).toBe("ValidationException");
 
   // The put has found its table, and reads the item only after the deletion.
-  const node = cluster.node("n1");
-  const get = node.get.bind(node);
+  const { functions } = cluster.node("n1");
+  const run = functions.run.bind(functions);
   let late = (): void => {};
-  node.get = (...all) => void (late = () => get(...all));
+  functions.run = (...all) => void (late = () => run(...all));
   const put = world.begin("PutItem", { TableName: "carts", Item: ITEM });
-  node.get = get;
+  functions.run = run;
   await doorOf(world, "n2").change("carts", dropping);
   late();
   expect(await errorOf(put)).toBe("ResourceNotFoundException");

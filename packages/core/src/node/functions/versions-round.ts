@@ -24,6 +24,7 @@ import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Parsed } from "../replica/states.js";
 import { timedReadRefusal } from "../requests/clock-check.js";
 import type { FunctionParts } from "../requests/collaborators.js";
+import { kindRefusal } from "../requests/kind-check.js";
 import type { Writes } from "../requests/writes.js";
 import type { Applied, Call } from "./call.js";
 import { attemptOn, orderOf } from "./new-versions.js";
@@ -93,6 +94,9 @@ export class VersionsRound {
     const { buckets, clock, membership, primitives, settings } = this.node;
     const { argument, operation, receipt } = call;
     const state = this.#state;
+    // Its bucket may have been deleted while the call waited.
+    const refusal = kindRefusal(buckets, call.request);
+    if (refusal !== undefined) return refusal;
     const unclear = membership.clockDoubt && timedReadRefusal(membership.clockDoubt, state);
     if (unclear !== undefined) return unclear;
     const earlier = this.#earlier(call);
