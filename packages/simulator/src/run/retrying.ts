@@ -18,7 +18,8 @@ export function drawRetried(rng: Rng, { nodes, replicas, contention, errs, absen
   return !isTaken && Math.min(nodes, replicas) >= OWNERS_MIN && rng.chance(SHARE_OF_RUNS) ? rng.pick(DRAWN) : undefined;
 }
 
-export function withRetrying(rng: Rng, { contention: _, ...drawn }: RunConfig, retrying: Retried): RunConfig {
+export function withRetrying(rng: Rng, config: RunConfig, retrying: Retried): RunConfig {
+  const { contention: _, ...drawn } = config;
   return {
     ...{ ...drawn, ...CLOCKS, retrying, activeMs: 6_000, operations: 160, keys: 40 },
     ...{ nodes: Math.max(OWNERS_MIN, drawn.nodes), replicas: Math.max(OWNERS_MIN, drawn.replicas) },
