@@ -6,6 +6,7 @@ import { calmShape } from "../../src/world/shape.js";
 import { SimulatedWorld } from "../../src/world/simulated-world.js";
 import { Atlas } from "../../src/run/atlas.js";
 import { families, faultFamilies } from "../../src/faults/all.js";
+import { retriedKinds } from "../../src/run/config.js";
 import { takesOneCopy } from "../../src/run/retrying.js";
 import { drawScript, leastCopies } from "../../src/run/script.js";
 
@@ -52,6 +53,11 @@ describe("what seeds draw", () => {
       const ending = clients.filter(({ steps }) => steps.some(({ ttlSeconds }) => ttlSeconds !== undefined));
       expect(ending.length).toBeGreaterThan(clients.length / 4);
     }
+  });
+
+  it("has each workload that retries late, with a restart of all members", () => {
+    const restarting = scripts.filter(({ plan }) => plan.faults.some(({ fault }) => fault.kind === "restart-all"));
+    expect(new Set(restarting.map(({ config }) => config.retrying))).toEqual(new Set(retriedKinds));
   });
 
   it("names the effects of every family", () => {

@@ -1,8 +1,9 @@
 // tier: more
 /** The workloads that retry late are repeatable, and their checks can fail. Ordinary seeds run them under faults. */
 import { expect, it } from "vitest";
+import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
-import { type Retried, retriedKinds, type RunConfig } from "../../src/run/config.js";
+import type { Retried, RunConfig } from "../../src/run/config.js";
 import { run } from "../../src/run/runner.js";
 import { drawScript, type Script } from "../../src/run/script.js";
 import { calmShape } from "../../src/world/shape.js";
@@ -14,13 +15,6 @@ const SMALL: Partial<RunConfig> = {
 };
 const small = (seed: number, retrying: Retried): Script => drawScript(seed, { ...SMALL, retrying });
 
-it("ordinary seeds draw each of them, with a restart of all members", () => {
-  const restarting = Array.from({ length: 120 }, (_, at) => drawScript(at + 1)).filter(({ plan }) =>
-    plan.faults.some(({ fault }) => fault.kind === "restart-all"),
-  );
-  expect(new Set(restarting.map(({ config }) => config.retrying))).toEqual(new Set(retriedKinds));
-});
-
 it("a run through DynamoDB's door is the same when it is run again", async () => {
   const script = small(1, "table-changes");
   const first = await run(script, { primitives });
@@ -29,12 +23,24 @@ it("a run through DynamoDB's door is the same when it is run again", async () =>
   expect(await run(script, { primitives })).toEqual(first);
 });
 
-it.each([
-  ["consistent-table", "candidate-not-checked", "an item of another key"],
-  ["consistent-table", "stream-page-overwritten", "stream"],
-] as const)("%s finds the injected bug %s", async (retrying, plant, finding) => {
-  let found = "";
-  for (let seed = 1; seed <= SEEDS_TRIED && !found.includes(finding); seed++)
-    found = JSON.stringify((await run(small(seed, retrying), { primitives, plants: new Set([plant]) })).violations);
-  expect(found).toContain(finding);
-});
+const BUGS = [
+  ["keys", "journal-lost-at-restart", ["nothing-takes-effect-twice", "nothing-replaced-comes-back"]],
+  ["keys", "refusals-not-kept", ["nothing-refused-takes-effect"]],
+  ["consistent-table", "candidate-not-checked", ["an item of another key"]],
+  // These take more seeds.
+  ["keys", "journal-lost-at-restart", ["no-acknowledged-write-lost"]],
+  ["keys", "start-raises-horizon", ["no-outcome-is-needlessly-unknown"]],
+  ["consistent-table", "stream-page-overwritten", ["stream"]],
+] as const;
+
+it.each(BUGS.slice(0, count(3, BUGS.length)))(
+  "%s finds the injected bug %s as %j",
+  async (retrying, plant, findings) => {
+    let missing: readonly string[] = findings;
+    for (let seed = 1; seed <= SEEDS_TRIED && missing.length > 0; seed++) {
+      const { violations } = await run(small(seed, retrying), { primitives, plants: new Set([plant]) });
+      missing = missing.filter((finding) => !JSON.stringify(violations).includes(finding));
+    }
+    expect(missing).toEqual([]);
+  },
+);

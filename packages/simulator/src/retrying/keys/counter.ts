@@ -7,6 +7,8 @@ import { type NamedWrite, type NamedWrites, patchOf, type Place, putOf } from ".
 export const RULES = { "/n": "sum" } as const;
 const AMOUNTS = [1, 1, 2, -3, 1_000];
 const AT_ONCE = 70;
+/** More refusals than a register's state names. */
+const CLAIMS_AT_ONCE = 40;
 /** So many receipts stay in an available counter's value, also if the journals lose theirs. */
 const RECEIPTS_KEPT = 300;
 
@@ -25,8 +27,7 @@ export class Counter {
     const done = this.#with("done");
     if (done.length === 0 || rng.chance(0.7)) return writes.send(rng, this.#increment(rng.pick(AMOUNTS)));
     if (place.bucket !== TOTALS || rng.chance(0.5)) return writes.send(rng, rng.pick(done));
-    const claim = writes.create(place, () => ({ ...putOf({}), ifAbsent: true }));
-    this.#claims.push(claim);
+    const claim = this.#claim();
     await writes.send(rng, claim);
     return writes.send(rng, claim);
   }
@@ -39,6 +40,11 @@ export class Counter {
       const member = this.writes.anyMember(rng);
       await Promise.all(Array.from({ length: AT_ONCE }, () => this.writes.attempt(this.#increment(1), member)));
     }
+    if (this.place.bucket !== TOTALS || this.#with("done").length === 0) return;
+    const [member, claims] = [this.writes.anyMember(rng), Array.from({ length: CLAIMS_AT_ONCE }, () => this.#claim())];
+    const twice = (claim: NamedWrite): Promise<unknown> =>
+      this.writes.attempt(claim, member).then(() => this.writes.attempt(claim, member));
+    await Promise.all(claims.map(twice));
   }
 
   async judge(rng: Rng): Promise<void> {
@@ -54,7 +60,7 @@ export class Counter {
       rng,
       writes.create(this.place, () => ({})),
     );
-    for (const claim of refused) await writes.demand(rng, claim);
+    for (const claim of someOld(rng, refused)) await writes.demand(rng, claim);
   }
 
   async #compare(rng: Rng): Promise<[invariant: string, what: string][]> {
@@ -82,6 +88,12 @@ export class Counter {
     const write = this.writes.create(this.place, () => patchOf(this.place, { increment: { "/n": amount } }));
     this.#amounts.set(write, amount);
     return write;
+  }
+
+  #claim(): NamedWrite {
+    const claim = this.writes.create(this.place, () => ({ ...putOf({}), ifAbsent: true }));
+    this.#claims.push(claim);
+    return claim;
   }
 
   #with(outcome: NamedWrite["outcome"]): NamedWrite[] {

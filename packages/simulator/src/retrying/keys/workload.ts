@@ -8,13 +8,13 @@ import { NamedWrites } from "./named-writes.js";
 import { Overwriter } from "./overwriter.js";
 
 /** More increments than a register's state names, and than an available counter keeps receipts of. */
-const BURSTS = { consistent: 280, available: 700 };
+const BURSTS = { consistent: 140, available: 700 };
 
 /** `isLax`: one copy is enough for a patch, so both sides of a split go on. */
 export function keys(stage: Stage, isLax: boolean): RetryingWorkload {
   const { world } = stage;
   const drawn = world.rng("retrier/keys");
-  const burst = drawn.pick(["available", "consistent", "consistent", "none", "none"] as const);
+  const burst = drawn.pick(["available", "consistent", "consistent", "consistent", "none"] as const);
   // Known gap: a counter that drops receipts does not wait for a fallback that is down.
   const manner = isLax && { quorum: drawn.pick(["one", "one", "quorum"] as const), sloppy: burst !== "available" };
   const writes = new NamedWrites(stage);
