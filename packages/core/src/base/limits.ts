@@ -178,8 +178,8 @@ export const limits = /* @__PURE__ */ (() =>
     receiptLifeMs: 11 * 60_000 + 1_000,
     /** The journal of receipts on disk: two thirds for available keys, and a sixth each for registers and their long answers. */
     journalBytesMax: 384 * 1024 * 1024,
-    /** How many receipts a register's state carries before the older half goes to the journal. It has all of its last round, and as many again of refused retries. */
-    receiptsMax: 32,
+    /** How many receipts a register's state carries before some go to the journal; from then on an eighth, or those of its last round. As many again may be of refused retries. */
+    receiptsMax: 256,
     /** The size up to which a patch's new value is kept in the journal, so that a retry gets it even after later writes. */
     patchResultBytesMax: 16 * 1024,
     /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */

@@ -37,6 +37,14 @@ export interface Keeping {
 export const NO_SPANS: readonly Span[] = [];
 const SPANS_MAX = 256;
 
+/**
+ * While a state has all its receipts, a retry needs no search, and no journal's loss can leave it unsettled. Once it
+ * depends on the journals, more receipts would only make each write larger.
+ */
+export function receiptsMaxOf({ spans }: Past, receiptsMax: number): number {
+  return spans.length === 0 ? receiptsMax : Math.ceil(receiptsMax / 8);
+}
+
 export function covers(spans: readonly Span[], ballot: Ballot): boolean {
   const span = spans.findLast((each) => compareTerms(each.ballot, ballot) === 0);
   return span !== undefined && span.firstN <= ballot.n && ballot.n <= span.ballot.n;

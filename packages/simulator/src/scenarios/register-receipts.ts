@@ -1,6 +1,6 @@
 /** Scenarios of late retries on registers, whose receipts have left the key's state (decision 81). */
-import { limits } from "@kvorum/core";
 import type { Call } from "../check/consistent/calls.js";
+import { RECEIPTS_MAX } from "../world/settings.js";
 import { repair } from "./lost-votes.js";
 import { BRIEFLY, ownersOf, PATIENTLY, start, stop, unrepaired } from "./registers.js";
 import type { Scenario } from "./scenario.js";
@@ -10,7 +10,7 @@ const INCREMENT = { key: "k", action: "increment" } as const;
 
 /** So many calls at once that earlier receipts leave the state. */
 function crowd({ registers }: Scene, begin: () => () => Call | undefined): void {
-  for (const each of Array.from({ length: limits.receiptsMax + 1 }, begin)) registers.wait(each);
+  for (const each of Array.from({ length: RECEIPTS_MAX + 1 }, begin)) registers.wait(each);
 }
 
 function incrementOften(scene: Scene, node: string): void {
@@ -49,7 +49,7 @@ function leaveInOldState(scene: Scene): Call {
   const [a, b, c] = ownersOf(scene);
   const missed = scene.hold({ kind: "accepts", to: b });
   const first = registers.increment(a, "k");
-  for (let count = 1; count < limits.receiptsMax; count++) registers.increment(a, "k");
+  for (let count = 1; count < RECEIPTS_MAX; count++) registers.increment(a, "k");
   missed.drop();
   const dropping = scene.hold({ kind: "accepts", to: c });
   registers.increment(a, "k");
@@ -98,7 +98,7 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a refill takes a register's receipts from a state that loses the merge",
-    finds: ["repair-skips-journal"],
+    finds: ["repair-skips-journal", "loser-skips-journal"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b, c] = ownersOf(scene);

@@ -8,6 +8,8 @@ const ANTI_ENTROPY_INTERVAL_MS = 3_000;
 const REAP_INTERVAL_MS = 500;
 /** Longer than any message of this network is in flight, including stalled connections. */
 const MESSAGE_LIFE_MS = 3_000;
+/** So few that most registers need the journals. Tiny journals would lose receipts while the network still holds attempts. */
+export const RECEIPTS_MAX = 12;
 
 export function settingsOf(shape: WorldShape, zone: string, seeds: readonly string[]): NodeSettings {
   const { gossipIntervalMs, siblingsMax, requestsInFlightMax } = shape;
@@ -18,6 +20,7 @@ export function settingsOf(shape: WorldShape, zone: string, seeds: readonly stri
     antiEntropyIntervalMs: ANTI_ENTROPY_INTERVAL_MS,
     reapIntervalMs: shape.reapIntervalMs ?? REAP_INTERVAL_MS,
     journalBytesMax: shape.journalBytesMax ?? defaultSettings.journalBytesMax,
+    receiptsMax: shape.journalBytesMax === undefined ? RECEIPTS_MAX : defaultSettings.receiptsMax,
     messageLifeMs: MESSAGE_LIFE_MS,
     ...shape.healers,
   };

@@ -47,6 +47,8 @@ interface Findings extends Replies {
   readonly pages: readonly Page[];
 }
 
+/** How long after its retry a first attempt is still expected. */
+const OVERTAKEN_MS = 60_000;
 const NOTHING: Replies = { receipts: [], horizons: [] };
 
 export class BallotSearch {
@@ -169,13 +171,13 @@ function idOf({ operation }: Attempt): Uint8Array {
 
 /**
  * Whether an attempt may have run in an earlier term, of which this node may have missed rounds. Even a first attempt
- * may have: the network can hold it back until its retry is done. So it asks too, for a minute after that term.
+ * may have: the network can hold it back until its retry is done. So it asks too, while this term is young.
  */
 function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attempt): boolean {
   let last: Place | undefined;
   for (const span of base.spans) if (!tenure.hasProposed(span)) last = latest(last, span);
   if (last === undefined) return false;
-  const end = { ballot: last.ballot, atSeconds: last.atSeconds, madeByMs: setting.monotonicMs };
+  const end = { ballot: last.ballot, atSeconds: Infinity, madeByMs: tenure.beganAtMs + OVERTAKEN_MS };
   return !isFresh(attempt, setting) || !isLaterThan(end, attempt, base.content, setting);
 }
 

@@ -10,6 +10,7 @@ import { limits } from "../../base/limits.js";
 import { isTableBucket } from "../../base/names.js";
 import { compareTerms, type Ballot } from "../../consensus/ballot.js";
 import type { Answer, Work } from "../../consensus/operation.js";
+import { receiptsMaxOf } from "../../consensus/past.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Register, type Value } from "../../consensus/register.js";
 import { isForLackOfRoom, Round } from "../../consensus/round.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
@@ -27,7 +28,7 @@ import type { Outboxes, TimeBounds } from "./api.js";
 import type { BallotSearch } from "./ballot-search.js";
 import type { Job } from "./job.js";
 import type { Phases } from "./phases.js";
-import { RECEIPTS_WITHOUT_JOURNALS, type Archives } from "./release-0.2/archives.js";
+import type { Archives } from "./release-0.2/archives.js";
 import { BUCKET_DELETED, ownSetback, type Setback } from "./setback.js";
 import { Tenure, type Terms } from "./terms.js";
 
@@ -203,7 +204,6 @@ export class Proposer {
     const isAgeInDoubt = membership.ageDoubtMs > 0;
     // A transaction's record is its receipt.
     const isKept = isAgeInDoubt && hasExpired(base.content, earliestMs) && isRecordId(primitives, key.id);
-    const hasJournals = releases.areAllCurrent || base.spans.length > 0;
     return new Round(base, {
       wallMs,
       monotonicMs: clock.monotonicMs(),
@@ -214,9 +214,9 @@ export class Proposer {
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
       isBaseChosen: tenure.hasProposed(base),
       searched: (round, attempt) => search.atHand(key, tenure, round, attempt),
-      hasJournals,
+      hasJournals: releases.areAllCurrent || base.spans.length > 0,
       archive: archives.of(key, base),
-      receiptsMax: hasJournals ? settings.receiptsMax : RECEIPTS_WITHOUT_JOURNALS,
+      receiptsMax: receiptsMaxOf(base, settings.receiptsMax),
       recorder: outboxes.recorderOf(key.id),
       floorOf: outboxes.floorOf,
       primitives,

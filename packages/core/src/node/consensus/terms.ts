@@ -56,6 +56,8 @@ export class Tenure {
     readonly partition: number,
     readonly term: Term,
     readonly electorate: Electorate,
+    /** On the monotonic clock. */
+    readonly beganAtMs: number,
   ) {}
 
   hasProposed({ ballot }: { readonly ballot: Ballot }): boolean {
@@ -152,7 +154,7 @@ export class Terms {
       heard.epoch === placement.epoch && compareTerms(heard, own) > 0 ? heard : own,
       placement.epoch,
     );
-    const tenure = new Tenure(partition, term, owners.electorateOf(placement));
+    const tenure = new Tenure(partition, term, owners.electorateOf(placement), clock.monotonicMs());
     const before = proposers.nameOf(partition);
     let isOver = false;
     const hear = (_: string, said: Heard): void => {

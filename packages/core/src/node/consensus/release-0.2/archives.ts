@@ -24,7 +24,6 @@ export interface ArchivesOptions {
   readonly replica: Pick<Replica, "glance">;
 }
 
-export const RECEIPTS_WITHOUT_JOURNALS = 256;
 /** What the journal's volumes leave of its memory. */
 const MEMORY_SHARE = 0.06;
 /** What an archive takes in memory beside its receipts. */
@@ -138,7 +137,7 @@ export class Archives {
     const { environment, membership } = this.#options;
     if ((atSeconds + 1) * 1000 > environment.clock.wallMs() - limits.receiptLifeMs) return false;
     // A state with room has dropped it for its age, which no proposer does while it doubts that.
-    return membership.ageDoubtMs === 0 || (kept !== undefined && countOf(kept) < RECEIPTS_WITHOUT_JOURNALS);
+    return membership.ageDoubtMs === 0 || (kept !== undefined && countOf(kept) < environment.settings.receiptsMax);
   }
 
   #loansOf(archive: Archive): Loans {
