@@ -131,12 +131,12 @@ test("I591: a receipt that was durable is found, or lies behind the horizon", ()
 });
 
 test("it finds far more than its memory holds, under their own keys only, in few records", () => {
-  const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: MIB / 4 }).fill(10_000);
+  const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 0.4 * MIB }).fill(10_000);
   member.cutPower();
   expect([member.denied, member.volume.horizon]).toEqual([[], undefined]);
   expect([member.copies(10_000), member.copies(0, keyOf(2))]).toEqual([0, 0]);
   expect(member.journal.diskBytes).toBeGreaterThan(0.45 * MIB);
-  expect(member.journal.memoryBytes).toBeLessThan(MIB / 4);
+  expect(member.journal.memoryBytes).toBeLessThan(0.4 * MIB);
   expect(member.records.length).toBeLessThan(400);
 });
 

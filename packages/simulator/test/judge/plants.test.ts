@@ -7,6 +7,7 @@ import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { drawScript } from "../../src/run/script.js";
 import { run } from "../../src/run/runner.js";
 import { scenarios } from "../../src/scenarios/all.js";
+import { registerReceipts } from "../../src/scenarios/register-receipts.js";
 import { registers } from "../../src/scenarios/registers.js";
 
 /** Bugs that nearly every run detects. The others need more seeds (see decision 10) and have scenarios of their own (scenarios.test.ts). */
@@ -68,7 +69,13 @@ const directedOnly: readonly InjectedBug[] = [
 /** They change no answer. world/bytes-read.test.ts finds them. */
 const costly: readonly InjectedBug[] = ["page-scans", "start-scans"];
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
-  (plant) => ![...common, ...costly, ...directedOnly, ...registers.flatMap(({ finds }) => finds)].includes(plant),
+  (plant) =>
+    ![
+      ...common,
+      ...costly,
+      ...directedOnly,
+      ...[...registers, ...registerReceipts].flatMap(({ finds }) => finds),
+    ].includes(plant),
 );
 
 async function firstSeedThatFinds(plant: InjectedBug, seedsMax: number): Promise<number | undefined> {
