@@ -79,7 +79,7 @@ test("I447: after a retry was refused, its delayed first attempt is refused too"
     const headers = { "amz-sdk-invocation-id": "late", "amz-sdk-request": `attempt=${attempt}; max=3` };
     return (await doors.raw(operation, body, headers, attempt)).json;
   };
-  const overtaken = { message: expect.stringContaining("has run already") };
+  const overtaken = { Message: expect.stringContaining("has run already") };
   const protection = { TableName, DeletionProtectionEnabled: true };
   const notFound = await send("DeleteTable", { TableName }, 2);
   expect(notFound).toMatchObject({ message: "Requested resource not found: Table: delayed not found" });
