@@ -111,18 +111,21 @@ export function withoutReplacedDuplicates(
   if (siblings.length < 2 || siblings.every(({ operation }) => operation === undefined)) return siblings;
   const known = operationsOf({ siblings });
   let left = STEPS_MAX;
-  const isReplaced = ({ operation, dot }: Sibling): boolean => {
-    if (operation === undefined || isCounting(operation) || (left -= known.length) < 0) return false;
+  const replacersOf = ({ operation, dot }: Sibling): readonly Sibling[] => {
+    if (operation === undefined || isCounting(operation) || (left -= known.length) < 0) return NONE;
     const isDuplicate = (other: PastOperation): boolean =>
       compareOperations(other.operation, operation) === 0 && compareDots(other.dot, dot) !== 0;
     const remembered = past(operation);
-    if (!known.some(isDuplicate) && !remembered.some(isDuplicate)) return false;
+    if (!known.some(isDuplicate) && !remembered.some(isDuplicate)) return NONE;
     const duplicates = [...known, ...remembered].filter(isDuplicate);
     left -= duplicates.length * siblings.length;
-    return left >= 0 && siblings.some((replacing) => !isOf(replacing, operation) && coversAny(replacing, duplicates));
+    return left < 0 ? NONE : siblings.filter((other) => !isOf(other, operation) && coversAny(other, duplicates));
   };
+  // Writes that replace all they find can each have replaced an attempt of the other. Then both stay.
+  const isReplaced = (sibling: Sibling): boolean =>
+    replacersOf(sibling).some((other) => !replacersOf(other).includes(sibling) && left >= 0);
   const kept = siblings.filter((sibling) => !isReplaced(sibling));
-  return kept.length === siblings.length ? siblings : kept;
+  return kept.length === siblings.length || kept.length === 0 ? siblings : kept;
 }
 
 function isOf(other: Sibling, operation: Operation): boolean {

@@ -6,6 +6,7 @@ import { formatDot } from "../../src/versions/actor.js";
 import type { CausalContext } from "../../src/versions/context.js";
 import { EMPTY_CONTEXT, contextOfAdopted } from "../../src/versions/context.js";
 import { valued, versionsOf } from "../../src/versions/key-state.js";
+import { merge } from "../../src/versions/merge.js";
 import { marked } from "../../src/versions/operation.js";
 import { compareStrings } from "../../src/versions/order.js";
 import { count } from "../counts.js";
@@ -267,4 +268,15 @@ describe("the operations that a version carries from those that it replaced", ()
     b.receive(a.state);
     expect(b.state.siblings).toEqual(a.state.siblings);
   });
+});
+
+it.each([2, 3])("%i writes whose retries have replaced each other in a circle do not all vanish", (length) => {
+  const replicas = Array.from({ length }, (_, at) => new Replica(at + 1));
+  const all = new Replica(9);
+  for (const [at, replica] of replicas.entries()) {
+    const { context } = replica.put({ operation: operationOf(at), value: `${at}` });
+    replica.put({ context, operation: operationOf((at + 1) % length), value: `${(at + 1) % length}` });
+  }
+  all.receive(replicas.map(({ state }) => state).reduce((a, b) => merge(a, b, "siblings")));
+  expect(all.state.siblings).toHaveLength(length);
 });
