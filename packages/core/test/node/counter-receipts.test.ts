@@ -61,7 +61,7 @@ it("a first attempt on a node that stays away counts once after any number of in
   expect(stateBytes(cluster, "n3")).toBeLessThan(2 * limits.receiptsBytesUsual);
 });
 
-it("an owner that has missed an increment recognises its retry after the receipt was dropped", () => {
+it("an owner that has missed an increment finds its receipt in another owner's journal, after the counter has dropped it", () => {
   const cluster = clusterWithRules(3);
   split(cluster, ["n3"], "cut");
   patch(cluster, "n1", ONE_MORE, { name: "late" });
@@ -71,6 +71,6 @@ it("an owner that has missed an increment recognises its retry after the receipt
   cluster.timeline.run(limits.receiptsPauseMs);
   patch(cluster, "n1", ONE_MORE, { w: "all" });
   expect(stateBytes(cluster, "n3")).toBeLessThan(limits.receiptsBytesUsual);
-  split(cluster, ["n3"], "cut");
+  split(cluster, ["n1"], "cut");
   expect(patch(cluster, "n3", ONE_MORE, { name: "late", patch: { r: 1 }, w: 1 })).toBe('{"n":702}');
 });

@@ -13,8 +13,13 @@ function replaceTwice(scene: Scene, node: string, manner: Manner = {}): void {
   for (let left = 2; left > 0; left--) scene.put(node, "k", { ...NAMED, context: "last", ...manner });
 }
 
-/** Sends a blind put again, which must succeed. */
-function repeat(scene: Scene, { client, bucket, key, tag, idempotencyKey = "" }: Operation, node: string): void {
+/** Sends a blind put again. */
+function repeat(
+  scene: Scene,
+  { client, bucket, key, tag, idempotencyKey = "" }: Operation,
+  node: string,
+  wanted = "put-done",
+): void {
   const { world } = scene;
   const write = {
     kind: "put",
@@ -26,7 +31,7 @@ function repeat(scene: Scene, { client, bucket, key, tag, idempotencyKey = "" }:
   const command = { ...write, operation: operationTag(world.primitives, idempotencyKey, write, 2) };
   world.request(client, node, command, 3_000, (reply) => (answer = reply?.kind ?? "nothing"));
   scene.until("the retry is answered", () => answer !== undefined);
-  if (answer !== "put-done") scene.report("a-retry-is-the-same-write", `the retry of ${tag} got ${answer}`);
+  if (answer !== wanted) scene.report("a-retry-is-the-same-write", `the retry of ${tag} got ${answer}`);
 }
 
 /** Looks at one copy, before the repair by an owner that has the receipt can hide a second dot. */
@@ -68,7 +73,7 @@ export const receipts: readonly Scenario[] = [
     },
   },
   {
-    name: "an owner has missed a write and its replacements: it finds the receipt at the others",
+    name: "an owner has missed a write and its replacements: it finds the receipt at the others, and fails while they are silent",
     finds: ["only-own-journal", "repair-skips-journal"],
     shape: UNHEALED,
     play: (scene) => {
@@ -79,6 +84,9 @@ export const receipts: readonly Scenario[] = [
       replaceTwice(scene, "n1");
       scene.world.start("n3");
       scene.settle();
+      const lost = scene.hold({ from: "n3", kind: "find-receipts" });
+      repeat(scene, first, "n3", "failed");
+      lost.drop();
       repeat(scene, first, "n3");
       demandCopy(scene, "n3", first, 2);
     },

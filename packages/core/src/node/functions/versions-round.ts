@@ -101,6 +101,8 @@ export class VersionsRound {
     if (unclear !== undefined) return unclear;
     const earlier = this.#earlier(call);
     if (earlier.kind === "mismatch") return earlier.refusal;
+    const { failure } = this.gathered.searched;
+    if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
     const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     return ok({

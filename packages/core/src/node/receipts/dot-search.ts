@@ -1,6 +1,7 @@
 /** Finds out whether a write of an available key was done already (I13). A retry asks the owners, a first attempt only this node. */
 import { equalBytes, low32 } from "../../base/bytes.js";
 import { isFirstAttempt } from "../../base/call-check.js";
+import { fail, type Outcome } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -19,7 +20,7 @@ import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Releases } from "../membership/releases.js";
 import type { NoReply } from "../rpc/calls.js";
-import type { Deadlines } from "../rpc/deadlines.js";
+import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import type { ReceiptService } from "./receipt-service.js";
 import { askByRecall } from "./release-0.2/recall.js";
@@ -40,6 +41,8 @@ export interface Searched {
   readonly receipts: readonly PastOperation[];
   /** False if too few owners have answered that have lost no recent receipt. */
   readonly isComplete: boolean;
+  /** Set if fewer owners have answered than for the read. A strict retry must then fail, unless its receipt was found. */
+  readonly failure?: Outcome<never> | undefined;
 }
 
 export const NOT_SEARCHED: Searched = { receipts: [], isComplete: true };
@@ -102,15 +105,21 @@ export class DotSearch {
       if (isOver || open.has(self) || (answered < reached && open.size > 0)) return;
       if (isPatient && [...open].some((name) => membership.seemsAlive(name))) return;
       isOver = true;
-      patience.cancel();
-      done({ receipts, isComplete: whole > placement.reads.length / 2 });
+      for (const timer of timers) timer.cancel();
+      const isComplete = whole > placement.reads.length / 2;
+      done({
+        receipts,
+        isComplete,
+        failure: answered < reached && !isComplete ? unanswered(reached, answered) : undefined,
+      });
     };
-    const patience = deadlines.at(clock.monotonicMs() + Math.min(waitMs, limits.fallbackAfterMs), () => {
-      isPatient = false;
-      // This node's disk may hang.
-      open.delete(self);
-      endIfDue();
-    });
+    const after = (ms: number, change: () => unknown): Deadline =>
+      deadlines.at(clock.monotonicMs() + ms, () => {
+        change();
+        endIfDue();
+      });
+    // This node's own disk may hang too.
+    const timers = [after(limits.fallbackAfterMs, () => (isPatient = false)), after(waitMs, () => open.clear())];
     for (const name of Array.from(open)) {
       this.#ask(name, { kind: "find-receipts", id: key.id, of: "dot", ids }, waitMs, (reply) => {
         open.delete(name);
@@ -153,4 +162,9 @@ export class DotSearch {
     else if (releases.isCurrent(name)) peers.askWithin(name, question, waitMs, done);
     else askByRecall(peers, name, question, waitMs, done);
   }
+}
+
+function unanswered(needed: number, received: number): Outcome<never> {
+  const detail = "too few owners have said whether an earlier attempt of this write has taken effect; try again";
+  return fail("quorum-not-met", detail, "unknown", { needed, received });
 }

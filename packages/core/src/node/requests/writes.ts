@@ -127,6 +127,7 @@ export class Writes {
     const earlier = this.#earlier(order, state);
     if (earlier.kind === "done") return this.#write(order, seen, reply);
     if (earlier.kind === "mismatch") return reply(earlier.refusal);
+    if (order.searched?.failure !== undefined && !order.command.sloppy) return reply(order.searched.failure);
     if (earlier.kind === "unknown") this.node.dotSearch.uncertainRetries++;
     const doubt = this.node.membership.clockDoubt;
     const isByLiveness = order.command.ifAbsent || isBlindDelete(order.command);
