@@ -213,7 +213,11 @@ describe("a cluster of cddfcbf4 with a table", () => {
     await work(nodes);
     await retry(nodes);
     const late = await cluster().plan("late");
-    await expect(late.start(), "I613").rejects.toThrow("0.2.0 cannot read; upgrade this node");
+    // It never gets ready.
+    late.start().catch(() => {});
+    await until("I613: the node of 0.2 is refused", () =>
+      late.log.some((line) => line.includes("0.2.0 cannot read; upgrade this node")),
+    );
     expect(nodes.flatMap(({ log }) => log).filter((line) => line.includes("invalid message"))).toEqual([]);
   });
 });

@@ -50,7 +50,7 @@ export interface WriteOptions extends CallOptions, ExplainOptions {
    */
   readonly context?: string | undefined;
   /**
-   * Identifies the write: if the same key is sent again within some minutes, also by another process, it counts as the same write. Only
+   * Identifies the write: if the same key is sent again within ten minutes, also by another process or over HTTP, it counts as the same write. Only
    * needed for your own retries; the client's retries use a key of their own.
    */
   readonly idempotencyKey?: string | undefined;
