@@ -82,8 +82,14 @@ export class JournalRecords {
       this.#next = Math.max(this.#next, (record?.number ?? 0) + 1);
       return true;
     };
+    // Damage raises the horizons, which overwrites their records. A removal would take the new one.
+    const isSpare = (hash: bigint): boolean => receiptKinds.every((_, number) => hashOf(number) !== hash);
     this.storage.scan(this.partition, 0n, HASH_MAX, take, ({ damaged, hashes = [] }) =>
-      done(damaged + unreadable.length === 0 ? undefined : [...unreadable, ...hashes].map((at) => this.#removalAt(at))),
+      done(
+        damaged + unreadable.length === 0
+          ? undefined
+          : [...unreadable, ...hashes].filter(isSpare).map((at) => this.#removalAt(at)),
+      ),
     );
   }
 

@@ -203,3 +203,12 @@ test("I590: excerpts copy a partition's receipts once, with the horizon, and tel
   to.cutPower();
   expect(to.volume.horizon?.atMs).toBe(from.volume.horizon?.atMs);
 });
+
+test("I591: a damaged horizon is written anew", () => {
+  const member = new Member();
+  member.cutPower(true);
+  for (const record of member.records) member.storage.damage(record, 8);
+  member.cutPower();
+  member.cutPower();
+  expect(member.volume.horizon).toBeDefined();
+});
