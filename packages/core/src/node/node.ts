@@ -30,7 +30,8 @@ import type { Request, RequestObserver, RequestOptions } from "./api/request.js"
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { composeAdmin, type AdminParts } from "./compose/admin.js";
 import { composeDispatcher } from "./compose/dispatcher.js";
-import { NodeParts, type NodeOptions } from "./compose/parts.js";
+import type { NodeOptions } from "./compose/node-options.js";
+import { NodeParts } from "./compose/parts.js";
 import { composeRanges, type RangeParts } from "./compose/ranges.js";
 import { composeRequests } from "./compose/requests.js";
 import { composeFunctions, composeTransactions } from "./compose/transactions.js";

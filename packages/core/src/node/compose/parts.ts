@@ -1,18 +1,13 @@
-/** Creates all parts of a node and connects them. It also contains what one part must do when something happens in another one. */
+/** Creates all parts of a node and connects them. */
 import type { Journal } from "../../receipts/journal.js";
 import { hasFastPath } from "../api/injected-bugs.js";
-import { isRegister, type KeyId } from "../../base/key-id.js";
-import type { KeyFunction } from "../api/functions.js";
 import { Forest } from "../../merkle/forest.js";
-import type { Network } from "../../ports/network.js";
-import type { QueuedHint } from "../../replication/hint-queue.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Ring } from "../../ring/ring.js";
 import { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import { RecordRepair } from "../anti-entropy/record-repair.js";
 import { Scrub } from "../anti-entropy/scrub.js";
 import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
-import type { IndexesOf } from "../api/ranges.js";
 import { BackupPauses } from "../backups/backup-pauses.js";
 import { Cuts } from "../backups/cuts.js";
 import { Boot, startsToReport } from "../boot/boot.js";
@@ -20,18 +15,15 @@ import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
-import type { RecorderOf } from "../api/streams.js";
 import { EntryCheck } from "../due/entry-check.js";
 import { EntryCount } from "../due/entry-count.js";
 import { Releases } from "../membership/releases.js";
-import type { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
 import { Hints } from "../handoff/hints.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
-import type { Backlog } from "../membership/backlog-report.js";
 import { Buckets } from "../membership/buckets.js";
 import { CatchUp } from "../membership/catch-up.js";
 import { ClusterClock } from "../membership/cluster-clock.js";
@@ -41,15 +33,12 @@ import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { StateFormat } from "../membership/state-format.js";
 import { refusals } from "../membership/refusals.js";
-import type { FoundMarks } from "../order/build-marks.js";
 import { Builds } from "../order/builds.js";
 import { EntryWriter } from "../order/entry-writer.js";
 import { OwnOrder } from "../order/own-order.js";
-import type { Checkpoints } from "../rebalancing/checkpoints.js";
-import { Departure, type DismissClients } from "../rebalancing/departure.js";
+import { Departure } from "../rebalancing/departure.js";
 import { Rebalancing } from "../rebalancing/rebalancing.js";
 import { Actors, type BootRecord } from "../replica/actors.js";
-import type { BucketTags } from "../replica/bucket-tags.js";
 import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
 import { OverwrittenValues } from "../replica/overwritten-values.js";
@@ -64,46 +53,16 @@ import { Calls } from "../rpc/calls.js";
 import { Deadlines } from "../rpc/deadlines.js";
 import { Peers } from "../rpc/peers.js";
 import { BucketSweeper } from "../tombstones/bucket-sweeper.js";
-import type { FoundNotes } from "../tombstones/note-blocks.js";
 import { Notes } from "../tombstones/notes.js";
 import type { ReapService } from "../tombstones/reap-service.js";
 import type { Reaper } from "../tombstones/reaper.js";
 import type { OwnChanges } from "../watch/own-changes.js";
+import type { NodeOptions } from "./node-options.js";
 import { composeOwnChanges } from "./own-changes.js";
+import * as reactions from "./reactions.js";
 import { composeReaping } from "./reaping.js";
 import { composeReceipts, type ReceiptParts } from "./receipts.js";
 import { composeRegisters } from "./registers.js";
-
-export interface NodeOptions {
-  readonly environment: Environment;
-  readonly storage: WatchedStorage;
-  readonly network: Network;
-  readonly indexesOf: IndexesOf | undefined;
-  readonly functions: readonly KeyFunction[];
-  readonly recorderOf: RecorderOf | undefined;
-  /**
-   * The record of this start, which is already on disk, and its random number, by which it differs from the start of a
-   * copy of the data folder.
-   */
-  readonly boot: BootRecord;
-  readonly start: number;
-  readonly facts: FactStore;
-  readonly assignments: AssignmentTable;
-  readonly checkpoints: Checkpoints;
-  readonly synced: SyncedPartitions;
-  readonly tags: BucketTags;
-  readonly journal: Journal;
-  readonly marks: FoundMarks;
-  readonly promises: Promises;
-  /** The hints that are on disk. */
-  readonly hints: readonly QueuedHint[];
-  readonly notes: FoundNotes;
-  readonly dismissClients: DismissClients | undefined;
-  /** Called when the node has left the cluster, so that the process may end. */
-  readonly onDeparted: () => void;
-  /** Called when the node cannot continue. `reason` is text for people. */
-  readonly onFatal: (kind: "storage" | "identity" | "copy", reason: string) => void;
-}
 
 export class NodeParts {
   readonly environment: Environment;
@@ -174,7 +133,7 @@ export class NodeParts {
     const { self, identity, settings, primitives, log, injectedBugs } = options.environment;
     // All parts get this clock, and none the machine's.
     const believesMachine = injectedBugs.has("machine-clock-believed");
-    const clock = new ClusterClock(options.environment.clock, () => this.#timeWentBack(), believesMachine);
+    const clock = new ClusterClock(options.environment.clock, () => reactions.timeWentBack(this), believesMachine);
     const environment = { ...options.environment, clock };
     this.environment = environment;
     environment.access.nowMs = () => clock.wallMs();
@@ -213,13 +172,13 @@ export class NodeParts {
       facts,
       calls,
       starts,
-      backlog: () => this.#backlog(),
+      backlog: () => reactions.backlog(this),
       diskStalledMs: () => storage.stalledMs,
       onRing: (ring) => this.ringChanged(ring),
       onAssignments: (name, digest) => this.rebalancing.assignmentSync.gossiped(name, digest),
       onRival: () => this.boot.disown(refusals.copied(self)),
       onFalseClaim: (boot) => this.boot.contradict(boot),
-      onRound: (lateMs) => this.#gossipRound(lateMs),
+      onRound: (lateMs) => reactions.gossipRound(this, lateMs),
     });
     const { buckets, membership } = this;
     const { memberTable } = membership;
@@ -276,7 +235,7 @@ export class NodeParts {
       raiseWith: (partition, term) => promises.raiseWith(partition, term),
       onWrite: (partition) => notes.copies.use(partition),
       onChange: (key, before, body, digest, done) => this.changes.noting(key, before, body, digest, done),
-      onDamage: (key) => this.#foundDamage(key),
+      onDamage: (key) => reactions.foundDamage(this, key),
       onDoubtful: (key) => this.recordRepair.found(key),
       onDamageReplaced: (key) => {
         this.keyCount.recount(key.partition);
@@ -284,7 +243,7 @@ export class NodeParts {
       },
       onFull: (partition) => {
         this.keyCount.recount(partition);
-        this.#entriesChanged();
+        reactions.entriesChanged(this);
       },
     });
     const { replica, releases } = this;
@@ -304,11 +263,11 @@ export class NodeParts {
       stats,
       onExpired: (id) => this.upkeep.expired(id),
     });
-    const onMended = (): void => this.#entriesChanged();
+    const onMended = (): void => reactions.entriesChanged(this);
     this.entryCheck = new EntryCheck({ environment, storage, replica, deleted, order, entries, onMended });
     const { entryCheck } = this;
     this.changes = composeOwnChanges(this, boot);
-    const onUnreadable = (partition: number): void => this.#foundUnreadable(partition);
+    const onUnreadable = (partition: number): void => reactions.foundUnreadable(this, partition);
     this.keyCount = new KeyCount({ clock, storage, replica, states, stats, tags, onUnreadable });
 
     // consensus
@@ -422,7 +381,7 @@ export class NodeParts {
         trees.placementsChanged(identity.partitions);
         notes.placementsChanged(partitions);
       },
-      onProgress: () => this.#reportProgress(),
+      onProgress: () => reactions.reportProgress(this),
     });
     this.departure = new Departure({
       environment,
@@ -493,66 +452,6 @@ export class NodeParts {
    */
   shutdownRecord(): BootRecord {
     return this.boot.shutdownRecord(!this.failed);
-  }
-
-  /** The work that this member still has to do for others. */
-  #backlog(): Backlog {
-    return { ...this.hints.backlog, oldestTransferMs: this.rebalancing.transfers.oldestSinceMs ?? 0 };
-  }
-
-  #gossipRound(lateMs: number): void {
-    const { clock, settings } = this.environment;
-    // This process was paused. Messages that arrived in the meantime are handled only now, and may be older than any
-    // message should be.
-    if (lateMs > settings.messageLifeMs / 2) this.epochs.stalled(clock.monotonicMs());
-    this.catchUp.beginIfPaused();
-    this.registers.tick();
-    this.streams.tick();
-    this.buckets.checkMirrors();
-    this.boot.ask();
-  }
-
-  #reportProgress(): void {
-    const { assignments, membership, rebalancing } = this;
-    membership.reportProgress({
-      assignments: assignments.digest,
-      changing: rebalancing.partitionsChanging,
-      syncing: rebalancing.transfers.partitionsSyncing,
-    });
-  }
-
-  /** Entries were mended, or undone by a full disk, of which their listeners have not heard. */
-  #entriesChanged(): void {
-    this.entryCount.recount();
-    this.upkeep.reload();
-  }
-
-  /** A clock that was ahead is right again. Keys that were counted as expired may be live. */
-  #timeWentBack(): void {
-    this.environment.log("warn", "the time went back, because a clock was ahead; keys are counted again");
-    this.changes.invalidate();
-    this.entryCount.recount();
-  }
-
-  /**
-   * A record was lost, possibly with dots that other members have. So no existing actor may create another dot (I5).
-   */
-  #foundDamage(key: KeyId): void {
-    this.environment.log("error", "damaged record", { partition: key.partition });
-    this.journal.loseStates(key.id.length === 0 ? undefined : isRegister(key.id) ? "ballot" : "dot");
-    this.boot.retireActors();
-    this.recordRepair.found(key);
-  }
-
-  /**
-   * Any key of the partition may be lost. So this node proves none absent until it has merged the partition from the
-   * other owners again (I27).
-   */
-  #foundUnreadable(partition: number): void {
-    this.environment.log("error", "records that cannot be read", { partition });
-    this.journal.loseStates();
-    this.boot.retireActors();
-    this.rebalancing.transfers.resync(partition);
   }
 
   #storageFailed(): void {

@@ -1,7 +1,8 @@
 /** Creates the part of a node that runs transactions, and lets registers ask it about the intents that they meet. */
 import { FunctionCalls } from "../transactions/function-calls.js";
 import { Transactions } from "../transactions/transactions.js";
-import type { NodeOptions, NodeParts } from "./parts.js";
+import type { NodeOptions } from "./node-options.js";
+import type { NodeParts } from "./parts.js";
 import type { RequestParts } from "./requests.js";
 
 export function composeTransactions(parts: NodeParts): Transactions {

@@ -6,7 +6,7 @@ import { Journal } from "../../receipts/journal.js";
 import type { Identity } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { startsToReport } from "../boot/boot.js";
-import type { NodeOptions } from "../compose/parts.js";
+import type { NodeOptions } from "../compose/node-options.js";
 import { Promises } from "../consensus/promises.js";
 import { loadHints } from "../handoff/load-hints.js";
 import { AssignmentTable } from "../membership/assignment-table.js";

@@ -1,0 +1,50 @@
+/** What a node is made from: its ports, what its start has read from the data folder, and the functions of its doors. */
+import type { Journal } from "../../receipts/journal.js";
+import type { KeyFunction } from "../api/functions.js";
+import type { Network } from "../../ports/network.js";
+import type { QueuedHint } from "../../replication/hint-queue.js";
+import type { IndexesOf } from "../api/ranges.js";
+import type { Promises } from "../consensus/promises.js";
+import type { RecorderOf } from "../api/streams.js";
+import type { SyncedPartitions } from "../rebalancing/synced-partitions.js";
+import type { Environment } from "../environment.js";
+import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { FactStore } from "../membership/fact-store.js";
+import type { FoundMarks } from "../order/build-marks.js";
+import type { Checkpoints } from "../rebalancing/checkpoints.js";
+import type { DismissClients } from "../rebalancing/departure.js";
+import type { BootRecord } from "../replica/actors.js";
+import type { BucketTags } from "../replica/bucket-tags.js";
+import type { WatchedStorage } from "../replica/watched-storage.js";
+import type { FoundNotes } from "../tombstones/note-blocks.js";
+
+export interface NodeOptions {
+  readonly environment: Environment;
+  readonly storage: WatchedStorage;
+  readonly network: Network;
+  readonly indexesOf: IndexesOf | undefined;
+  readonly functions: readonly KeyFunction[];
+  readonly recorderOf: RecorderOf | undefined;
+  /**
+   * The record of this start, which is already on disk, and its random number, by which it differs from the start of a
+   * copy of the data folder.
+   */
+  readonly boot: BootRecord;
+  readonly start: number;
+  readonly facts: FactStore;
+  readonly assignments: AssignmentTable;
+  readonly checkpoints: Checkpoints;
+  readonly synced: SyncedPartitions;
+  readonly tags: BucketTags;
+  readonly journal: Journal;
+  readonly marks: FoundMarks;
+  readonly promises: Promises;
+  /** The hints that are on disk. */
+  readonly hints: readonly QueuedHint[];
+  readonly notes: FoundNotes;
+  readonly dismissClients: DismissClients | undefined;
+  /** Called when the node has left the cluster, so that the process may end. */
+  readonly onDeparted: () => void;
+  /** Called when the node cannot continue. `reason` is text for people. */
+  readonly onFatal: (kind: "storage" | "identity" | "copy", reason: string) => void;
+}

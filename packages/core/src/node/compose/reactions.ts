@@ -1,0 +1,98 @@
+/** What some parts of a node must do when something happens in another one. */
+import type { Journal } from "../../receipts/journal.js";
+import { isRegister, type KeyId } from "../../base/key-id.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { RecordRepair } from "../anti-entropy/record-repair.js";
+import type { Boot } from "../boot/boot.js";
+import type { Registers } from "../consensus/registers.js";
+import type { EntryCount } from "../due/entry-count.js";
+import type { Streams } from "../streams/streams.js";
+import type { Upkeep } from "../consensus/upkeep.js";
+import type { Environment } from "../environment.js";
+import type { Hints } from "../handoff/hints.js";
+import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { Backlog } from "../membership/backlog-report.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { CatchUp } from "../membership/catch-up.js";
+import type { Membership } from "../membership/membership.js";
+import type { Rebalancing } from "../rebalancing/rebalancing.js";
+import type { OwnChanges } from "../watch/own-changes.js";
+
+interface Parts {
+  readonly environment: Environment;
+  readonly assignments: AssignmentTable;
+  readonly epochs: InFlightEpochs;
+  readonly membership: Membership;
+  readonly registers: Registers;
+  readonly upkeep: Upkeep;
+  readonly streams: Streams;
+  readonly buckets: Buckets;
+  readonly catchUp: CatchUp;
+  readonly journal: Journal;
+  readonly changes: OwnChanges;
+  readonly entryCount: EntryCount;
+  readonly boot: Boot;
+  readonly hints: Hints;
+  readonly recordRepair: RecordRepair;
+  readonly rebalancing: Rebalancing;
+}
+
+/** The work that this member still has to do for others. */
+export function backlog(parts: Parts): Backlog {
+  return { ...parts.hints.backlog, oldestTransferMs: parts.rebalancing.transfers.oldestSinceMs ?? 0 };
+}
+
+export function gossipRound(parts: Parts, lateMs: number): void {
+  const { clock, settings } = parts.environment;
+  // This process was paused. Messages that arrived in the meantime are handled only now, and may be older than any
+  // message should be.
+  if (lateMs > settings.messageLifeMs / 2) parts.epochs.stalled(clock.monotonicMs());
+  parts.catchUp.beginIfPaused();
+  parts.registers.tick();
+  parts.streams.tick();
+  parts.buckets.checkMirrors();
+  parts.boot.ask();
+}
+
+export function reportProgress(parts: Parts): void {
+  const { assignments, membership, rebalancing } = parts;
+  membership.reportProgress({
+    assignments: assignments.digest,
+    changing: rebalancing.partitionsChanging,
+    syncing: rebalancing.transfers.partitionsSyncing,
+  });
+}
+
+/** Entries were mended, or undone by a full disk, of which their listeners have not heard. */
+export function entriesChanged(parts: Parts): void {
+  parts.entryCount.recount();
+  parts.upkeep.reload();
+}
+
+/** A clock that was ahead is right again. Keys that were counted as expired may be live. */
+export function timeWentBack(parts: Parts): void {
+  parts.environment.log("warn", "the time went back, because a clock was ahead; keys are counted again");
+  parts.changes.invalidate();
+  parts.entryCount.recount();
+}
+
+/**
+ * A record was lost, possibly with dots that other members have. So no existing actor may create another dot (I5).
+ */
+export function foundDamage(parts: Parts, key: KeyId): void {
+  parts.environment.log("error", "damaged record", { partition: key.partition });
+  parts.journal.loseStates(key.id.length === 0 ? undefined : isRegister(key.id) ? "ballot" : "dot");
+  parts.boot.retireActors();
+  parts.recordRepair.found(key);
+}
+
+/**
+ * Any key of the partition may be lost. So this node proves none absent until it has merged the partition from the
+ * other owners again (I27).
+ */
+export function foundUnreadable(parts: Parts, partition: number): void {
+  parts.environment.log("error", "records that cannot be read", { partition });
+  parts.journal.loseStates();
+  parts.boot.retireActors();
+  parts.rebalancing.transfers.resync(partition);
+}
