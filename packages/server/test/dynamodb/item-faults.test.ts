@@ -135,7 +135,7 @@ describe("I465: the attempts of one call", () => {
     expect(await send({ a: N(2), b: N(1) })).toMatchObject({ error: "IdempotentParameterMismatchException" });
   });
 
-  it("get a large answer from any owner that remembers it, and never a made-up one", async () => {
+  it("get a large answer also after all owners have restarted", async () => {
     const [proposer, second, third] = ownersOf(tables, "once", "d") as [string, string, string];
     const Item = { pk: S("d"), large };
     const request = { ...at("once", "d"), ReturnValues: "ALL_OLD" };
@@ -152,7 +152,7 @@ describe("I465: the attempts of one call", () => {
     expect(await call("DeleteItem", request, { id: "d", attempt: 2, at: proposer })).toEqual({ Attributes: Item });
     expect(await call("DeleteItem", request, { id: "d", attempt: 3, at: second })).toEqual({ Attributes: Item });
     restart(third);
-    expect(await call("DeleteItem", request, { id: "d", attempt: 3 })).toMatchObject({ error: "InternalServerError" });
+    expect(await call("DeleteItem", request, { id: "d", attempt: 4 })).toEqual({ Attributes: Item });
     expect(await call("GetItem", at("once", "d"))).toEqual({ Item: { pk: S("d"), n: N(1) } });
   });
 });
