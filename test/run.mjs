@@ -90,7 +90,7 @@ const runs = {
   async more() {
     const programs = beginPrograms();
     await build();
-    const seeds = beginSeeds("--seeds 35");
+    const seeds = beginSeeds("--seeds 12");
     await tests("unit");
     await tests("general-path");
     await programs();

@@ -35,7 +35,7 @@ export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js"
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
 export type * from "./node/api/cuts.js";
 export type * from "./node/api/functions.js";
-export * from "./node/functions/write-siblings.js";
+export * from "./node/requests/functions/write-siblings.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
 export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";
 export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./node/api/settings.js";

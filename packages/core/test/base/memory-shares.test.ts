@@ -23,7 +23,7 @@ test("I580: 2 GiB give the limits of 0.2.0, and 1 GiB its memory of retries", ()
     ...{ peerWritesBytesMax: 48, unflushedBytesMax: 64, readRepairBytesMax: 64, watchBufferBytes: 32 },
   };
   for (const [name, mib] of Object.entries(released)) expect(ampleMemory[name], name).toBeGreaterThanOrEqual(mib * MIB);
-  const { limits, shares } = planMemory(1024 * MIB);
+  const { shares } = planMemory(1024 * MIB);
   expect(shares.retries).toBe(planMemory(2048 * MIB).shares.retries);
 });
 

@@ -59,7 +59,13 @@ const GIVEN_UP_MS = limits.repairAnswerMs + 1_000;
 
 /** A thread must make its runs one after the other. */
 export function run(script: Script, options: RunOptions): Promise<RunResult> {
-  const play = (): Promise<RunResult> => new Run(script, options).result().finally(continuations);
+  const play = async (): Promise<RunResult> => {
+    try {
+      return await new Run(script, options).result();
+    } finally {
+      await continuations();
+    }
+  };
   return hasTables(script.config.retrying) ? seeded(script.seed, play) : play();
 }
 

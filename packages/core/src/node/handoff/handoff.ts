@@ -227,7 +227,10 @@ export class Handoff {
     const decide = (held: Held): Decided => {
       const record = recordOf(held);
       const meta = [{ name: hint.name, value: undefined }];
-      if (!queue.isCurrent(hint) || record === undefined) return void end(true);
+      if (!queue.isCurrent(hint) || record === undefined) {
+        end(true);
+        return undefined;
+      }
       queue.drop(hint);
       // The sweeper would make up for these bugs, if they left the copy.
       const { injectedBugs } = environment;

@@ -9,7 +9,6 @@ import type { Journal } from "../../receipts/journal.js";
 import { encodePast, isPast } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { FindReceipts, ReceiptKind, ReceiptsReply } from "../../wire/receipt-messages.js";
-import type { Suffrage } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import { recordOf } from "../replica/held.js";
@@ -21,7 +20,7 @@ export interface ReceiptServiceOptions {
   readonly placements: Pick<Placements, "keyOf" | "isOwner">;
   readonly replica: Pick<Replica, "readRaw">;
   readonly states: States;
-  readonly suffrage: Suffrage;
+  readonly suffrage: { mayPromise(partition: number): boolean };
   readonly journal: Journal;
 }
 

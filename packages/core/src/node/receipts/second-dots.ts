@@ -70,7 +70,10 @@ export class SecondDots {
       const record = recordOf(held);
       const before = states.stateOf(record);
       const state = normalize(before, "siblings", () => receipts);
-      if (record === undefined || state === before) return void done();
+      if (record === undefined || state === before) {
+        done();
+        return undefined;
+      }
       return { body: states.encode(state), state, incomplete: record.incomplete, lifetime: record.lifetime };
     };
     replica.hold(key, (held, release) => inSeries(states.stateOf(recordOf(held)).siblings, search, release));

@@ -22,7 +22,7 @@ import type {
 import type { Request, RequestOptions } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
 import type { Registers } from "../consensus/registers.js";
-import { WRITE_SIBLINGS } from "../functions/write-siblings.js";
+import { WRITE_SIBLINGS } from "../requests/functions/write-siblings.js";
 import type { Placements } from "../membership/placements.js";
 import type { Releases } from "../membership/releases.js";
 import type { Coordinator } from "../requests/coordinator.js";

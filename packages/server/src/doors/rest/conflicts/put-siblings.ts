@@ -44,7 +44,7 @@ export function putSiblings(exchange: Exchange, target: Target): void {
 
 /** Never 0, which would match every other write with the same idempotency key. */
 function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
-  const add = (hash: bigint, { value = new Uint8Array(), writer: _, ...fields }: GivenVersion): bigint =>
-    primitives.hash64(value, primitives.hash64(Buffer.from(JSON.stringify(fields)), hash));
+  const add = (hash: bigint, { value = new Uint8Array(), ...fields }: GivenVersion): bigint =>
+    primitives.hash64(value, primitives.hash64(Buffer.from(JSON.stringify({ ...fields, writer: undefined })), hash));
   return Number(BigInt.asUintN(32, versions.reduce(add, BigInt(keepsOthers)))) || 1;
 }

@@ -1,15 +1,15 @@
 /** Stores several versions of a key as siblings of each other, all or none: for an undo, and for an import (I605). */
-import type { Reader, Writer } from "../../base/bytes.js";
-import { fail, ok } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
-import { contentTypeProblem, writerProblem } from "../../base/names.js";
-import { expiresProblem, ttlProblem } from "../../base/ttl.js";
-import type { NewVersion, VersionsFunction } from "../../merging/versions-function.js";
-import type { Operation } from "../../versions/operation.js";
-import { decodeVector, encodeVector } from "../../versions/vector-codec.js";
-import type { VersionVector } from "../../versions/version-vector.js";
-import { readFlags, readList, writeFlags, writeList } from "../../wire/codec-parts.js";
-import { readOperation, writeOperation } from "../../wire/put-messages.js";
+import type { Reader, Writer } from "../../../base/bytes.js";
+import { fail, ok } from "../../../base/failure.js";
+import { limits } from "../../../base/limits.js";
+import { contentTypeProblem, writerProblem } from "../../../base/names.js";
+import { expiresProblem, ttlProblem } from "../../../base/ttl.js";
+import type { NewVersion, VersionsFunction } from "../../../merging/versions-function.js";
+import type { Operation } from "../../../versions/operation.js";
+import { decodeVector, encodeVector } from "../../../versions/vector-codec.js";
+import type { VersionVector } from "../../../versions/version-vector.js";
+import { readFlags, readList, writeFlags, writeList } from "../../../wire/codec-parts.js";
+import { readOperation, writeOperation } from "../../../wire/put-messages.js";
 
 /** Without `changes` it has no change record: compared with what it replaces, it could look unchanged, and lose a merge. */
 export type GivenVersion = Omit<NewVersion, "replaces" | "isTouch">;

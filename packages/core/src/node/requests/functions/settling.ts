@@ -1,11 +1,11 @@
 /** Finds out which writes of a key every owner has, so that a function may drop their receipts (decision 64). */
-import { limits } from "../../base/limits.js";
-import { receiptsIn } from "../../merging/record/codec.js";
-import type { VersionVector } from "../../versions/version-vector.js";
-import type { Message } from "../../wire/messages.js";
-import type { Request } from "../api/request.js";
-import type { Parsed } from "../replica/states.js";
-import type { FunctionParts } from "../requests/collaborators.js";
+import { limits } from "../../../base/limits.js";
+import { receiptsIn } from "../../../merging/record/codec.js";
+import type { VersionVector } from "../../../versions/version-vector.js";
+import type { Message } from "../../../wire/messages.js";
+import type { Request } from "../../api/request.js";
+import type { Parsed } from "../../replica/states.js";
+import type { FunctionParts } from "../collaborators.js";
 
 export interface Settled {
   /** They contain every second attempt of a settled write, so they must be merged before its receipt is dropped. */

@@ -1,9 +1,9 @@
 /** A read that asks for a quorum, and makes do with one replica when none answers: so no split refuses it (I470). */
-import type { Outcome } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
-import type { Reply } from "../api/api.js";
-import { Request } from "../api/request.js";
-import type { FunctionParts } from "../requests/collaborators.js";
+import type { Outcome } from "../../../base/failure.js";
+import { limits } from "../../../base/limits.js";
+import type { Reply } from "../../api/api.js";
+import { Request } from "../../api/request.js";
+import type { FunctionParts } from "../collaborators.js";
 
 export function livingOwners({ self, membership }: FunctionParts, { placement }: Request): string[] {
   return placement.all.filter((name) => name === self || membership.seemsAlive(name));

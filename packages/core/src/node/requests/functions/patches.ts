@@ -1,14 +1,14 @@
 /** A PATCH of an available key is a function that has travelled to its owner as a put (decision 64). */
-import { Writer } from "../../base/bytes.js";
-import { ok } from "../../base/failure.js";
-import type { Primitives } from "../../base/primitives.js";
-import { PATCH_VERSIONS, type PatchArgument } from "../../merging/patching.js";
-import type { Operation } from "../../versions/operation.js";
-import type { PutDone } from "../../wire/messages.js";
-import type { Reply } from "../api/api.js";
-import { checkPatch, sentPatch } from "../requests/patch-check.js";
-import type { WriteDone, WriteResult } from "../requests/put-driver.js";
-import type { WriteOrder } from "../requests/writes.js";
+import { Writer } from "../../../base/bytes.js";
+import { ok } from "../../../base/failure.js";
+import type { Primitives } from "../../../base/primitives.js";
+import { PATCH_VERSIONS, type PatchArgument } from "../../../merging/patching.js";
+import type { Operation } from "../../../versions/operation.js";
+import type { PutDone } from "../../../wire/messages.js";
+import type { Reply } from "../../api/api.js";
+import { checkPatch, sentPatch } from "../patch-check.js";
+import type { WriteDone, WriteResult } from "../put-driver.js";
+import type { WriteOrder } from "../writes.js";
 import type { Applied, Call } from "./call.js";
 import type { Rounds } from "./rounds.js";
 

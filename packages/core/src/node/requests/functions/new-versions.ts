@@ -1,21 +1,21 @@
 /** Turns a version that a function has made into the put that creates it. */
-import { assert } from "../../base/assert.js";
-import { Writer } from "../../base/bytes.js";
-import { ok, type Outcome } from "../../base/failure.js";
-import type { Primitives } from "../../base/primitives.js";
-import type { FunctionInput, NewVersion } from "../../merging/versions-function.js";
-import { CURRENT_CONTEXT } from "../../versions/context-token.js";
-import { newestStamp, type KeyState } from "../../versions/key-state.js";
-import { isOfFunction, marked, type Operation } from "../../versions/operation.js";
-import type { Sibling } from "../../versions/sibling.js";
-import { touchOf } from "../../versions/touch.js";
-import { encodeVector } from "../../versions/vector-codec.js";
-import { VersionVector } from "../../versions/version-vector.js";
-import { isKnown } from "../../versions/write.js";
-import type { PutCommand } from "../../wire/messages.js";
-import type { FunctionParts } from "../requests/collaborators.js";
-import { planWrite } from "../requests/write-plan.js";
-import type { WriteOrder } from "../requests/writes.js";
+import { assert } from "../../../base/assert.js";
+import { Writer } from "../../../base/bytes.js";
+import { ok, type Outcome } from "../../../base/failure.js";
+import type { Primitives } from "../../../base/primitives.js";
+import type { FunctionInput, NewVersion } from "../../../merging/versions-function.js";
+import { CURRENT_CONTEXT } from "../../../versions/context-token.js";
+import { newestStamp, type KeyState } from "../../../versions/key-state.js";
+import { isOfFunction, marked, type Operation } from "../../../versions/operation.js";
+import type { Sibling } from "../../../versions/sibling.js";
+import { touchOf } from "../../../versions/touch.js";
+import { encodeVector } from "../../../versions/vector-codec.js";
+import { VersionVector } from "../../../versions/version-vector.js";
+import { isKnown } from "../../../versions/write.js";
+import type { PutCommand } from "../../../wire/messages.js";
+import type { FunctionParts } from "../collaborators.js";
+import { planWrite } from "../write-plan.js";
+import type { WriteOrder } from "../writes.js";
 import type { Call } from "./call.js";
 
 const NOTHING = new Uint8Array();

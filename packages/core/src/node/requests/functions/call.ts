@@ -1,10 +1,10 @@
 /** One attempt to run a function on an available key, at the node that runs it. */
-import type { Computation } from "../../base/primitives.js";
-import type { QuorumArg } from "../../base/quorum-arg.js";
-import type { FunctionInput, Made, ReadNeed } from "../../merging/versions-function.js";
-import type { FunctionReply } from "../../wire/function-messages.js";
-import type { OperationTag, PutDone } from "../../wire/messages.js";
-import type { Request } from "../api/request.js";
+import type { Computation } from "../../../base/primitives.js";
+import type { QuorumArg } from "../../../base/quorum-arg.js";
+import type { FunctionInput, Made, ReadNeed } from "../../../merging/versions-function.js";
+import type { FunctionReply } from "../../../wire/function-messages.js";
+import type { OperationTag, PutDone } from "../../../wire/messages.js";
+import type { Request } from "../../api/request.js";
 
 export interface Call {
   readonly request: Request;

@@ -1,18 +1,18 @@
 /** Brings a function on an available key to the node that runs it: an owner, or a fallback if none answers (decision 82). */
-import { MalformedError, Reader, Writer } from "../../base/bytes.js";
-import { fail, ok } from "../../base/failure.js";
-import { isRegister } from "../../base/key-id.js";
-import type { VersionsFunction } from "../../merging/versions-function.js";
-import type { FunctionReply, RunFunction } from "../../wire/function-messages.js";
-import type { OperationTag } from "../../wire/messages.js";
-import { operationIdOf } from "../../wire/operation-tag.js";
-import type { Reply } from "../api/api.js";
-import type { VersionsOperation } from "../api/functions.js";
-import type { Request } from "../api/request.js";
-import type { FunctionParts } from "../requests/collaborators.js";
-import { notOwner, type Forwarding } from "../requests/forwarding.js";
-import { kindRefusal, tableRefusal } from "../requests/kind-check.js";
-import { writeQuorum } from "../requests/quorum-plan.js";
+import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
+import { fail, ok } from "../../../base/failure.js";
+import { isRegister } from "../../../base/key-id.js";
+import type { VersionsFunction } from "../../../merging/versions-function.js";
+import type { FunctionReply, RunFunction } from "../../../wire/function-messages.js";
+import type { OperationTag } from "../../../wire/messages.js";
+import { operationIdOf } from "../../../wire/operation-tag.js";
+import type { Reply } from "../../api/api.js";
+import type { VersionsOperation } from "../../api/functions.js";
+import type { Request } from "../../api/request.js";
+import type { FunctionParts } from "../collaborators.js";
+import { notOwner, type Forwarding } from "../forwarding.js";
+import { kindRefusal, tableRefusal } from "../kind-check.js";
+import { writeQuorum } from "../quorum-plan.js";
 import { mustStandIn } from "./release-0.2/standing-in.js";
 import type { Rounds } from "./rounds.js";
 

@@ -2,20 +2,20 @@
  * Runs functions on available keys (decision 82). The calls that wait for a key share one read from a quorum and one
  * write, and each makes versions of its own (versions-round.ts).
  */
-import { compute, isOffloaded, NOT_COMPUTED } from "../../base/computation.js";
-import { fail, ok, type Effect, type Failure, type Outcome } from "../../base/failure.js";
-import { limits } from "../../base/limits.js";
-import type { QuorumArg } from "../../base/quorum-arg.js";
-import type { Reply } from "../api/api.js";
-import type { Request } from "../api/request.js";
-import { NOT_SEARCHED } from "../receipts/dot-search.js";
-import type { Held } from "../replica/held.js";
-import type { FunctionParts } from "../requests/collaborators.js";
-import type { ReadDone, ReadResult } from "../requests/get-driver.js";
-import { PutDriver, type PutOrder, type WriteDone, type WriteResult } from "../requests/put-driver.js";
-import type { Writes } from "../requests/writes.js";
-import type { Deadline } from "../rpc/deadlines.js";
-import { RoundQueue, type KeyLine } from "../rpc/round-queue.js";
+import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js";
+import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
+import { limits } from "../../../base/limits.js";
+import type { QuorumArg } from "../../../base/quorum-arg.js";
+import type { Reply } from "../../api/api.js";
+import type { Request } from "../../api/request.js";
+import { NOT_SEARCHED } from "../../receipts/dot-search.js";
+import type { Held } from "../../replica/held.js";
+import type { FunctionParts } from "../collaborators.js";
+import type { ReadDone, ReadResult } from "../get-driver.js";
+import { PutDriver, type PutOrder, type WriteDone, type WriteResult } from "../put-driver.js";
+import type { Writes } from "../writes.js";
+import type { Deadline } from "../../rpc/deadlines.js";
+import { RoundQueue, type KeyLine } from "../../rpc/round-queue.js";
 import type { Applied, Call } from "./call.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
@@ -53,7 +53,7 @@ export class Rounds {
     this.#settling = new Settling(node);
   }
 
-  start(call: Call, reply: WriteDone<Applied>, check: Check = (passed) => void passed(ok(undefined))): void {
+  start(call: Call, reply: WriteDone<Applied>, check?: Check): void {
     const waiting: Waiting = {
       call,
       reply,
@@ -64,6 +64,7 @@ export class Rounds {
       stopWork: undefined,
     };
     this.#watchDeadline(waiting);
+    if (check === undefined) return void this.#queue.submit(call.request.key, waiting);
     const stopWork = check((checked) => {
       waiting.stopWork = undefined;
       if (checked.ok) this.#queue.submit(call.request.key, waiting);
