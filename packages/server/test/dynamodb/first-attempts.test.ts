@@ -72,7 +72,8 @@ describe("I611: calls with one invocation id", () => {
 
     it("all count, also many at once", async () => {
       for (let round = 0; round < 8; round++) {
-        const add = () => tables.begin("UpdateItem", adding(table, "sum"), { id: "fixed", at: `n${(round % 4) + 1}` });
+        const add = (_: unknown, call: number) =>
+          tables.begin("UpdateItem", adding(table, "sum"), { id: "fixed", at: `n${(call % 4) + 1}` });
         await tables.wait(Promise.all(Array.from({ length: 40 }, add)));
       }
       expect(await itemOf(table, "sum")).toMatchObject({ n: N(320) });

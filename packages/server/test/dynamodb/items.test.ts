@@ -380,17 +380,17 @@ describe("transactions", () => {
   it("I469: take effect once for a token, which a cancellation does not use up", async () => {
     const TransactItems = [{ Update: adding("plain", "t4") }, { ConditionCheck: { ...at("plain", "t5"), ...exists } }];
     const request = { TransactItems, ClientRequestToken: "order-1", ReturnConsumedCapacity: "TOTAL" };
-    const send = (id: string, node: string): Promise<Record<string, unknown>> =>
-      call("TransactWriteItems", request, { id, at: node });
+    const send = (id: string, node: string, attempt = 1): Promise<Record<string, unknown>> =>
+      call("TransactWriteItems", request, { id, at: node, attempt });
     const cancelled = await send("first", "n1");
     expect(codesOf(cancelled)).toEqual(["None", "ConditionalCheckFailed"]);
     await call("UpdateItem", at("plain", "t5"));
-    expect(await send("first", "n2")).toEqual(cancelled);
+    expect(await send("first", "n2", 2)).toEqual(cancelled);
     const charged = (kind: string): object => ({
       ConsumedCapacity: [{ TableName: "plain", CapacityUnits: 4, [kind]: 4 }],
     });
     expect(await send("second", "n3")).toEqual(charged("WriteCapacityUnits"));
-    expect(await send("second", "n1")).toEqual(charged("WriteCapacityUnits"));
+    expect(await send("second", "n1", 2)).toEqual(charged("WriteCapacityUnits"));
     expect(await send("third", "n2")).toEqual(charged("ReadCapacityUnits"));
     const changed = await call("TransactWriteItems", { ...request, TransactItems: TransactItems.slice(0, 1) });
     expect(changed).toMatchObject({ error: "IdempotentParameterMismatchException" });

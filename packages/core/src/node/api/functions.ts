@@ -15,6 +15,8 @@ export type KeyFunction = RegisterFunction<unknown> | VersionsFunction<unknown>;
 /** An {@link Operation} on an available key. */
 export interface VersionsOperation<Argument = unknown> extends Omit<Operation<Argument>, "function"> {
   readonly function: VersionsFunction<Argument>;
+  /** Another owner tries the first living one before it runs the call itself, so that concurrent calls see each other. */
+  readonly prefersFirstOwner?: boolean;
 }
 
 export interface VersionsRead {

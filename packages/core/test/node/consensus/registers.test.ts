@@ -319,8 +319,8 @@ describe("retries", () => {
   it("I348: are not mistaken for a write that adds or drops the condition that the key is absent", () => {
     const r = new RegisterCluster(3);
     for (const ifAbsent of [false, true]) {
-      valueOf(r.put("n1", `${ifAbsent}`, "v", { ifAbsent, operation: tag(1) }));
-      const other = r.put("n2", `${ifAbsent}`, "v", { ifAbsent: !ifAbsent, operation: tag(1, 50) });
+      valueOf(r.put("n1", `${ifAbsent}`, "v", { ifAbsent, operation: tag(2) }));
+      const other = r.put("n2", `${ifAbsent}`, "v", { ifAbsent: !ifAbsent, operation: tag(2, 50) });
       expect(other).toMatchObject({ failure: { code: "idempotency-mismatch" } });
     }
   });

@@ -13,6 +13,7 @@ import type { FunctionParts } from "../collaborators.js";
 import { notOwner, type Forwarding } from "../forwarding.js";
 import { kindRefusal, tableRefusal } from "../kind-check.js";
 import { writeQuorum } from "../quorum-plan.js";
+import { livingOwners } from "./quorum-or-one.js";
 import { mustStandIn } from "./release-0.2/standing-in.js";
 import type { Rounds } from "./rounds.js";
 
@@ -38,7 +39,10 @@ export class AvailableFunctions {
     if (isRegister(id)) return reply(fail("bad-parameter", "the keys of a consistent bucket have no siblings"));
     const named = name && { id: operationIdOf(primitives, name.id.toString(16)), check: BigInt(name.check >>> 0) };
     const tag = (again: boolean): OperationTag | undefined => named && { ...named, maybeRetry: isRetry || again };
-    if (request.placement.all.includes(self)) return this.#runHere(request, operation, tag(false), reply);
+    const isOwner = (): boolean => request.placement.all.includes(self);
+    const [first = self] =
+      operation.prefersFirstOwner && releases.areAllCurrent ? livingOwners(this.node, request) : [];
+    if (isOwner() && first === self) return this.#runHere(request, operation, tag(false), reply);
     if (mustStandIn(this.node, request)) return this.#runHere(request, operation, tag(false), reply, false);
     const writer = new Writer(primitives.text);
     called.write(writer, argument);
@@ -55,9 +59,9 @@ export class AvailableFunctions {
       wanted: "function-reply",
       isRepeatable: true,
       here: (again, answer) => this.#runHere(request, operation, tag(again), answer),
-      asFallback: settings.hints && (called.needs?.(argument) ?? "quorum") !== "quorum",
+      asFallback: isOwner() || (settings.hints && (called.needs?.(argument) ?? "quorum") !== "quorum"),
       // Calls that go to the same owner make no siblings.
-      rank: (owners) => owners.filter((owner) => releases.isCurrent(owner)),
+      rank: (owners) => owners.filter((owner) => (isOwner() ? owner === first : releases.isCurrent(owner))),
     });
   }
 

@@ -2,6 +2,7 @@
 import { versionsOf, type Content, type Ran, type VersionsRead } from "@kvorum/core";
 import { SHOW_ITEM } from "../../../dynamodb/items/computations.js";
 import { hasOnlyValues, MERGE_ITEM, mergingOf, STORE_MERGE } from "../../../dynamodb/items/merge-function.js";
+import { hasIncrement } from "../../../dynamodb/items/merging.js";
 import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-function.js";
 import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";
@@ -45,8 +46,10 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   const id = itemId(context, table, key);
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
+  // Increments that share an invocation id would count as one if different owners ran them at once (I611).
+  const prefersFirstOwner = table.isAvailable && name.spareId !== undefined && hasIncrement(rules.update ?? []);
   const operation = table.isAvailable
-    ? { function: MERGE_ITEM, argument: mergingOf(write), name }
+    ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }
     : { function: WRITE_ITEM, argument: write, name };
   const earlierMs = earlierAttemptsMs(context);
   const startedAtMs = clock.monotonicMs();
