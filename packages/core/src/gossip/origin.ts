@@ -156,9 +156,13 @@ export class Origin {
    */
   correct({ entries }: Delta, changes: Change[], judge: EntryJudge): void {
     const own = new Map(entries.map((entry) => [entry.version, entry]));
+    const ownVersions = new Map(entries.map(({ key, version }) => [key, version]));
+    const last = entries.at(-1)?.version ?? 0;
     const isRight = (entry: Entry): boolean => {
       const said = own.get(entry.version);
-      return said === undefined || (said.key === entry.key && equalBytes(said.value, entry.value));
+      if (said !== undefined) return said.key === entry.key && equalBytes(said.value, entry.value);
+      // A false entry may have taken the version of one that the origin has replaced since.
+      return entry.version > last || entry.version < (ownVersions.get(entry.key) ?? Infinity);
     };
     const kept = [...this.#entries.values()].filter(isRight);
     const newest = new Map(kept.map(({ key, version }) => [key, version]));

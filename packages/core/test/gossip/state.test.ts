@@ -49,6 +49,15 @@ describe("what a member has passed on falsely", () => {
     expect(a.snapshot(2)?.entries.map(({ version }) => version)).toEqual([1, 2, 3]);
   });
 
+  test("is corrected also if it has the version of an entry that was replaced since", () => {
+    const a = newState(1);
+    const head = { instance: 2, boot: 1, heartbeat: 0, base: 0, after: 0 };
+    a.receive({ kind: "ack2", deltas: [{ ...head, entries: [entry("address", "false", 2)] }] }, 3);
+    const entries = [entry("address", "true", 1), entry("ring", "r", 3)];
+    a.receive({ kind: "ack2", deltas: [{ ...head, entries }] }, 2);
+    expect(textOf(a.get(2, "address"))).toBe("true");
+  });
+
   test("is not corrected by a third member", () => {
     const [a, b] = [newState(1), newState(2)];
     b.set("address", bytesOf("true"));
