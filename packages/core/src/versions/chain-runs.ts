@@ -25,13 +25,6 @@ export function counterAt(runs: ChainRuns, chain: number): number {
   return 0;
 }
 
-/** The number of the highest chain with events, plus one. */
-export function chainCount(runs: ChainRuns): number {
-  let count = 0;
-  for (let i = 0; i < runs.length; i += 2) count += runs[i] as number;
-  return count;
-}
-
 /** The number of chains with events. */
 export function eventfulChains(runs: ChainRuns): number {
   let count = 0;

@@ -28,10 +28,6 @@ const mixes: Readonly<Record<WorkloadName, Mix>> = {
 
 export const workloadNames: readonly WorkloadName[] = ["a", "b", "c", "f", "w"];
 
-export function parseWorkload(text: string): WorkloadName | undefined {
-  return workloadNames.find((name) => name === text.toLowerCase());
-}
-
 export function recordKey(number: number): string {
   return `user${number}`;
 }
