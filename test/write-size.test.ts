@@ -11,7 +11,10 @@ const EARLIER = 1_000;
 const MEASURED = 100;
 const VALUE_BYTES = 100;
 /** The allowance for everything in a record but the value: headers, checksums, the key, versions, and the operation ids of this write and the replaced one. */
-const BESIDE_MAX = 300;
+const RECORD_MAX = 300;
+/** The receipt that the write pushes into the journal: its slot, and its share of a page. */
+const RECEIPT_MAX = 200;
+const BESIDE_MAX = RECORD_MAX + RECEIPT_MAX;
 
 async function logBytes(folder: string): Promise<number> {
   const files = (await readdir(join(folder, "log"))).filter((name) => name.endsWith(".log"));
