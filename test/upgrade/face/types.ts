@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import ts from "typescript";
 
-/** `@kvorum/client/internal`, `@kvorum/core` and `@kvorum/store` promise nothing (decision 28). */
+/** `kvorum/internal`, `@kvorum/client/internal`, `@kvorum/core` and `@kvorum/store` promise nothing (decision 28). */
 const entryPoints = {
   "@kvorum/client": "client/dist/index.d.ts",
   "@kvorum/client/testing": "client/dist/testing.d.ts",
