@@ -33,6 +33,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     return { earliestMs, latestMs: isWide ? doubt.latestMs : nowMs };
   };
   return new Registers({
+    storage: parts.storage,
     environment,
     deadlines,
     epochs,

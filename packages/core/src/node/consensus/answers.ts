@@ -17,6 +17,7 @@ export interface AnswersOptions {
   readonly peers: Peers;
   readonly placements: Pick<Placements, "of">;
   readonly journal: Journal;
+  readonly storage: { readonly isFull: boolean };
 }
 
 const RECALL_TIMEOUT_MS = 1_000;
@@ -33,11 +34,12 @@ export class Answers {
 
   /** The proposal need not be chosen: a ballot names one operation, and only a chosen receipt leads to it. */
   keep({ partition, hash }: KeyId, results: readonly LongResult[]): void {
-    if (results.length === 0) return;
+    // A full disk would refuse the vote together with them, even if that is for a delete (I488).
+    if (results.length === 0 || this.#options.storage.isFull) return;
     const { journal } = this.#options;
     const entries = results.map((each) => ({ keyHash: hash, receipt: written(this.#writer, each) }));
     const { write, settle } = journal.answer.add(partition, entries);
-    // In a batch of their own, so that a full disk refuses them and still takes the delete that they answer.
+    // They can be large, and must leave the reserve to deletes.
     journal.records.storage.apply({ records: [{ ...write, reserve: undefined }] }, settle);
   }
 

@@ -45,6 +45,7 @@ export type RegistersOptions = Omit<
   AcceptorOptions & OwnersOptions & TermsOptions & PhasesOptions & ProposerOptions & BallotSearchOptions,
   Own
 > & {
+  readonly storage: { readonly isFull: boolean };
   readonly placements: Placements;
   readonly buckets: ErrandParts["buckets"] & ForwardingOptions["buckets"];
   readonly membership: ForwardingOptions["membership"];
