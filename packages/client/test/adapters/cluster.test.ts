@@ -1,3 +1,4 @@
+// tier: more
 /** What the libraries' own stores never meet: a cluster that is far away, refuses, starts late, or changes its settings (SPEC, I532). */
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";

@@ -1,3 +1,4 @@
+// tier: more
 /** Items that expire, also while members are down, disks are full and the network is split. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Peers } from "../../../core/src/node/rpc/peers.js";

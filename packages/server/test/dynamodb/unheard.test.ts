@@ -1,3 +1,4 @@
+// tier: more
 /** What a member answers about things that it may have missed, and about pages that it could not finish. */
 import { connect } from "@kvorum/client";
 import { fail, limits } from "@kvorum/core";

@@ -1,3 +1,4 @@
+// tier: more
 /** A decision changes only what was shown, and its undo only the decision: over HTTP, on a real node in memory. */
 import { createHash } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";

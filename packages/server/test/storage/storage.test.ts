@@ -1,3 +1,4 @@
+// tier: more
 /** All storage engines pass the tests for storage engines. */
 import { cp, mkdir, mkdtemp, readdir, rename, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";

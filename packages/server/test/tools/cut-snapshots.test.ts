@@ -1,3 +1,4 @@
+// tier: more
 /** The snapshot of a cut has exactly what was durable at its moment, however the log goes on (I502). */
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

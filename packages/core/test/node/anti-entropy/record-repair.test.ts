@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A damaged record is repaired from the other owners, even if no request reads it. Until then its node answers "don't
  * know" (I49).

@@ -1,3 +1,4 @@
+// tier: more
 /** Snapshots that members take at different moments restore whole transactions and whole streams, by a cut (I501) or a pause (I487). */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** Partitions change owners in three phases while the cluster serves requests (I18, I57 to I60). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

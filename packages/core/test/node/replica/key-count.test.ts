@@ -1,3 +1,4 @@
+// tier: more
 /** After a start, a node counts its keys without reading them. The scrub reads all records later. */
 import { describe, expect, it } from "vitest";
 import { keyIdOf } from "../../../src/base/key-id.js";
