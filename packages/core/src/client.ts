@@ -5,6 +5,7 @@
 export * from "./access/rights.js";
 export * from "./access/token.js";
 export * from "./base/bytes.js";
+export type * from "./base/document-action.js";
 export * from "./base/entity-tag.js";
 export * from "./base/failure.js";
 export * from "./base/hlc.js";
@@ -18,10 +19,11 @@ export * from "./base/rng.js";
 export * from "./base/trace.js";
 export * from "./base/transaction.js";
 export * from "./base/ttl.js";
+export * from "./merging/document.js";
 export * from "./merging/json.js";
 export { mergeVersions } from "./merging/merge.js";
 export * from "./merging/patch.js";
-export * from "./merging/recording.js";
+export { recordChanges } from "./merging/recording.js";
 export { RulesAt, changesSettings, mergeRuleNames, mergeRulesProblem } from "./merging/rules.js";
 export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
 export * from "./merging/settings.js";
@@ -52,6 +54,7 @@ export type * from "./wire/message-set.js";
 export { messagesOfClients } from "./wire/messages-of-clients.js";
 export type * from "./wire/messages.js";
 export * from "./wire/operation-tag.js";
+export type { DocumentWrite } from "./wire/put-messages.js";
 export {
   rightsToWatch,
   type ClientWatch,

@@ -2,7 +2,8 @@
 import { equalBytes } from "../base/bytes.js";
 import type { VersionVector } from "../versions/version-vector.js";
 import { parseJson, type Json } from "./json.js";
-import { coversAll } from "./record/marks.js";
+import type { Carried } from "./record/carried.js";
+import { coversAll, NO_MARKS } from "./record/marks.js";
 import type { Copy, Earlier, Kept, KeptValue, Sealed } from "./record/record.js";
 import { digestOf, unseal } from "./record/sealing.js";
 import type { Side, Site } from "./site.js";
@@ -28,6 +29,15 @@ export function earlierAt(site: Site, { at }: Side, cut: VersionVector): Old {
   if (found === 0) return read(site, first as Earlier, at.value);
   const between = second?.kept.kind === "lines" ? read(site, first as Earlier, at.value) : undefined;
   return read(site, second as Earlier, typeof between === "object" ? between.value : undefined);
+}
+
+/** The ancestor that came with carried candidates. */
+export function carriedAncestor(site: Site, carried: readonly Carried[]): Held | undefined {
+  for (const { ancestor: kept } of carried) {
+    const old = read(site, { kept, since: NO_MARKS, at: undefined }, undefined);
+    if (typeof old === "object") return old;
+  }
+  return undefined;
 }
 
 /** `next`: the value that replaced it. */

@@ -1,6 +1,8 @@
 /** Tells which versions have changed a path. */
 import type { Ancestors } from "./ancestors.js";
 import type { Json } from "./json.js";
+import { carriedBy, carriesAny, marksOfChanges } from "./record/carried.js";
+import { coversAll, unionOf } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
 
 export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
@@ -16,6 +18,20 @@ export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
   });
   // Upper bounds can form a circle.
   return left.length === 0 ? sides : left;
+}
+
+/** Without the carried candidates that a side had seen when it changed the path: to carry them was no new change. */
+export function withoutDecided(sides: readonly Side[]): readonly Side[] {
+  const carrying = sides.filter(({ at }) => carriesAny(at));
+  if (carrying.length === 0 || carrying.length === sides.length) return sides;
+  const others = sides.filter((side) => !carrying.includes(side));
+  // The versions of a question further down go together or not at all: each would supersede what the others carry.
+  const all = unionOf(carrying.map(({ at }) => marksOfChanges(at)));
+  const isDecided = ({ at, version }: Side): boolean => {
+    const marks = carriedBy(at.node?.entry) === undefined ? all : marksOfChanges(at);
+    return others.some((other) => coversAll(other.version.clock, marks) && hasUnseenEntry(other, version.clock));
+  };
+  return sides.filter((side) => others.includes(side) || !isDecided(side));
 }
 
 /** Compares the values of sides with their ancestors, for what their entries don't say. */

@@ -61,12 +61,13 @@ export function mergeForWrite(
   kind: "json" | "text",
   rules: MergeRules,
   options: MergeOptions,
-): Outcome | undefined {
+): (Outcome & Pick<Walk, "questions">) | undefined {
   const prepared = prepare(oldestFirst(versions), rules, options);
   if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
   const { root, ancestors } = prepared;
   const { mergeText } = options;
-  return new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true }).merge(root, root.sides);
+  const walk = new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true });
+  return { ...walk.merge(root, root.sides), questions: walk.questions };
 }
 
 function oldestFirst(versions: readonly MergeVersion[]): Placed[] {

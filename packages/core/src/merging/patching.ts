@@ -102,8 +102,8 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   },
 };
 
-function expiryAfter(
-  asked: PatchArgument,
+export function expiryAfter(
+  asked: Pick<NewVersion, "ttlSeconds" | "expiresAtMs">,
   versions: readonly Sibling[],
 ): Pick<NewVersion, "ttlSeconds" | "expiresAtMs"> {
   if (versions.length === 0 || asked.ttlSeconds !== undefined || asked.expiresAtMs !== undefined) return asked;
@@ -123,13 +123,6 @@ export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
     ok(recordChanges(versions, written, rules, { text, keyedHash, mergeText, changes })),
 };
 
-export const patchComputations: readonly Computation<unknown, unknown>[] = [
-  CHECK_PATCH,
-  PATCH_VALUE,
-  PATCH_VERSIONS,
-  RECORD_CHANGES,
-];
-
 function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   if (!isUtf8(text, bytes)) return fail("bad-parameter", "the patch is not UTF-8");
   const read = parsePatch(type, text.decode(bytes, 0, bytes.length));
@@ -137,7 +130,7 @@ function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
 }
 
 /** Laid out like the value that it replaces. */
-function patched(
+export function patched(
   { patch, old, valueBytesMax }: ValuePatching,
   value: Json | undefined,
   text: TextCodec,

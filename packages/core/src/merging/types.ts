@@ -19,7 +19,7 @@ export interface MergeVersion {
   /** Tombstones take no part in a merge: the value stays. */
   readonly deleted?: boolean;
   /** `context`: whether the writer had read something. */
-  readonly origin?: { readonly context: boolean };
+  readonly origin?: { readonly context: boolean; readonly writer?: string };
 }
 
 /** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */
@@ -97,6 +97,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly receipt?: Uint8Array | undefined;
   /** Under the rule `attributes`: whether the write has added to the number at these steps, instead of setting it. */
   readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
+  /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
+  readonly isBlind?: boolean | undefined;
   /** Whether a write can have no further attempt than those that were read. Then its receipt may be dropped. */
   readonly isSettled?: ((dot: Dot) => boolean) | undefined;
 }

@@ -4,6 +4,7 @@
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Computation } from "../base/primitives.js";
+import type { CausalContext } from "../versions/context.js";
 import type { Operation } from "../versions/operation.js";
 import type { Sibling } from "../versions/sibling.js";
 import type { VersionVector } from "../versions/version-vector.js";
@@ -21,6 +22,10 @@ export interface FunctionInput<Argument> {
   readonly isFromQuorum: boolean;
   /** `done`: an earlier attempt has taken effect, so only the result is wanted. `retry`: one may still arrive. */
   readonly attempt: "first" | "retry" | "done";
+  /** Whether an earlier attempt may have taken effect where these versions do not show it. */
+  readonly mayBeDone: boolean;
+  /** The context of a call that follows a read, and the versions of that read if they are still known. */
+  readonly seen?: { readonly context: CausalContext; readonly versions: readonly Sibling[] | undefined } | undefined;
   /** Whether the versions of this call's {@link Made.isPreparation} are written. */
   readonly isPrepared: boolean;
   /** For {@link NewVersion.operation}. Attempts share it only if they run on the same versions. */
@@ -39,8 +44,8 @@ export interface NewVersion {
   /** Undefined makes a tombstone. */
   readonly value: Uint8Array | undefined;
   readonly contentType?: string | undefined;
-  /** Places in the input's `versions`; by default, all that is known of the key. New versions never replace each other. */
-  readonly replaces?: readonly number[] | undefined;
+  /** By default all that is known of the key. New versions never replace each other. */
+  readonly replaces?: CausalContext | undefined;
   /** As in a put: without either, the bucket's TTL applies. */
   readonly expiresAtMs?: number | undefined;
   readonly ttlSeconds?: number | undefined;

@@ -2,11 +2,13 @@
 import type { Stamp } from "../base/hlc.js";
 import type { Ancestors } from "./ancestors.js";
 import { combined, summed } from "./combining.js";
+import { carriedAncestor } from "./earlier.js";
 import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
-import { Judge, withoutSuperseded, type Same } from "./judging.js";
+import { Judge, withoutDecided, withoutSuperseded, type Same } from "./judging.js";
+import { carriedBy, marksOfChanges, type Carried } from "./record/carried.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
-import { coversAll } from "./record/marks.js";
-import { leafOf, type ChangeNode, type Tally } from "./record/record.js";
+import { coversAll, unionOf, type Marks } from "./record/marks.js";
+import { leafOf, type ChangeNode, type Question, type Tally } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
 import { inSameOrder, interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
 import { hasSeen, hasUnseenEntry, type Level, type Side, type Site } from "./site.js";
@@ -29,8 +31,12 @@ export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> 
   readonly isRecorded: boolean;
 }
 
+const CANDIDATE_MARKS_MAX = 8;
+
 export class Walk {
   readonly open: OpenPath[] = [];
+  /** The same, if a write follows. */
+  readonly questions: Question[] = [];
   readonly #unequal = new Map<Json, Json>();
 
   constructor(private readonly options: WalkOptions) {}
@@ -50,12 +56,14 @@ export class Walk {
 
     const shape = first.at.isWhole ? undefined : site.shapeOf(sides);
     if (shape !== undefined) return this.#mergeParts(site, sides, shape);
+    const undecided = withoutDecided(sides);
+    if (undecided.length < sides.length) return this.merge(site, undecided);
     const isSum = rules.rule === "sum" && sides.every(({ at }) => isJsonNumber(at.value));
     const isCount = rules.rule === "count" && sides.some(({ at }) => at.node?.entry?.tally !== undefined);
     const sum = isSum || isCount ? summed(site, sides, this.options.ancestors) : undefined;
     if (sum !== undefined) return this.#made(isCount ? String(sum.value) : sum.value, sides, sum.tally);
     if (isEqual) {
-      return (isSum || isCount) && this.#mayHideChanges(site, sides)
+      return (isSum || isCount) && (carriesUnknown(sides) || this.#mayHideChanges(site, sides))
         ? this.#ask(site, sides, "unknown")
         : this.#equal(sides);
     }
@@ -90,6 +98,7 @@ export class Walk {
   /** The sides differ, and none of them is known to be unchanged. */
   #settle(site: Site, sides: readonly Side[], judge: Judge): Outcome {
     const { ancestors, mergeText, isText } = this.options;
+    if (carriesUnknown(sides)) return this.#ask(site, sides, "unknown");
     const isConflict = judge.isConflict(sides);
     if (site.way?.shape === "[]") {
       // An addition wins, so it does not matter whether the others have removed the element or never had it.
@@ -110,17 +119,15 @@ export class Walk {
     const { ancestors, decide, isRecorded } = this.options;
     const candidates = candidatesOf(sides);
     const draft = candidates.findLast(({ value }) => value !== undefined)?.value;
+    const carried = carriedAt(sides);
+    const ancestor = carried.length > 0 ? carriedAncestor(site, carried) : ancestors.common(site, sides);
+    const open = Object.assign(placeOf(site), { kind, ancestor, candidates });
     if (isRecorded) {
       const { node } = this.#made(draft, sides);
-      const values = candidates.map(({ value }) => value);
-      const isUnknown = kind === "unknown";
-      return {
-        value: undefined,
-        draft,
-        node: { ...(node as ChangeNode), open: "here", candidates: values, isUnknown },
-      };
+      const question = { ...open, candidates: candidates.map((each) => ({ ...each, marks: marksOf(each, sides) })) };
+      this.questions.push(question);
+      return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here", question } };
     }
-    const open = Object.assign(placeOf(site), { kind, ancestor: ancestors.common(site, sides), candidates });
     const decided = decide?.(open);
     if (decided !== undefined) return plain(decided.value, undefined);
     this.open.push(open);
@@ -171,7 +178,7 @@ export class Walk {
     const orders = (): string[][] => sides.map(({ at }) => keys.get(at.value) as string[]);
     const all = interleaved(orders());
     if (!orders().every((order) => inSameOrder(all, order))) {
-      sides = withoutSuperseded(sides);
+      sides = withoutDecided(withoutSuperseded(sides));
       // Where an element was put when it was added is no change of the order.
       const isNew = (key: string): boolean =>
         element(key).some(
@@ -192,6 +199,22 @@ export class Walk {
     const order = interleaved(orders()).map((key) => ids.get(key) as Json);
     return plain(order, this.#equal(sides).node);
   }
+}
+
+function carriedAt(sides: readonly Side[]): Carried[] {
+  return sides.flatMap(({ at }) => carriedBy(at.node?.entry) ?? []);
+}
+
+/** Carried candidates look like changes, which they may not be. */
+function carriesUnknown(sides: readonly Side[]): boolean {
+  return carriedAt(sides).some(({ kind }) => kind === "unknown");
+}
+
+/** If there are many, the dots of the versions stand for them. */
+function marksOf({ versions }: Candidate, sides: readonly Side[]): Marks {
+  const holders = sides.filter(({ index }) => versions.includes(index));
+  const marks = unionOf(holders.map(({ at }) => marksOfChanges(at)));
+  return marks.length <= CANDIDATE_MARKS_MAX ? marks : unionOf(holders.map(({ version }) => [version.dot]));
 }
 
 function plain(value: Json | undefined, node: ChangeNode | undefined): Outcome {

@@ -14,7 +14,7 @@ export interface GetCommand {
   readonly sloppy: boolean;
   readonly local: boolean;
   /**
-   * Set if an update of a register will write after this read, so that the read waits for its turn. 0 for the update's first attempt; if it has lost
+   * Set if an update of a register or a document will write after this read, so that the read waits for its turn. 0 for the update's first attempt; if it has lost
    * against another one, how many milliseconds ago it began.
    */
   readonly lostForMs?: number | undefined;

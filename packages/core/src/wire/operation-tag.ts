@@ -7,7 +7,16 @@ import type { OperationTag, PutCommand } from "./messages.js";
 
 type Write = Pick<
   PutCommand,
-  "id" | "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context" | "ifMatch" | "ifNoneMatch" | "keepsValue"
+  | "id"
+  | "value"
+  | "contentType"
+  | "ttlSeconds"
+  | "expiresAtMs"
+  | "context"
+  | "ifMatch"
+  | "ifNoneMatch"
+  | "keepsValue"
+  | "document"
 >;
 
 const NO_KEY = new Uint8Array();
@@ -59,5 +68,6 @@ function checkOf(primitives: Primitives, write: Write): bigint {
   if (expiresAtMs !== undefined) writer.u64(BigInt(expiresAtMs));
   const { ifMatch, ifNoneMatch, keepsValue } = write;
   if (ifMatch ?? ifNoneMatch ?? keepsValue) writer.string(JSON.stringify([ifMatch, ifNoneMatch, keepsValue === true]));
+  if (write.document !== undefined) writer.string(write.document.action);
   return primitives.hash64(writer.view());
 }

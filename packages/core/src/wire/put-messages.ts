@@ -1,6 +1,7 @@
 /** A client's write of one key on its way to a coordinator, and the answer. */
 import { assert } from "../base/assert.js";
-import type { Reader, Writer } from "../base/bytes.js";
+import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { documentActions, type DocumentAction } from "../base/document-action.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
 import {
@@ -14,6 +15,7 @@ import {
   writeQuorum,
 } from "./codec-parts.js";
 import { clientRequest, reply } from "./descriptor.js";
+import { getMessages, type Got } from "./get-messages.js";
 import { countOf, isTraced, readTrace, writeCount, writeTrace } from "./trace-codec.js";
 
 /** Identifies a write, so that its retries are recognised. */
@@ -32,6 +34,16 @@ export interface OperationTag {
 
 /** As `changes` of a write: the version gets no change record, not even from the coordinator. */
 export const NO_CHANGES = new Uint8Array();
+
+export interface DocumentWrite {
+  readonly action: DocumentAction;
+  /** How many replicas are read first. */
+  readonly r?: QuorumArg | undefined;
+  /** The body of the answer that gave the context. Without it, the owner looks among the states that it remembers. */
+  readonly read?: Uint8Array | undefined;
+  /** Whether an update's read had a `lostForMs` above 0. */
+  readonly hasLost?: boolean | undefined;
+}
 
 /** A client's write. `value: undefined` deletes the key. With an empty context the write replaces no existing version. */
 export interface PutCommand {
@@ -65,19 +77,21 @@ export interface PutCommand {
   readonly touch?: Uint8Array | undefined;
   /** Set if `value` is a patch of the media type `contentType`. It has no context, but reads `r` replicas first. */
   readonly patch?: { readonly r: QuorumArg | undefined } | undefined;
+  /** Set for a write of a document (decision 84). It has no `patch`, `changes`, `touch` or `replacesOwn`. */
+  readonly document?: DocumentWrite | undefined;
   readonly hops: number;
   /** Whether the answer must include the request's trace. */
   readonly explain?: boolean | undefined;
 }
 
 /** The name of a write in logs and metrics. */
-export function writeKindOf({ value, patch }: PutCommand): "put" | "patch" | "delete" {
-  return patch !== undefined ? "patch" : value === undefined ? "delete" : "put";
+export function writeKindOf({ value, patch, document }: PutCommand): "put" | "patch" | "delete" {
+  return patch !== undefined || document?.action === "patch" ? "patch" : value === undefined ? "delete" : "put";
 }
 
-/** A patch is answered with the new value, so it needs the right to read that. */
-export function rightsFor({ patch }: PutCommand): "write" | readonly ["read", "write"] {
-  return patch === undefined ? "write" : ["read", "write"];
+/** Patches and writes of documents are answered with the new value, so they need the right to read that. */
+export function rightsFor({ patch, document }: PutCommand): "write" | readonly ["read", "write"] {
+  return (patch ?? document) === undefined ? "write" : ["read", "write"];
 }
 
 /** Whether release 0.1 would misunderstand the write: it would store a patch as the value, and ignore a condition. */
@@ -85,7 +99,7 @@ function isBeyondProtocol1({ patch, ifMatch, ifNoneMatch, keepsValue }: Partial<
   return patch !== undefined || ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true;
 }
 
-/** Sent as the context of such a write, so that release 0.1 refuses it as malformed. */
+/** Sent as the context of such a write, so that release 0.1 refuses it as malformed. So does 0.2 with a document. */
 const REFUSED_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
 /** The flags of those fields. */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
@@ -101,6 +115,8 @@ export interface PutDone {
   readonly expiresAtMs?: number | undefined;
   /** In a consistent bucket, the version of the value that was written. The context is then empty. */
   readonly version?: string | undefined;
+  /** After a write of a document: the key as a read at its coordinator would show it. */
+  readonly after?: Got | undefined;
   readonly needed: number;
   readonly received: number;
   readonly fallbacks: number;
@@ -134,7 +150,7 @@ export const putMessages = {
         writer.blob(value);
         writer.string(message.contentType);
       }
-      writer.blob(isBeyondProtocol1(message) ? REFUSED_CONTEXT : message.context);
+      writer.blob(isBeyondProtocol1(message) || message.document !== undefined ? REFUSED_CONTEXT : message.context);
       writeQuorum(writer, message.w);
       if (operation !== undefined) writeOperation(writer, operation);
       if (expiry !== undefined) writer.uvarint(expiry);
@@ -157,6 +173,7 @@ export const putMessages = {
       if (typeof ifMatch === "object") writeVersions(writer, ifMatch);
       if (ifNoneMatch !== undefined) writeVersions(writer, ifNoneMatch);
       if (operation?.ageMs !== undefined) writer.uvarint(Math.ceil(operation.ageMs));
+      if (message.document !== undefined) writeDocument(writer, message.document, message.context);
     },
     read(reader, protocol) {
       const id = reader.blob();
@@ -178,6 +195,10 @@ export const putMessages = {
       const ifNoneMatch = hasFlag(more, 5) ? readVersions(reader) : undefined;
       const ageMs = hasFlag(more, 7) ? reader.uvarint() : undefined;
       const operation = tag && ageMs !== undefined ? { ...tag, ageMs } : tag;
+      const document =
+        (more & BEYOND_PROTOCOL_1) === 0 && context[0] === REFUSED_CONTEXT[0] && reader.remaining > 0
+          ? readDocument(reader)
+          : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -186,7 +207,7 @@ export const putMessages = {
         contentType,
         ttlSeconds,
         expiresAtMs,
-        context: (more & BEYOND_PROTOCOL_1) === 0 ? context : NO_CONTEXT,
+        context: document !== undefined ? reader.blob() : (more & BEYOND_PROTOCOL_1) === 0 ? context : NO_CONTEXT,
         replacesOwn: hasFlag(bits, 7) ? true : undefined,
         w,
         sloppy: hasFlag(bits, 1),
@@ -199,6 +220,7 @@ export const putMessages = {
         changes,
         touch,
         patch,
+        document,
         hops: countOf(passing),
       };
       return isTraced(passing) ? { ...put, explain: true } : put;
@@ -207,6 +229,7 @@ export const putMessages = {
   "put-done": reply<PutDone>({
     number: 12,
     size: "any",
+    check: ({ after }, valid) => after && valid.state(after.body),
     write(writer, message) {
       writer.blob(message.context);
       writer.uvarint(message.siblings);
@@ -214,11 +237,12 @@ export const putMessages = {
       writer.u8(message.received);
       writeCount(writer, message.fallbacks, message.trace !== undefined);
       if (message.trace !== undefined) writeTrace(writer, message.trace);
-      const { value, expiresAtMs, version } = message;
-      writeFlags(writer, value !== undefined, expiresAtMs !== undefined, version !== undefined);
+      const { value, expiresAtMs, version, after } = message;
+      writeFlags(writer, value !== undefined, expiresAtMs !== undefined, version !== undefined, after !== undefined);
       if (value !== undefined) writer.blob(value);
       if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
       if (version !== undefined) writer.string(version);
+      if (after !== undefined) getMessages.got.write(writer, after);
     },
     read(reader, protocol) {
       const context = reader.blob();
@@ -227,7 +251,7 @@ export const putMessages = {
       const received = reader.u8();
       const last = reader.u8();
       const trace = isTraced(last) ? readTrace(reader) : undefined;
-      const more = protocol > 1 ? readBits(reader, 3) : 0;
+      const more = protocol > 1 ? readBits(reader, 4) : 0;
       const value = hasFlag(more, 0) ? reader.blob() : undefined;
       const expiresAtMs = hasFlag(more, 1) ? reader.uvarint() : undefined;
       const fallbacks = countOf(last);
@@ -239,6 +263,7 @@ export const putMessages = {
         value,
         expiresAtMs,
         version,
+        after: hasFlag(more, 3) ? getMessages.got.read(reader, protocol) : undefined,
         needed,
         received,
         fallbacks,
@@ -247,6 +272,23 @@ export const putMessages = {
     },
   }),
 };
+
+function writeDocument(writer: Writer, { action, r, read, hasLost }: DocumentWrite, context: Uint8Array): void {
+  writer.u8(documentActions.indexOf(action));
+  writeFlags(writer, read !== undefined, hasLost === true);
+  writeQuorum(writer, r);
+  if (read !== undefined) writer.blob(read);
+  writer.blob(context);
+}
+
+/** The context follows. */
+function readDocument(reader: Reader): DocumentWrite {
+  const action = documentActions[reader.u8()];
+  if (action === undefined) throw new MalformedError("an unknown action on a document");
+  const bits = readBits(reader, 2);
+  const r = readQuorum(reader);
+  return { action, r, read: hasFlag(bits, 0) ? reader.blob() : undefined, hasLost: hasFlag(bits, 1) };
+}
 
 function writeVersions(writer: Writer, versions: readonly string[]): void {
   writeList(writer, versions, (version) => writer.string(version));

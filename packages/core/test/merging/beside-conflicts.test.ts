@@ -2,23 +2,20 @@
 import { expect, it } from "vitest";
 import type { Stamp } from "../../src/base/hlc.js";
 import { besideConflicts } from "../../src/merging/beside-conflicts.js";
-import { jsonView } from "../../src/merging/json-view.js";
+import { showDocument } from "../../src/merging/document.js";
 import { mergeVersions } from "../../src/merging/merge.js";
-import type { Step } from "../../src/merging/paths.js";
-import type { FunctionInput } from "../../src/merging/versions-function.js";
 import { EMPTY_STATE } from "../../src/versions/key-state.js";
 import type { Sibling } from "../../src/versions/sibling.js";
-import { parseTouch, touchOf } from "../../src/versions/touch.js";
 import { vectorBytes } from "../../src/versions/vector-codec.js";
 import { write } from "../../src/versions/write.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
+import { bytesOf } from "./support.js";
 
 type List = { n: number; tags: string[]; fields: Record<string, string>; todos: { id: number; text: string }[] };
 type Change = (list: List) => unknown;
 
 const rules = { "/n": "sum", "/tags": "set" } as const;
-const view = jsonView({ rules } as unknown as FunctionInput<unknown>, testPrimitives);
 const FIRST: List = { n: 0, tags: [], fields: {}, todos: [1, 2, 3].map((id) => ({ id, text: "" })) };
 const setting =
   (fields: object): Change =>
@@ -30,7 +27,7 @@ class Key {
   #writes = 0;
 
   get shown(): List {
-    return view.show(this.state.siblings).value as List;
+    return showDocument(this.state.siblings, rules, testPrimitives)?.value as List;
   }
 
   /** The candidates of each open path, without their order. */
@@ -49,21 +46,23 @@ class Key {
     );
   }
 
-  edit(change: Change, read = this.state.siblings, instance = 1, decides: Step[][] = []): this {
-    const before = view.show(read);
-    const after = structuredClone((before.value ?? FIRST) as List);
+  edit(change: Change, read = this.state.siblings, instance = 1, decides: string[] = []): this {
+    const before = showDocument(read, rules, testPrimitives);
+    const after = structuredClone((before?.value ?? FIRST) as List);
     const isAlone = read === this.state.siblings;
     change(after);
-    const made = besideConflicts(view, read, { before, after, decides }) ?? [view.version(read, after, false)];
-    for (const { value, changes, replaces, isTouch } of made) {
-      const replaced = replaces?.map((at) => read[at] as Sibling) ?? read;
+    const written = { value: bytesOf(JSON.stringify(after)), contentType: "application/json" };
+    const made = besideConflicts(read, written, rules, {
+      ...testPrimitives,
+      decides: ({ path }) => decides.includes(path),
+    });
+    for (const { value, changes } of made) {
       const stamp = ((1_800_000_000_000 + ++this.#writes) * 1024) as Stamp;
       this.state = write(this.state, {
-        ...{ value: value as Uint8Array, contentType: "application/json", deleted: false, changes, stamp },
+        ...{ value, contentType: "application/json", deleted: false, changes, stamp },
         ...{ mode: "siblings", instance, lifetime: { boot: 1, birth: 1 }, fresh: { boot: 2, birth: this.#writes } },
-        touch: isTouch === true ? parseTouch(touchOf(replaced)) : undefined,
-        context: { vector: replaced.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector), stamp },
-        origin: { node: "n", fallback: false, context: replaced.length > 0 },
+        context: { vector: read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector), stamp },
+        origin: { node: "n", fallback: false, context: read.length > 0 },
       }).state;
     }
     if (isAlone) expect(this.shown).toEqual(after);
@@ -114,7 +113,7 @@ it("keeps all candidates in bounded space through many writes, although the chan
 it("decides a conflict whose value changes or that is named, and no other", () => {
   const key = created().race(setting({ a: "1", b: "1", c: "1" }), setting({ a: "2", b: "2", c: "2" }));
   expect(Object.keys(key.edit(setting({ a: "3" })).questions)).toEqual(["/fields/b", "/fields/c"]);
-  expect(key.edit(() => {}, undefined, 1, [["fields", "b"]]).questions).toEqual({ "/fields/c": new Set("12") });
+  expect(key.edit(() => {}, undefined, 1, ["/fields/b"]).questions).toEqual({ "/fields/c": new Set("12") });
   expect(key.edit(setting({ c: "1" })).state.siblings).toHaveLength(1);
 });
 
@@ -127,4 +126,43 @@ it("keeps a conflict of a list's order, and one with a removal", () => {
   const { questions } = key;
   expect(Object.keys(questions)).toHaveLength(2);
   expect(key.edit((list) => list.todos.forEach((todo) => (todo.text = "done"))).questions).toEqual(questions);
+});
+
+it("keeps the ancestor and the times of the candidates", () => {
+  const key = created().edit(setting({ a: "a text that is too long to stay readable" }));
+  key.race(setting({ a: "1" }), setting({ a: "2" }));
+  const asked = (): unknown =>
+    showDocument(key.state.siblings, rules, testPrimitives)?.questions.map(({ ancestor, kind, candidates }) => [
+      kind,
+      ancestor?.value,
+      candidates.map(({ stamp }) => stamp),
+    ]);
+  const before = asked();
+  for (let turn = 0; turn < 5; turn++) key.edit(setting({ b: `${turn}` }));
+  expect(asked()).toEqual(before);
+  expect(before).toMatchObject([["conflict", "a text that is too long to stay readable", { length: 2 }]]);
+  expect(mergeVersions(key.state.siblings, { "/fields/a": "newest" }, testPrimitives).value).toMatchObject({
+    fields: { a: "2", b: "4" },
+  });
+});
+
+it("closes a question that one writer decides or removes while another carries it", () => {
+  const side =
+    (text: string): Change =>
+    (list) => [(list.fields["a"] = text), (list.todos[0] = { id: 1, text })];
+  const key = created()
+    .race(side("1"), side("2"))
+    .edit(setting({ b: "0" }));
+  key.race((list) => [(list.fields["a"] = "3"), list.todos.shift()], setting({ b: "1" }));
+  expect([key.questions, key.shown.fields, key.shown.todos.length]).toEqual([{}, { a: "3", b: "1" }, 2]);
+});
+
+it("replaces only the candidate that a writer had seen", () => {
+  const key = created().race(setting({ a: "1" }), setting({ a: "2" }));
+  const [one, two] = key.state.siblings as [Sibling, Sibling];
+  key
+    .edit(setting({ b: "0" }), undefined, 3)
+    .edit(setting({ a: "3" }), [one])
+    .edit(setting({ c: "0" }), [two], 2);
+  expect(key.questions).toEqual({ "/fields/a": new Set("23") });
 });

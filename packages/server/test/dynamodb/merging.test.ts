@@ -13,7 +13,7 @@ import { readExpressions } from "../../src/dynamodb/expressions/read.js";
 import type { Update } from "../../src/dynamodb/expressions/tree.js";
 import { applyUpdate } from "../../src/dynamodb/expressions/update.js";
 import { MERGE_ITEM, mergingOf, type Merging } from "../../src/dynamodb/items/merge-function.js";
-import { changesOf, merged } from "../../src/dynamodb/items/merging.js";
+import { versionsAfter, merged } from "../../src/dynamodb/items/merging.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "../../src/dynamodb/items/stored.js";
 import type { Item } from "../../src/dynamodb/values/value.js";
 
@@ -59,8 +59,7 @@ class Record {
     const input = { argument, versions: read, receipt, isPrepared: true } as Partial<FunctionInput<Merging>>;
     const made = MERGE_ITEM.run(input as FunctionInput<Merging>, hashing);
     if (!made.ok) throw new Error(made.failure.detail);
-    for (const { value, replaces, changes, isTouch } of made.value.versions)
-      this.store(value, replaces?.map((at) => read[at] as Sibling) ?? read, node, changes, isTouch);
+    for (const { value, changes, isTouch } of made.value.versions) this.store(value, read, node, changes, isTouch);
     return this;
   }
 
@@ -222,7 +221,7 @@ describe("I471: concurrent updates", () => {
     const { bytes } = merged(hashing, conflict);
     counts.forEach((count, at) => {
       const own = (): Sibling[] => record.state.siblings.filter(({ dot }) => dot.actor.instance === at + 3);
-      record.store(bytes, conflict, at + 3, changesOf(hashing, conflict, bytes as Uint8Array, [], {}));
+      record.store(bytes, conflict, at + 3, versionsAfter(hashing, conflict, bytes as Uint8Array, [], {})[0]?.changes);
       for (let i = 0; i < count; i++) record.update("ADD n :1", own(), at + 3);
     });
     const sum = 9 + counts[0] + counts[1];

@@ -1,6 +1,7 @@
 /** Keeps a record within its limit. What is dropped joins the entry above it, so a record says less, and nothing false. */
 import type { TextCodec } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
+import { carriedBy } from "./carried.js";
 import { encodeRecord } from "./codec.js";
 import { NO_MARKS, OWN, OWN_STAMP, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, boundOf, type ChangeNode, type Earlier, type Entry, type KeptValue } from "./record.js";
@@ -85,7 +86,7 @@ interface Place {
   readonly size: { readonly all: number; readonly earlier: number };
   /** The last change at or below it. */
   stamp: number;
-  /** Whether it is, or leads to, a counter or an element of a set. These have room beside the limit. */
+  /** Whether it is, or leads to, a counter, a carried candidate or an element of a set. These have room beside the limit. */
   isCounted: boolean;
 }
 
@@ -93,9 +94,14 @@ function placesIn(root: ChangeNode, sizes: readonly number[]): Place[] {
   const places: Place[] = [];
   const visit = (node: ChangeNode, parent: Place | undefined, token: string): Place => {
     const { entry } = node;
-    const isCounted = entry?.tally !== undefined || (parent?.node.shape === "[]" && entry?.isAbsent === false);
+    const isCarried = carriedBy(entry) !== undefined;
+    const isCounted =
+      isCarried || entry?.tally !== undefined || (parent?.node.shape === "[]" && entry?.isAbsent === false);
     const depth = (parent?.depth ?? 0) + 1;
-    const size = { all: sizes[2 * places.length] as number, earlier: sizes[2 * places.length + 1] as number };
+    const size = {
+      all: sizes[2 * places.length] as number,
+      earlier: isCarried ? 0 : (sizes[2 * places.length + 1] as number),
+    };
     const place: Place = { node, parent, token, depth, size, stamp: entry?.stamp ?? 0, isCounted };
     places.push(place);
     node.children?.forEach((child, name) => {

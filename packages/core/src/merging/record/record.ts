@@ -1,8 +1,8 @@
 /** A version's change record: a tree of the paths that were changed, by whom, and what stood there before (decision 62). */
 import type { Dot } from "../../versions/actor.js";
 import type { Decimal } from "../decimal.js";
-import type { Json } from "../json.js";
 import type { Shape } from "../shapes.js";
+import type { Candidate, OpenPath } from "../types.js";
 import { NO_MARKS, type Marks } from "./marks.js";
 
 /** One path. The root always has an entry. */
@@ -15,10 +15,17 @@ export interface ChangeNode {
   children: Map<string, ChangeNode> | undefined;
   /** Only between a merge and the write that follows it: this path, or one below it, has no merged value. */
   open?: "here" | "below";
-  /** With `here`: the values among which the writer decides. */
-  candidates?: readonly (Json | undefined)[];
-  /** With `here`: whether the path is open only because the records don't say who has changed it. */
-  isUnknown?: boolean;
+  /** With `here`. */
+  question?: Question;
+}
+
+export interface Question extends OpenPath {
+  readonly candidates: readonly MarkedCandidate[];
+}
+
+export interface MarkedCandidate extends Candidate {
+  /** Covers the writes that have set it. */
+  readonly marks: Marks;
 }
 
 export interface Entry {

@@ -16,8 +16,10 @@ import type { VersionsRead } from "../api/functions.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
 import { denial } from "./denials.js";
+import { DocumentTurns } from "./document-turns.js";
 import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
+import { startDocument } from "./functions/documents.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
 import { EMPTY_STATE } from "../../versions/key-state.js";
 import { isExpired, type Sibling } from "../../versions/sibling.js";
@@ -39,8 +41,10 @@ const NOTHING = new Uint8Array();
 
 const NOT_UPGRADED: RefusedWrite = {
   path: "refuse",
-  failure: fail("quorum-not-met", "patches need every member to run release 0.2 or later, and not all are known to")
-    .failure,
+  failure: fail(
+    "quorum-not-met",
+    "patches and documents need every member to run release 0.2 or later, and not all are known to",
+  ).failure,
 };
 
 type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
@@ -52,6 +56,7 @@ export class Coordinator {
   readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
   readonly #registers: RegisterRequests;
+  readonly #turns: DocumentTurns;
   readonly #memory: IdempotencyMemory;
 
   constructor(readonly node: CoordinatorParts) {
@@ -59,6 +64,7 @@ export class Coordinator {
     this.#memory = new IdempotencyMemory(limits.operationMemoryMs, usesMax);
     this.#forwarding = new Forwarding(node.forwarding);
     this.#registers = new RegisterRequests(node.consistent);
+    this.#turns = new DocumentTurns(node.clock, node.primitives);
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
     this.#rounds = new Rounds(node.running, this.#writes);
     this.functions = new AvailableFunctions(node.running, this.#rounds, this.#forwarding);
@@ -87,9 +93,13 @@ export class Coordinator {
     if (refusal !== undefined) return done(refusal);
     if (command.local) return this.#getLocal(request, done);
     if (isRegister(command.id)) return this.#registers.get(request, command, done);
-    const read = (): void => this.#get(request, command, done);
-    if (this.#isOwner(request)) return read();
-    this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(command));
+    const { lostForMs } = command;
+    const read = (): void =>
+      lostForMs === undefined
+        ? this.#get(request, command, done)
+        : this.#turns.read(request, lostForMs, (reply) => this.#get(request, command, reply), done);
+    if (this.#forwarding.isHere(request, command)) return read();
+    this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(request, command));
   }
 
   /** See `Functions.readVersions`. */
@@ -103,10 +113,6 @@ export class Coordinator {
         ok({ state: body.length === 0 ? EMPTY_STATE : this.node.states.decode(body), isFromQuorum: r === "quorum" }),
       );
     });
-  }
-
-  #isOwner({ placement }: Request): boolean {
-    return placement.all.includes(this.node.self);
   }
 
   #get(request: Request, command: GetCommand, done: Reply<Got>): void {
@@ -125,8 +131,9 @@ export class Coordinator {
     if (!isFast) readKey(this.node.reading, order, done);
   }
 
-  /** Whether this node may coordinate a request for a key that it does not own if no owner answers. A patch needs an owner's copy. */
-  #mayCoordinateAsFallback(command: GetCommand | PutCommand): boolean {
+  /** Whether this node may coordinate a request if no other owner answers. A patch needs an owner's copy. */
+  #mayCoordinateAsFallback({ placement }: Request, command: GetCommand | PutCommand): boolean {
+    if (placement.all.includes(this.node.self)) return true;
     if (command.kind === "put" && command.patch !== undefined) return false;
     return command.sloppy && command.hops === 0 && this.node.settings.hints;
   }
@@ -159,11 +166,18 @@ export class Coordinator {
       if (!quorum.ok) return answer(quorum);
       const copies = quorum.value.sets[0]?.needed ?? 1;
       const order = { request, command: named, context, plan: now, copies };
-      if (named.patch === undefined) this.#writes.start(order, answer);
-      else startPatch(this.#rounds, order, answer);
+      if (named.document !== undefined)
+        this.#turns.write(
+          request,
+          named,
+          (written) => startDocument(this.#rounds, order, this.#showBody, written),
+          answer,
+        );
+      else if (named.patch === undefined) this.#writes.start(order, answer);
+      else this.#turns.write(request, named, (written) => startPatch(this.#rounds, order, written), answer);
     };
-    if (this.#isOwner(request)) return write(command, done);
-    this.#forwarding.put(request, command, done, write, this.#mayCoordinateAsFallback(command));
+    if (this.#forwarding.isHere(request, command)) return write(command, done);
+    this.#forwarding.put(request, command, done, write, this.#mayCoordinateAsFallback(request, command));
   }
 
   putMany(batch: ClientPuts, leftMs: number, reply: Reply<ClientPutsSaid>): void {
@@ -221,6 +235,9 @@ export class Coordinator {
     });
   }
 
+  readonly #showBody = (key: KeyId, body: Uint8Array | undefined, counted: Counted): Got =>
+    this.#got(key, body && this.node.states.copyOf(key, body), counted);
+
   #unclear(held: Copy | undefined): Outcome<never> | undefined {
     const doubt = this.node.membership.clockDoubt;
     return doubt && held && timedReadRefusal(doubt, this.node.states.decode(held.body));
@@ -270,7 +287,7 @@ export class Coordinator {
 
   #plan(command: PutCommand): WritePlan | RegisterPlan | RefusedWrite {
     const { buckets, settings, writing } = this.node;
-    if (command.patch !== undefined && !writing.stateFormat.isKnownToAll) return NOT_UPGRADED;
+    if ((command.patch ?? command.document) !== undefined && !writing.stateFormat.isKnownToAll) return NOT_UPGRADED;
     return planWrite(command, buckets.configOf(command.id), settings.valueBytesMax);
   }
 }

@@ -6,8 +6,9 @@ import { RECORD_CHANGES, type Recording } from "../../merging/patching.js";
 import type { CausalContext } from "../../versions/context.js";
 import type { KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";
-import { isExpired, type Extension, type Touch } from "../../versions/sibling.js";
+import { isExpired, type Extension, type Sibling, type Touch } from "../../versions/sibling.js";
 import { parseTouch } from "../../versions/touch.js";
+import type { VersionVector } from "../../versions/version-vector.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
 import type { ExtensionParts } from "./collaborators.js";
@@ -50,19 +51,33 @@ function compared(node: ExtensionParts, write: Extended, held: KeyState): Uint8A
 export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, command, context } = write;
   const { value, contentType } = command;
-  const read = seenVersions(context.vector, knownStates(node, request.key.hash, held));
+  const read = versionsRead(node, request.key.hash, context.vector, [held]);
   if (read === undefined || value === undefined) return undefined;
-  // Nothing tells whether a value that has expired by now was still shown to the writer.
-  const nowMs = node.clock.wallMs();
-  if (read.some((version) => isExpired(version, nowMs))) return undefined;
   if (read.reduce((bytes, version) => bytes + version.value.length, 0) > limits.recordedReadBytesMax) return undefined;
   const { merge = NO_RULES, changes } = node.buckets.configOf(command.id);
   return { versions: read, written: { value, contentType }, rules: merge, changes };
 }
 
-/** The held state, and then as many earlier ones as one write may spend time on. */
-function* knownStates({ replica, states }: ExtensionParts, hash: bigint, held: KeyState): Iterable<KeyState> {
-  yield held;
+/** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. */
+export function versionsRead(
+  node: ExtensionParts,
+  hash: bigint,
+  seen: VersionVector,
+  held: readonly KeyState[],
+): readonly Sibling[] | undefined {
+  const read = seenVersions(seen, knownStates(node, hash, held));
+  // Nothing tells whether a value that has expired by now was still shown to the writer.
+  const nowMs = node.clock.wallMs();
+  return read?.some((version) => isExpired(version, nowMs)) === true ? undefined : read;
+}
+
+/** The held states, and then as many earlier ones as one write may spend time on. */
+function* knownStates(
+  { replica, states }: ExtensionParts,
+  hash: bigint,
+  held: readonly KeyState[],
+): Iterable<KeyState> {
+  yield* held;
   let bytesLeft = limits.recordedReadBytesMax;
   for (const body of replica.recent.of(hash)) {
     yield states.decode(body);

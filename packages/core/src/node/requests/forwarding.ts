@@ -46,6 +46,8 @@ interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly asFallback: boolean;
   /** Which of these owners to ask, and in which order. By default all in random order, so that they coordinate equally often. */
   readonly rank?: (owners: readonly string[]) => readonly string[];
+  /** Whether an overloaded owner's refusal is the answer, because the next owner would make a sibling. */
+  readonly staysWithBusy?: boolean;
 }
 
 export class Forwarding {
@@ -55,7 +57,16 @@ export class Forwarding {
   get(request: Request, command: GetCommand, reply: Reply<Got>, here: () => void, asFallback: boolean): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
     const message = { ...command, hops: 1 };
-    this.pass({ request, message: () => message, reply, wanted: "got", isRepeatable: true, here, asFallback });
+    this.pass({
+      request,
+      message: () => message,
+      reply,
+      wanted: "got",
+      isRepeatable: true,
+      here,
+      asFallback,
+      ...this.#routeOf(request, command),
+    });
   }
 
   /** `here` gets the command with the operation id that the owners got, and the function that answers the client. */
@@ -87,7 +98,27 @@ export class Forwarding {
       reply,
       here: (again, answer) => here(named(again), answer),
       asFallback,
+      ...this.#routeOf(request, command),
     });
+  }
+
+  /** Whether this node is the one to coordinate: any owner, but for a document the first that seems alive. */
+  isHere(request: Request, command: GetCommand | PutCommand): boolean {
+    if (!request.placement.all.includes(this.node.self)) return false;
+    if (command.hops > 0 || !isOfDocument(command)) return true;
+    return this.#inOrder(request, true, this.#routeOf(request, command).rank).length === 0;
+  }
+
+  /** The requests of a document meet at one owner. An owner asks only those before itself. */
+  #routeOf(request: Request, command: GetCommand | PutCommand): Pick<Passed<Got>, "rank" | "staysWithBusy"> {
+    if (!isOfDocument(command)) return {};
+    const { self, releases } = this.node;
+    const rank = (owners: readonly string[]): readonly string[] => {
+      const { reads, all } = request.placement;
+      const order = [...reads, ...all, self];
+      return owners.filter((owner) => order.indexOf(owner) < order.indexOf(self) && releases.isCurrent(owner));
+    };
+    return { rank, staysWithBusy: true };
   }
 
   /** Creates an operation id for a write whose client gave none. Only this node will repeat that write. */
@@ -143,6 +174,8 @@ export class Forwarding {
             if (!isPassing(failed.failure) || !mayGoOn) return reply(failed);
             if (isBusy(failed.failure)) refusal = failed;
           }
+          if (passed.staysWithBusy === true && refusal?.ok === false && refusal.failure.code === "overloaded")
+            return reply(refusal);
           if (!mayGoOn) return reply(unreachable(new Set(owners).size, "unknown"));
           attempt(index + 1);
         },
@@ -214,6 +247,10 @@ export class Forwarding {
     const alive = owners.filter((owner) => this.node.membership.seemsAlive(owner));
     return isSloppy ? alive : [...alive, ...owners.filter((owner) => !alive.includes(owner))];
   }
+}
+
+function isOfDocument(command: GetCommand | PutCommand): boolean {
+  return (command.kind === "get" ? command.lostForMs : command.document) !== undefined;
 }
 
 function outcomeOf(answer: Message | NoReply): TracedAnswer {

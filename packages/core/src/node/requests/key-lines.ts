@@ -59,6 +59,12 @@ export interface Turn {
   keep(): void;
 }
 
+/** The turn of an update that has lost, and cannot reserve its key. `onEnd` comes before the next turn. */
+export interface LongTurn {
+  readonly ms: number;
+  readonly onEnd: () => void;
+}
+
 interface Line {
   readonly hash: bigint;
   /** Also those that run. */
@@ -77,6 +83,7 @@ interface Place {
   /** In every line, the places that wait are in this order, and then in that of their arrival. So no two wait for each other. */
   readonly sinceMs: number;
   readonly run: (turn: Outcome<Turn>) => void;
+  readonly onEnd?: (() => void) | undefined;
   /** What an update has read. */
   got?: Got;
   state: "waiting" | "running" | "ended";
@@ -118,19 +125,24 @@ export class KeyLines {
     lostForMs: number,
     read: (reply: Reply<Got>) => void,
     reply: Reply<Got>,
+    long?: LongTurn,
   ): void {
     if (lostForMs === 0 && this.#lines.get(hash) === undefined) return read(reply);
     const nowMs = this.clock.monotonicMs();
     const answer: Reply<Got> = (outcome) => {
       if (outcome.ok) {
         place.got = outcome.value;
-        this.#lapse(place, UPDATE_MS, "refused");
+        const turnMs = Math.max(UPDATE_MS, long?.ms ?? 0);
+        this.#lapse(place, turnMs, "refused");
+        // Those behind it must not take the line for stuck.
+        if (long !== undefined) line.movedAtMs = this.clock.monotonicMs() + Math.max(0, turnMs - KEPT_MS);
       }
       reply(outcome);
       if (!outcome.ok) this.#end(place, "unreadable");
     };
     const run: Place["run"] = (turn) => (turn.ok ? read(answer) : reply(TOO_LATE));
-    const place: Place = { lines: [this.#lineOf(hash, nowMs)], sinceMs: nowMs - lostForMs, run, state: "waiting" };
+    const line = this.#lineOf(hash, nowMs);
+    const place: Place = { lines: [line], sinceMs: nowMs - lostForMs, run, onEnd: long?.onEnd, state: "waiting" };
     this.#enter(place, deadlineAtMs);
   }
 
@@ -224,6 +236,7 @@ export class KeyLines {
     if (place.state === "ended") return;
     place.state = "ended";
     place.cancel?.();
+    place.onEnd?.();
     this.#forget(place);
     for (const line of place.lines) {
       line.places.splice(line.places.indexOf(place), 1);

@@ -17,8 +17,8 @@ import { isBlindDelete } from "./command-check.js";
 type Deciding = "id" | "value" | "context" | "ifAbsent" | "operation" | "w" | "ttlSeconds" | "expiresAtMs" | "changes";
 /** The fields that mean the same on every path. Both ways to compute a state, in writes.ts and fast-writes.ts, must honour each. */
 type Carried = "kind" | "contentType" | "writer" | "touch" | "replacesOwn" | "sloppy" | "hops" | "explain";
-/** A patch has its own path (functions/patches.ts), which takes the quorum from the plan. */
-type Patching = "patch";
+/** Patches and documents have their own paths (functions/), which take the quorum from the plan. */
+type Patching = "patch" | "document";
 /** Only a consistent bucket can honour these. */
 type OfRegisters = "ifMatch" | "ifNoneMatch" | "keepsValue";
 
@@ -68,7 +68,7 @@ export function planWrite(
     return { path: "refuse", failure: fail("too-large", detail).failure };
   }
   const isOfRegister = isRegister(command.id);
-  const unmet = isOfRegister ? registerProblem(command) : conditionProblem(command);
+  const unmet = documentProblem(command) ?? (isOfRegister ? registerProblem(command) : conditionProblem(command));
   if (unmet !== undefined) return { path: "refuse", failure: fail("bad-parameter", unmet).failure };
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
   if (isOfRegister) return { path: "register", ttlSeconds };
@@ -89,6 +89,16 @@ export function planWrite(
 
 export const NO_VERSIONS =
   "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context";
+
+function documentProblem({ id, document, value, patch, ifAbsent }: PutCommand): string | undefined {
+  if (document === undefined) return undefined;
+  if (isRegister(id)) return "documents are the values of an available bucket, and this one is consistent";
+  if (value === undefined || patch !== undefined)
+    return "a write of a document has a value, and says itself whether that is a patch";
+  return ifAbsent && document.action !== "put"
+    ? "only a put can have the condition that the key has no value"
+    : undefined;
+}
 
 /** What an available bucket cannot honour (I382). */
 function conditionProblem({

@@ -272,12 +272,12 @@ export class Writes {
     };
   }
 
-  /** Creates the new version in `state`, this node's copy. */
+  /** Creates the new version in `state`, this node's copy. Without `isBounded`, it only takes the place of a sibling that its write has replaced. */
   mint(
     order: WriteOrder,
     state: KeyState,
     local: Omit<Change, "body">,
-    needsBody = true,
+    { needsBody = true, isBounded = true } = {},
   ): Outcome<Decided & Pick<WriteResult, "state" | "dot">> {
     const { actors, clock, identity, states, self, injectedBugs } = this.node;
     const { command } = order;
@@ -316,7 +316,7 @@ export class Writes {
     });
     const body = needsBody ? states.encode(written.state) : new Uint8Array();
     const shown = live(written.state, clock.wallMs());
-    const refused = command.value && this.#tooManySiblings(state, shown, body.length);
+    const refused = command.value && this.#tooManySiblings(state, shown, body.length, isBounded);
     if (refused !== undefined) return refused;
     if (written.lifetime === fresh) actors.take();
     this.retiredActors += written.retired;
@@ -351,9 +351,14 @@ export class Writes {
     return live(state, this.node.clock.wallMs()).length;
   }
 
-  #tooManySiblings(stateBefore: KeyState, after: readonly Sibling[], stateBytes: number): Outcome<never> | undefined {
+  #tooManySiblings(
+    stateBefore: KeyState,
+    after: readonly Sibling[],
+    stateBytes: number,
+    isBounded: boolean,
+  ): Outcome<never> | undefined {
     const { settings, states, clock } = this.node;
-    const before = live(stateBefore, clock.wallMs());
+    const before = isBounded ? live(stateBefore, clock.wallMs()) : after;
     if (after.length > limits.siblingsWarn) this.siblingWarnings++;
     const stateBytesBefore = (): number => states.encode(stateBefore).length;
     const problem = siblingProblem(settings, { before, after, stateBytes, stateBytesBefore });

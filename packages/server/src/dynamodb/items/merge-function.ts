@@ -1,7 +1,6 @@
 /** The writes of an available table's item, as functions on its versions. docs/formats/items.md has the bytes. */
-import { asExpiring, besideConflicts, conflictStory, countingOf, ok } from "@kvorum/core";
+import { applyAnswers, asExpiring, conflictStory, countingOf, ok } from "@kvorum/core";
 import type {
-  Edit,
   FunctionInput,
   Hashing,
   Json,
@@ -9,25 +8,15 @@ import type {
   Made,
   NewVersion,
   Sibling,
+  Step,
   VersionsFunction,
 } from "@kvorum/core";
-import type { Update } from "../expressions/tree.js";
-import { applyUpdate } from "../expressions/update.js";
 import type { Item } from "../values/value.js";
 import { unitsOf } from "./capacity.js";
 import { SHOW_ITEM, weightOfAll } from "./computations.js";
-import {
-  buildsOnConflict,
-  changesOf,
-  hasIncrement,
-  itemView,
-  merged,
-  needsNoItem,
-  shownOf,
-  type Merged,
-} from "./merging.js";
+import { buildsOnConflict, hasIncrement, merged, needsNoItem, versionsAfter, type Merged } from "./merging.js";
 import { weightOf } from "./outline.js";
-import { decodeItem, ITEM_TYPE } from "./stored.js";
+import { decodeItem, encodeItem } from "./stored.js";
 import { decodeWrite, encodeWrite, refusalOf, resultOf, type EncodedWrite } from "./write-function.js";
 import { applyWrite, returned, type Applied, type ItemWrite, type WriteRules } from "./write.js";
 
@@ -90,7 +79,7 @@ export function hasOnlyValues(bucket: string, state: KeyState): boolean {
 }
 
 function touchWith(hashing: Hashing, versions: readonly Sibling[], value: Uint8Array): NewVersion {
-  return { value, contentType: ITEM_TYPE, changes: changesOf(hashing, versions, value, [], {}), isTouch: true };
+  return { ...(versionsAfter(hashing, versions, value, [], {})[0] as NewVersion), isTouch: true };
 }
 
 /** No answer is kept, so a retry is shown the item of now, at the least cost. It gets no result if it asks for old values. */
@@ -121,33 +110,13 @@ function replacement(
   shown: Merged,
   value: Uint8Array,
 ): readonly NewVersion[] {
-  const { versions } = input;
-  const counting = countingOf(input);
-  const beside =
-    action === "update" && shown.open.length > 0
-      ? besideConflicts(itemView(hashing, update, counting), versions, editOf(shown, update, decodeItem(value)))
-      : undefined;
-  const operation = hasIncrement(update) ? undefined : input.operation;
-  if (beside !== undefined) return beside.map((version) => ({ ...version, operation }));
-  return [{ value, contentType: ITEM_TYPE, changes: changesOf(hashing, versions, value, update, counting), operation }];
-}
-
-function editOf(shown: Merged, update: Update, after: Item): Edit {
-  const named = new Set(update.map(({ path }) => path[0]));
-  const onSide = (item: Item): Item[] => {
-    const kept = Object.entries(item).filter(([name]) => !named.has(name));
-    const copied = Object.fromEntries([...kept, ...Object.entries(after).filter(([name]) => named.has(name))]);
-    try {
-      // Where other sides have changed a number or a set too, only the update's own change must be added to theirs.
-      return [copied, applyUpdate(update, item)];
-    } catch {
-      return [copied];
-    }
-  };
-  return {
-    before: shownOf(shown),
-    after: after as Json,
-    decides: [...named].map((name) => [name]),
-    onSide: (value) => onSide(value as Item) as Json[],
-  };
+  const decides = (name: Step | undefined): boolean =>
+    action !== "update" || update.some(({ path }) => path[0] === name);
+  const kept = (shown.blended ?? [])
+    .filter(({ steps }) => !decides(steps[0]))
+    .map((path) => ({ ...path, value: path.candidates.at(-1)?.value }));
+  const own = kept.length === 0 ? value : encodeItem(applyAnswers(decodeItem(value) as Json, kept) as Item);
+  const made = versionsAfter(hashing, input.versions, own, update, countingOf(input), decides);
+  const operation = hasIncrement(update) || made.length > 1 ? undefined : input.operation;
+  return made.map((version) => ({ ...version, operation }));
 }

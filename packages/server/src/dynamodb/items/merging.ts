@@ -1,7 +1,7 @@
 /** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
 import { isDeepStrictEqual } from "node:util";
-import { compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader, recordChanges } from "@kvorum/core";
-import type { Counting, JsonView, Shown } from "@kvorum/core";
+import { besideConflicts, compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader } from "@kvorum/core";
+import type { Counting, NewVersion } from "@kvorum/core";
 import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
 import { type Action, type Path, type Term, type Update, valueAt } from "../expressions/tree.js";
 import { readItem, Allowance, readValue } from "../values/read.js";
@@ -19,6 +19,8 @@ export interface Merged {
   readonly open: readonly string[];
   /** Where exactly, in the item's JSON. */
   readonly places?: readonly (readonly Step[])[];
+  /** The conflicts at which the item has something else than the newest candidate. */
+  readonly blended?: readonly OpenPath[];
 }
 
 const SET_TYPES = ["SS", "NS", "BS"] as const;
@@ -41,9 +43,12 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
   if (newest === undefined || newest.deleted) return { bytes: undefined, open: NONE };
   if (siblings.every((each) => each === newest || each.deleted)) return { bytes: newest.value, open: NONE };
   const places: (readonly Step[])[] = [];
+  const blended: OpenPath[] = [];
   const decide = (path: OpenPath): Held | undefined => {
+    const chosen = choose(path);
     places.push(path.steps);
-    return choose(path);
+    if (chosen !== path.candidates.at(-1)) blended.push(path);
+    return chosen;
   };
   const { bytes = newest.value } = mergeVersions(siblings, ITEM_RULES, { text, keyedHash, decide });
   let ofNewest: Item | undefined;
@@ -60,7 +65,7 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
     },
   );
   const open = places.map(([name]) => name).filter((name) => typeof name === "string");
-  return { bytes: encodeItem(Object.fromEntries(attributes)), open, places };
+  return { bytes: encodeItem(Object.fromEntries(attributes)), open, places, blended };
 }
 
 /**
@@ -134,14 +139,15 @@ export function buildsOnConflict(update: Update, { places = NONE }: Merged): boo
   );
 }
 
-/** The change record of a write that replaces these versions. */
-export function changesOf(
+/** The versions of a write that replaces these. It decides the conflicts in the attributes that `decides` names. */
+export function versionsAfter(
   { text, keyedHash }: Hashing,
   replaced: readonly Sibling[],
   value: Uint8Array,
   update: Update,
   counting: Counting,
-): Uint8Array | undefined {
+  decides: (name: Step) => boolean = () => true,
+): NewVersion[] {
   // Behind a delete, the writer has seen no item, even if older versions have one.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
   let before: Item | undefined;
@@ -160,27 +166,10 @@ export function changesOf(
     ...counting,
     isIncremented,
     receipt: increments.size > 0 ? counting.receipt : undefined,
+    decides: ({ steps: [name] }: OpenPath) => name === undefined || decides(name),
+    encode: (item: Json) => encodeItem(item as Item),
   };
-  return recordChanges(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, options);
-}
-
-/** An attribute is decided as a whole. */
-export function shownOf({ bytes, open }: Merged): Shown {
-  return { value: bytes && (decodeItem(bytes) as Json), open: [...new Set(open)].map((name) => ({ steps: [name] })) };
-}
-
-export function itemView(hashing: Hashing, update: Update, counting: Counting): JsonView {
-  return {
-    show: (versions, choose) => shownOf(merged(hashing, versions, choose)),
-    version(replaced, item, isTouch) {
-      const value = encodeItem(item as Item);
-      return {
-        value,
-        contentType: ITEM_TYPE,
-        changes: changesOf(hashing, replaced, value, isTouch ? [] : update, counting),
-      };
-    },
-  };
+  return besideConflicts(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, options);
 }
 
 /** Whether the write means the same if it takes the item for absent, and is merged with it later. */

@@ -2,6 +2,7 @@
 import type { Computation } from "../../../base/primitives.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
 import type { FunctionInput, Made, ReadNeed } from "../../../merging/versions-function.js";
+import type { CausalContext } from "../../../versions/context.js";
 import type { FunctionReply } from "../../../wire/function-messages.js";
 import type { OperationTag, PutDone } from "../../../wire/messages.js";
 import type { Request } from "../../api/request.js";
@@ -19,7 +20,15 @@ export interface Call {
   readonly sloppy: boolean;
   /** On how many disks the write must be. */
   readonly copies: number;
+  /** Of a call that follows a read: its context, and its state if the client has sent that. */
+  readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
+  /** Whether it may run although only fallbacks have answered, and have nothing of the key. */
+  readonly isUnprovenFine?: boolean;
 }
 
 /** The function's result, and the key as the call has left it. */
-export type Applied = Omit<FunctionReply, "kind"> & Pick<PutDone, "context" | "siblings" | "expiresAtMs">;
+export interface Applied extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs"> {
+  readonly body: Uint8Array | undefined;
+  /** Covers the call's own write and what that has replaced. After a retry, `context` covers later writes too. */
+  readonly ownContext: Uint8Array;
+}

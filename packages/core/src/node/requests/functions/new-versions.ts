@@ -7,10 +7,9 @@ import type { FunctionInput, NewVersion } from "../../../merging/versions-functi
 import { CURRENT_CONTEXT } from "../../../versions/context-token.js";
 import { newestStamp, type KeyState } from "../../../versions/key-state.js";
 import { isOfFunction, marked, type Operation } from "../../../versions/operation.js";
-import type { Sibling } from "../../../versions/sibling.js";
 import { touchOf } from "../../../versions/touch.js";
 import { encodeVector } from "../../../versions/vector-codec.js";
-import { VersionVector } from "../../../versions/version-vector.js";
+import type { VersionVector } from "../../../versions/version-vector.js";
 import { isKnown } from "../../../versions/write.js";
 import type { PutCommand } from "../../../wire/messages.js";
 import type { FunctionParts } from "../collaborators.js";
@@ -29,9 +28,9 @@ export function orderOf(
   state: KeyState,
 ): Outcome<WriteOrder> {
   const { value, contentType = "", replaces, expiresAtMs, ttlSeconds, writer, isTouch = false } = version;
-  const siblings = replaces?.map((at) => input.versions[at] as Sibling) ?? input.versions;
-  const vector = replaces ? siblings.reduce((all, { clock }) => all.union(clock), VersionVector.EMPTY) : input.vector;
-  const context = { vector, stamp: newestStamp({ siblings, vector }) };
+  const { versions, vector } = input;
+  const siblings = replaces ? versions.filter(({ dot }) => replaces.vector.covers(dot)) : versions;
+  const context = replaces ?? { vector, stamp: newestStamp({ siblings, vector }) };
   const operation = isTouch ? touchOn(primitives, context.vector, value) : version.operation;
   const command: PutCommand = {
     kind: "put",

@@ -43,7 +43,7 @@ function doneOf({ value, needed, received, fallbacks }: WriteResult<Applied>): P
   return { kind: "put-done", context, siblings, value: result, expiresAtMs, needed, received, fallbacks };
 }
 
-function receiptOf(primitives: Primitives, { id, check }: Operation): Uint8Array {
+export function receiptOf(primitives: Primitives, { id, check }: Operation): Uint8Array {
   const writer = new Writer(primitives.text, 8);
   writer.u64(primitives.hash64(id, check));
   return writer.take();

@@ -97,8 +97,9 @@ export class Rounds {
   }
 
   #read(lead: Call, round: readonly Waiting[], done: (read: Outcome<ReadResult>, w: QuorumArg) => void): void {
+    const isUnprovenFine = round.every(({ call }) => call.isUnprovenFine === true);
     const read = (request: Request, r: QuorumArg, reply: ReadDone): void =>
-      this.writes.read({ request, r, sloppy: lead.sloppy }, reply);
+      this.writes.read({ request, r, sloppy: lead.sloppy, isUnprovenFine }, reply);
     if (lead.needs === "quorum") return read(lead.request, lead.r, (outcome) => done(outcome, lead.w));
     readQuorumOrOne(this.node, lead.request, read, (outcome, r) => {
       if (!isUnreached(outcome) || livingOwners(this.node, lead.request).length > 0) return done(outcome, r);

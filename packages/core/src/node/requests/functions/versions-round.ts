@@ -14,7 +14,7 @@ import { hasReceipt } from "../../../merging/record/codec.js";
 import type { FunctionInput, Made } from "../../../merging/versions-function.js";
 import type { EarlierAttempt } from "../../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../../versions/actor.js";
-import { contextOf, EMPTY_CONTEXT } from "../../../versions/context.js";
+import { contextOf, contextOfAdopted, EMPTY_CONTEXT, type CausalContext } from "../../../versions/context.js";
 import { EMPTY_STATE, live, versionsOf, withoutExpired, type KeyState } from "../../../versions/key-state.js";
 import { decodePast, encodePast, type PastOperation } from "../../../versions/past-operation.js";
 import { operationsOf } from "../../../versions/retries.js";
@@ -24,6 +24,7 @@ import { recordOf, type Change, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../clock-check.js";
 import type { FunctionParts } from "../collaborators.js";
+import { versionsRead } from "../extensions.js";
 import { kindRefusal } from "../kind-check.js";
 import type { Writes } from "../writes.js";
 import type { Applied, Call } from "./call.js";
@@ -56,6 +57,7 @@ const NO_RESULT = new Uint8Array();
 
 export class VersionsRound {
   #state: KeyState;
+  readonly #firstState: KeyState;
   /** Undefined while the key has no record. */
   #change: Change | undefined;
   /** The dot of the last version that this round has made, and the receipts that it must carry, the newest first. */
@@ -83,6 +85,7 @@ export class VersionsRound {
     this.#change = known && writes.join(key, known, held);
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
     this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
+    this.#firstState = this.#state;
     this.#receipts = [
       ...searched.receipts,
       ...(this.#change?.merged ?? []).flatMap(({ state }) => operationsOf(state)),
@@ -101,13 +104,17 @@ export class VersionsRound {
     if (unclear !== undefined) return unclear;
     const earlier = this.#earlier(call);
     if (earlier.kind === "mismatch") return earlier.refusal;
-    const { failure } = this.gathered.searched;
+    const { failure, isFromAll } = this.gathered.searched;
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
     const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
+    const versions = versionsOf(withoutExpired(state, nowMs));
+    const hasTrace = (id: Uint8Array): boolean => this.#receipts.some((each) => equalBytes(each.operation.id, id));
     return ok({
       argument,
-      versions: versionsOf(withoutExpired(state, nowMs)),
+      versions,
+      mayBeDone: operation?.maybeRetry === true && (isFromAll !== true || hasTrace(operation.id)),
+      seen: call.seen && { context: call.seen.context, versions: this.#versionsSeen(call.seen, versions) },
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
       attempt: earlier.kind === "done" ? "done" : operation?.maybeRetry === true ? "retry" : "first",
@@ -144,11 +151,14 @@ export class VersionsRound {
     }
     if (input.attempt === "retry" && !this.gathered.searched.isComplete) this.node.dotSearch.uncertainRetries++;
     const values = live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
+    const { states } = this.node;
+    const context = written.value ?? states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state));
     return ok({
       result,
       isRepeat,
-      context:
-        written.value ?? this.node.states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state)),
+      context,
+      ownContext: isRepeat ? states.sealContext(this.key, this.#contextOfRepeat(call)) : context,
+      body: this.#change?.body,
       siblings: values.length,
       expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),
     });
@@ -161,6 +171,33 @@ export class VersionsRound {
     if (change === undefined || last === undefined || last.receipts.length === 0) return change;
     const state = withReplaced(this.#state, last.dot, encodePast(last.receipts));
     return { ...change, state, body: this.node.states.encode(state) };
+  }
+
+  #versionsSeen(
+    { context, body }: NonNullable<Call["seen"]>,
+    standing: readonly Sibling[],
+  ): readonly Sibling[] | undefined {
+    const { vector } = context;
+    if (this.#state.vector.dominates(vector) && standing.every(({ dot }) => vector.covers(dot))) return standing;
+    if (vector.isEmpty) return [];
+    const sent = body && this.node.states.receive(body)?.state;
+    if (sent?.vector.equals(vector) === true) return versionsOf(sent);
+    return versionsRead(this.writes.node, this.key.hash, vector, [
+      this.#state,
+      this.#firstState,
+      ...(sent ? [sent] : []),
+    ]);
+  }
+
+  #contextOfRepeat(call: Call): CausalContext {
+    // A counter's receipt would name a version that contains later writes too.
+    const earlier = this.#earlier({ ...call, receipt: undefined });
+    const seen = call.seen?.context ?? EMPTY_CONTEXT;
+    if (earlier.kind !== "done") return seen;
+    const { dot, stamp } = earlier.receipt;
+    const { siblings } = this.#state;
+    const own = siblings.find((each) => compareDots(each.dot, dot) === 0);
+    return own === undefined ? contextOfAdopted(seen, dot, stamp) : { vector: own.clock, stamp };
   }
 
   /** Long work is done before a round, for its first call. */
@@ -186,16 +223,21 @@ export class VersionsRound {
     return among([{ operation: { id: operation.id, check }, dot: counter.dot, stamp: counter.stamp }]);
   }
 
-  /** Makes all versions or none (I600). Returns the context of the last. */
+  /** Makes all versions or none (I600). Returns the context of the last, and of those that replace the same. */
   #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
     let [state, change, last] = [this.#state, this.#change, this.#last];
     let unwritten = made.isPreparation === true ? undefined : call.operation;
-    let context: Uint8Array | undefined;
+    let context: CausalContext | undefined;
+    const isBounded =
+      made.versions.length > input.versions.length ||
+      made.versions.some((each) => each.replaces?.vector.dominates(input.vector) === false);
     // Encoding the state after each of many siblings would take quadratic time.
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
       const order = orderOf(this.node, call, version, input, state);
-      const minted = order.ok ? this.writes.mint(order.value, state, change ?? this.#local, at >= lastValue) : order;
+      const minted = order.ok
+        ? this.writes.mint(order.value, state, change ?? this.#local, { needsBody: at >= lastValue, isBounded })
+        : order;
       if (!minted.ok) return minted;
       const { dot } = minted.value;
       const sibling = minted.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
@@ -204,17 +246,22 @@ export class VersionsRound {
       const { stamp, replaced, operation } = sibling;
       const receipts =
         replaced === undefined ? [] : decodePast(replaced).slice(0, state.siblings.length + PASSED_ON_MAX);
-      if (unwritten !== undefined && !(operation && equalBytes(operation.id, unwritten.id)))
-        receipts.unshift({ operation: unwritten, dot, stamp });
-      unwritten = undefined;
+      if (unwritten !== undefined && at >= lastValue) {
+        if (!(operation && equalBytes(operation.id, unwritten.id)))
+          receipts.unshift({ operation: unwritten, dot, stamp });
+        unwritten = undefined;
+      }
       last = { dot, receipts: [...receipts, ...(last?.receipts ?? [])] };
       state = withReplaced(minted.value.state, dot, undefined);
       change = minted.value.change;
-      context = minted.value.value.context;
+      if (version.replaces === made.versions.at(-1)?.replaces)
+        context = { vector: context?.vector.union(sibling.clock) ?? sibling.clock, stamp };
     }
     if (change?.body.length === 0) change = { ...change, state, body: this.node.states.encode(state) };
     [this.#state, this.#change, this.#last] = [state, change, last];
-    return ok(context);
+    return ok(
+      context && last && this.node.states.sealContext(this.key, contextOfAdopted(context, last.dot, context.stamp)),
+    );
   }
 }
 

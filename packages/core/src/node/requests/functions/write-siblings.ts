@@ -5,6 +5,7 @@ import { limits } from "../../../base/limits.js";
 import { contentTypeProblem, writerProblem } from "../../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../../base/ttl.js";
 import type { NewVersion, VersionsFunction } from "../../../merging/versions-function.js";
+import { EMPTY_CONTEXT } from "../../../versions/context.js";
 import type { Operation } from "../../../versions/operation.js";
 import { decodeVector, encodeVector } from "../../../versions/vector-codec.js";
 import type { VersionVector } from "../../../versions/version-vector.js";
@@ -35,7 +36,7 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
     // The caller may have read from owners that have removed the key's tombstone already.
     const isStillGone = expected?.isEmpty === true && standing.every(({ deleted }) => deleted);
     if (expected !== undefined && expected.compare(vector) !== "equal" && !isStillGone) return CHANGED;
-    const replaces = keepsOthers ? [] : undefined;
+    const replaces = keepsOthers ? EMPTY_CONTEXT : undefined;
     return ok({
       versions: versions.map((each, at) => ({
         ...each,

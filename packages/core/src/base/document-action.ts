@@ -1,0 +1,10 @@
+/**
+ * What a write does to a document. Append only: the wire encodes them by position.
+ * - `put`: an edit of what its context covers. Without a context, it replaces the current value.
+ * - `update`: an edit that fails with `condition-failed` if the key has a version beyond its context.
+ * - `patch`: the value is a patch of the media type `contentType`.
+ * - `decide`: the value is a JSON list of answers, each `[path, value]`, or `[path]` to remove what is there.
+ * - `touch`: only the expiry changes, and the value is empty.
+ */
+export const documentActions = ["put", "update", "patch", "decide", "touch"] as const;
+export type DocumentAction = (typeof documentActions)[number];

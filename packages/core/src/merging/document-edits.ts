@@ -1,0 +1,235 @@
+/** The writes of a document, as one function on its versions (decision 84). */
+import type { TextCodec } from "../base/bytes.js";
+import { weightOfVersions } from "../base/computation.js";
+import type { DocumentAction } from "../base/document-action.js";
+import { abridged, fail, ok, type Outcome } from "../base/failure.js";
+import type { Computation, Primitives } from "../base/primitives.js";
+import type { CausalContext } from "../versions/context.js";
+import { newestStamp } from "../versions/key-state.js";
+import type { Operation } from "../versions/operation.js";
+import type { Sibling } from "../versions/sibling.js";
+import { VersionVector } from "../versions/version-vector.js";
+import { applyAnswers, type Answer } from "./answers.js";
+import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
+import { showDocument, type ShownDocument } from "./document.js";
+import { isJsonList, printJson, type Json } from "./json.js";
+import { mergeForWrite } from "./merge.js";
+import type { PatchType } from "./patch.js";
+import { expiryAfter, patched } from "./patching.js";
+import { coversAll } from "./record/marks.js";
+import { RulesAt } from "./rules.js";
+import { bytesOfText, contentOf } from "./values.js";
+import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
+
+export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
+  readonly action: DocumentAction;
+  readonly value: Uint8Array;
+  readonly contentType: string;
+  readonly ifAbsent: boolean;
+  readonly operation: Operation | undefined;
+}
+
+type Input = FunctionInput<DocumentEdit>;
+type Versions = Outcome<NewVersion[]>;
+type Written = Pick<Sibling, "value" | "contentType">;
+
+/** The versions on which a write builds, and what it replaces: by default all that is known. */
+interface Base {
+  readonly versions: readonly Sibling[];
+  readonly replaces?: CausalContext | undefined;
+}
+
+/** A write that adds siblings merges the others first, if they are so many or so large. */
+const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
+
+export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
+const NO_DOCUMENT = fail("unpatchable", "a document is JSON, and this key has another kind of value");
+
+export const EDIT_DOCUMENT: Computation<Input, Made> = {
+  name: "write of a document",
+  weightOf(input) {
+    const { argument, versions, seen, attempt } = input;
+    if (attempt === "done" || hasLost(input)) return 0;
+    const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
+    return (argument.action === "patch" ? 4 : 1) * argument.value.length + weightOfVersions([...versions, ...read]);
+  },
+  run(input, primitives) {
+    if (input.attempt === "done") return ok({ versions: [] });
+    if (hasLost(input)) return UPDATE_LOST;
+    const made = new Editor(input, primitives)[input.argument.action]();
+    return made.ok ? ok({ versions: made.value }) : made;
+  },
+};
+
+/** Its client will run the change again. That would apply it twice if an earlier attempt has taken effect (I621). */
+function hasLost({ argument, versions, seen, mayBeDone }: Input): boolean {
+  return argument.action === "update" && !mayBeDone && versions.some(({ dot }) => !seen?.context.vector.covers(dot));
+}
+
+class Editor {
+  readonly #options: BesideOptions;
+
+  constructor(
+    private readonly input: Input,
+    { text, keyedHash, mergeText }: Primitives,
+  ) {
+    this.#options = { text, keyedHash, mergeText, changes: input.changes };
+  }
+
+  update(): Versions {
+    return this.put();
+  }
+
+  put(): Versions {
+    const { argument, versions, seen, rules } = this.input;
+    const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = argument;
+    const content = contentOf(argument, this.#options.text);
+    if (content.kind !== "json")
+      return fail(
+        "bad-parameter",
+        `a document is JSON, and this value ${"reason" in content ? content.reason : "is text"}`,
+      );
+    if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
+
+    const [written, expiry] = [
+      { value, contentType },
+      { ttlSeconds, expiresAtMs },
+    ];
+    if (seen === undefined) return ok(this.#write({ versions }, written, expiry, { isBlind: true }));
+    const base = this.#seenBase();
+    const made = base
+      ? this.#write(base, written, expiry)
+      : [{ ...written, ...expiry, writer: argument.writer, replaces: seen.context }];
+    // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
+    const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
+    return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
+  }
+
+  patch(): Versions {
+    const { argument, versions, valueBytesMax } = this.input;
+    const old = this.#show(versions);
+    if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
+    const patch = { type: argument.contentType as PatchType, bytes: argument.value };
+    const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
+    return result.ok ? ok(this.#rewrite(this.#baseOf(versions), result.value)) : result;
+  }
+
+  touch(): Versions {
+    const { versions } = this.input;
+    const shown = this.#show(versions);
+    if (shown === undefined) return valuesOf(versions).length > 0 ? NO_DOCUMENT : ok([]);
+    return ok(this.#rewrite(this.#baseOf(versions), shown).map((each) => ({ ...each, isTouch: true })));
+  }
+
+  /** A decision closes only the candidates that its writer has seen. Beside others, it becomes one more. */
+  decide(): Versions {
+    const { text } = this.#options;
+    const asked = answersIn(this.input.argument, text);
+    if (asked === undefined) return fail("bad-parameter", "a decision is a list of paths, each with its value or none");
+    const current = this.#baseOf(this.input.versions);
+    const base = this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
+    if (base === undefined) return fail("condition-failed", "the questions have changed since that read; read again");
+    const shown = this.#show(base.versions);
+    if (shown === undefined) return fail("not-found", "the key has no document");
+    const questions = new Map(shown.questions.map((question) => [question.path, question]));
+    const answers: Answer[] = [];
+    for (const [path, value] of asked) {
+      const question = questions.get(path);
+      const name = JSON.stringify(abridged(path, 200));
+      if (question === undefined) return fail("bad-parameter", `the document has no question at ${name}`);
+      if (question.order !== undefined && !isJsonList(value))
+        return fail("bad-parameter", `${name} asks for an order: answer with a list like its candidates`);
+      answers.push({ ...question, value });
+    }
+    const value = applyAnswers(shown.value, answers);
+    if (value === undefined) return fail("bad-parameter", "a decision cannot remove the whole document: delete it");
+    const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
+    return ok(this.#rewrite(base, { ...shown, bytes }, { decides: ({ path }) => asked.has(path) }));
+  }
+
+  #hasSeenCandidates({ versions }: Base, paths: readonly string[]): boolean {
+    const { seen, vector, rules } = this.input;
+    if (seen === undefined) return true;
+    if (valuesOf(versions).length < 2 || !vector.dominates(seen.context.vector)) return false;
+    const known = mergeForWrite(versions, "json", rules, this.#options)?.questions.filter(({ candidates }) =>
+      candidates.every(({ marks }) => coversAll(seen.context.vector, marks)),
+    );
+    const names = new Set(known?.map(({ path }) => path));
+    return paths.every((path) => names.has(path));
+  }
+
+  /**
+   * The merge of the standing versions, for a write that has not seen them all. If its read is not known, it cannot
+   * carry the candidates that it replaces, so they move out of its way (I622).
+   */
+  #mergedBefore(read: Base | undefined): NewVersion[] {
+    const { versions, seen } = this.input;
+    const values = valuesOf(versions);
+    const replaced = values.filter(({ dot }) => seen?.context.vector.covers(dot)).length;
+    const bytes = values.reduce((sum, { value, changes }) => sum + value.length + (changes?.length ?? 0), 0);
+    const isCrowded = replaced < values.length && (values.length >= CROWDED.count || bytes >= CROWDED.bytes);
+    const isDue = values.length > 1 && (isCrowded || (read === undefined && replaced > 0));
+    const shown = isDue ? this.#show(versions) : undefined;
+    if (shown === undefined || (!isCrowded && shown.questions.length === 0)) return [];
+    const written = { value: shown.bytes, contentType: shown.contentType };
+    return this.#write(this.#baseOf(versions), written, expiryAfter({}, values), { isSettled: undefined });
+  }
+
+  #seenBase(): Base | undefined {
+    const { seen } = this.input;
+    return seen?.versions && this.#baseOf(seen.versions, seen.context);
+  }
+
+  /** Siblings that are not JSON were not shown, so they are not replaced. */
+  #baseOf(all: readonly Sibling[], replaces?: CausalContext): Base {
+    const isJson = (each: Sibling): boolean => each.deleted || contentOf(each, this.#options.text).kind === "json";
+    const versions = all.length === 1 ? all : all.filter(isJson);
+    if (versions.length === all.length || valuesOf(versions).length === 0) return { versions: all, replaces };
+    const vector = versions.reduce((sum, { clock }) => sum.union(clock), VersionVector.EMPTY);
+    return { versions, replaces: { vector, stamp: newestStamp({ siblings: versions, vector }) } };
+  }
+
+  #show(versions: readonly Sibling[]): ShownDocument | undefined {
+    return showDocument(versions, this.input.rules, this.#options);
+  }
+
+  /** Unless the call says otherwise, the document keeps its expiry. */
+  #rewrite(
+    base: Base,
+    { bytes: value, contentType }: Pick<ShownDocument, "bytes" | "contentType">,
+    options?: Partial<BesideOptions>,
+  ): NewVersion[] {
+    return this.#write(
+      base,
+      { value, contentType },
+      expiryAfter(this.input.argument, valuesOf(base.versions)),
+      options,
+    );
+  }
+
+  #write(
+    { versions, replaces }: Base,
+    written: Written,
+    { ttlSeconds, expiresAtMs }: Pick<NewVersion, "ttlSeconds" | "expiresAtMs">,
+    options?: Partial<BesideOptions>,
+  ): NewVersion[] {
+    const { rules, argument, seen, versions: standing } = this.input;
+    const { receipt, isSettled } = countingOf(this.input);
+    // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
+    const isLatest = seen === undefined || versions === standing;
+    const how = { ...this.#options, receipt, isSettled: isLatest ? isSettled : undefined, ...options };
+    const made = besideConflicts(versions, written, rules, how);
+    return made.map((each) => ({ writer: argument.writer, ...each, ttlSeconds, expiresAtMs, replaces }));
+  }
+}
+
+function valuesOf(versions: readonly Sibling[]): Sibling[] {
+  return versions.filter(({ deleted }) => !deleted);
+}
+
+function answersIn(written: Written, text: TextCodec): Map<string, Json | undefined> | undefined {
+  const content = contentOf(written, text);
+  const list = content.kind === "json" && isJsonList(content.value) ? content.value : [];
+  const isAnswer = (each: Json): each is [string, Json] => isJsonList(each) && typeof each[0] === "string";
+  return list.length > 0 && list.every(isAnswer) ? new Map(list) : undefined;
+}

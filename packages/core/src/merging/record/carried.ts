@@ -1,0 +1,56 @@
+/**
+ * A write that leaves a question open carries each candidate over into a new version (decision 84). The entry has the
+ * new version's dot, so that no other version of the write supersedes it, and the candidate's own stamp.
+ */
+import type { Json } from "../json.js";
+import type { OpenPath } from "../types.js";
+import type { Cursor } from "./cursor.js";
+import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
+import { eachEntry, type Entry, type Kept, type MarkedCandidate } from "./record.js";
+
+export interface Carried {
+  /** The writes that have set the candidate. */
+  readonly since: Marks;
+  readonly kind: OpenPath["kind"];
+  /** Of the question; `open` if it is not known. */
+  readonly ancestor: Kept;
+}
+
+const OPEN: Kept = { kind: "open" };
+
+/** No decision has a second earlier value. Release 0.2 never looks at this one, and sees decisions that differ. */
+export function carriedEntry(
+  { marks: since, stamp }: MarkedCandidate,
+  value: Json | undefined,
+  kind: OpenPath["kind"],
+  ancestor: Kept = OPEN,
+): Entry {
+  const isAbsent = value === undefined;
+  const earlier = [
+    { since, kept: OPEN, at: kind === "unknown" ? 0 : undefined },
+    { since, kept: ancestor, at: undefined },
+  ];
+  const removals = isAbsent || typeof value === "object" ? OWN : NO_MARKS;
+  return { marks: OWN, removals, isExact: true, isAbsent, stamp, earlier, tally: undefined };
+}
+
+export function carriedBy(entry: Entry | undefined): Carried | undefined {
+  const [first, second] = entry?.earlier ?? [];
+  if (first?.kept.kind !== "open" || second === undefined) return undefined;
+  return { since: first.since, kind: first.at === undefined ? "conflict" : "unknown", ancestor: second.kept };
+}
+
+/** Whether a candidate is carried at this path or below it. */
+export function carriesAny({ node }: Cursor): boolean {
+  let isFound = false;
+  eachEntry(node, (entry) => (isFound ||= carriedBy(entry) !== undefined));
+  return isFound;
+}
+
+/** Like the cursor's marks, but to carry a candidate counts as no change. */
+export function marksOfChanges(at: Cursor): Marks {
+  const all = [carriedBy(at.node?.entry)?.since ?? at.ownMarks];
+  const add = (entry: Entry): unknown => all.push(carriedBy(entry)?.since ?? unionOf([entry.marks, entry.removals]));
+  at.node?.children?.forEach((child) => eachEntry(child, add));
+  return unionOf(all);
+}

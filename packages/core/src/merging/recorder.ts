@@ -1,0 +1,190 @@
+/** Compares a value with the one that it replaces, and gives each path that differs an entry. */
+import { addDecimals } from "./decimal.js";
+import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
+import { carriedEntry } from "./record/carried.js";
+import { checksumOf } from "./record/codec.js";
+import { amountIn, Cursor, isCountable } from "./record/cursor.js";
+import { recordBytesMax } from "./record/fitting.js";
+import { NO_MARKS, OWN, OWN_STAMP } from "./record/marks.js";
+import { ABSENT, NO_EARLIER, leafOf } from "./record/record.js";
+import type {
+  ChangeNode,
+  Copy,
+  Earlier,
+  Entry,
+  Kept,
+  KeptValue,
+  MarkedCandidate,
+  Question,
+  Tally,
+} from "./record/record.js";
+import { seal } from "./record/sealing.js";
+import { bounded } from "./record/tally.js";
+import { ORDER, Trail } from "./record/trail.js";
+import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "./shapes.js";
+import { identitiesIn } from "./site.js";
+import type { MergeVersion, RecordOptions } from "./types.js";
+import { linesOf } from "./values.js";
+
+type Written = Pick<MergeVersion, "value" | "contentType">;
+type Counting = Pick<RecordOptions, "receipt" | "isIncremented">;
+
+/**
+ * What a version does at a question: it carries a candidate, has `decided`, or has `left` the decision to another version
+ * of its write.
+ */
+export type Carrying = (question: Question, next: Json | undefined) => MarkedCandidate | "decided" | "left";
+
+export class Recorder {
+  #point: number | undefined;
+  readonly #unequal = new Map<Json, Json>();
+
+  constructor(
+    private readonly written: Written,
+    private readonly options: RecordOptions,
+    private readonly isText: boolean,
+    private readonly carrying?: Carrying,
+  ) {}
+
+  /** The node for a path at which `next` follows `old`. `index`: the place that `old` has among the parts of its parent. */
+  changed(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode | undefined {
+    const open = old.node?.open;
+    const apart = open === "here" || old.isWhole ? undefined : takeApart([old.value, next], trail.rules.rule);
+    if (apart !== undefined && (open === undefined || old.node?.shape === apart.shape)) {
+      return this.#changedParts(trail, old.shaped(apart.shape), apart.shape, apart.parts as [Parts, Parts]);
+    }
+    return open === undefined && sameJson(old.value, next) ? old.node : this.#replaced(trail, old, next, index);
+  }
+
+  #changedParts(trail: Trail, old: Cursor, shape: Shape, [before, after]: [Parts, Parts]): ChangeNode | undefined {
+    const children = old.node?.children ?? new Map<string, ChangeNode>();
+    const above = old.forParts;
+    const hasOpen = old.node?.open !== undefined;
+    const compare = (key: string, was: Json | undefined, is: Json | undefined, index?: number): void => {
+      if (!hasOpen && sameJson(was, is, this.#unequal)) return;
+      const below = trail.below(stepTo(shape, key, was === undefined ? (is as Json) : was));
+      const child = this.changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
+      if (child !== undefined) children.set(below.token, child);
+    };
+    let index = 0;
+    for (const [key, was] of before) compare(key, was, after.get(key), index++);
+    for (const [key, is] of after) if (!before.has(key)) compare(key, undefined, is);
+
+    const order = children.get(ORDER);
+    if (isKeyed(shape) && (order?.open !== undefined || !inSameOrder([...before.keys()], [...after.keys()]))) {
+      const was = new Cursor(identitiesIn(before, shape), order, above, true);
+      children.set(ORDER, this.#replaced(trail.belowToken(ORDER), was, identitiesIn(after, shape)));
+    }
+    return children.size === 0 ? old.node : { entry: old.node?.entry, shape, children };
+  }
+
+  #replaced(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode {
+    const question = old.node?.question;
+    const carried = (question && this.carrying?.(question, next)) ?? "decided";
+    if (carried === "left") return leafOf(old.entry);
+    if (carried !== "decided") {
+      const { kind, ancestor } = question as Question;
+      const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);
+      return leafOf(carriedEntry(carried, next, kind, kept));
+    }
+    const isAbsent = next === undefined;
+    const isOpen = old.node?.open !== undefined;
+    const own = old.node?.entry;
+    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next);
+    const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
+    // The value before that is known only if nothing changed below the path in between.
+    const [older] = own?.earlier ?? NO_EARLIER;
+    if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined) earlier.push(older);
+
+    const hadParts = typeof old.value === "object" && !old.isWhole;
+    // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
+    const isKeptWhole = question?.candidates.every(({ value }) => hasAllPaths(next, value)) === true;
+    const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
+    const tally = !isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined;
+    const node = leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
+    return kept === ABSENT && tally === undefined ? created(trail, node, next, this.options) : node;
+  }
+
+  #kept(trail: Trail, { value, marks }: Pick<Cursor, "value" | "marks">, next: Json | undefined): Kept | undefined {
+    if (value === undefined) return ABSENT;
+    if (this.options.changes === "paths") return undefined;
+    const { rule } = trail.rules;
+    const isReadable =
+      this.options.changes === "values" || (rule === "sum" && isCountable(value)) || trail.isOrdinary(value);
+    const isByLines = (this.isText || rule === "text") && typeof value === "string" && typeof next === "string";
+    const salt = isReadable ? "" : trail.salt(marks);
+    const keep = (part: Json): KeptValue =>
+      isReadable
+        ? { kind: "plain", json: printJson(part) }
+        : seal(part, salt, trail.hashing, () => this.#sharePoint(), recordBytesMax(this.written.value.length));
+    return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
+  }
+
+  /** Differs between writers that write different values. Those that write the same one need no ancestor. */
+  #sharePoint(): number {
+    const { value } = this.written;
+    return (this.#point ??= checksumOf(value, value.length, 0) || 1);
+  }
+}
+
+/**
+ * Every writer that reads a conflict must decide it. So a later merge concludes from `open` that a version without a
+ * record has changed the path. For an unknown path that would be wrong: another writer may have read more versions, and
+ * merged them without a question. A counter keeps `open` anyway, because `summed` needs it to recognise equal decisions.
+ */
+function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
+  return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };
+}
+
+/** One entry is enough for a new value with all its parts, unless counters among them need a place for their receipts. */
+export function created(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
+  const { receipt } = counting;
+  const entry = node.entry as Entry;
+  if (receipt === undefined || !trail.rules.maySum) return node;
+  const own = isCounted(trail, counting) ? amountIn(value, trail.rules.rule) : undefined;
+  if (own !== undefined) {
+    const base = (entry.earlier[0] as Earlier).since;
+    return leafOf({ ...entry, earlier: entry.earlier.slice(0, 1), tally: { base, totals: [], own, receipt } });
+  }
+  const children = new Map<string, ChangeNode>();
+  for (const [name, member] of isJsonObject(value) ? Object.entries(value) : []) {
+    const below = trail.below(name);
+    const child = created(below, node, member, counting);
+    if (child !== node) children.set(below.token, child);
+  }
+  return children.size === 0 ? node : { entry, shape: "{}", children };
+}
+
+function isCounted(trail: Trail, { isIncremented }: Counting): boolean {
+  const { rule } = trail.rules;
+  return rule === "sum" || (rule === "count" && isIncremented?.(trail.steps) === true);
+}
+
+function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receipt }: Counting): Tally | undefined {
+  const before = old.value === undefined ? 0 : amountIn(old.value, rules.rule);
+  const after = amountIn(next, rules.rule);
+  if (before === undefined || after === undefined) return undefined;
+  const { base, totals } = bounded(old.tally);
+  return { base, totals, own: addDecimals(after, before, -1), receipt };
+}
+
+/** The old text as runs of lines of the new one, and the lines that only the old one has. */
+function keptLines(old: string, next: string, keep: (line: string) => KeptValue): (KeptValue | Copy)[] {
+  const lines = linesOf(next);
+  const places = new Map(lines.map((line, at) => [line, at] as const).reverse());
+  const kept: (KeptValue | { kind: "copy"; from: number; count: number })[] = [];
+  for (const line of linesOf(old)) {
+    const last = kept.at(-1);
+    const from = places.get(line);
+    if (last?.kind === "copy" && lines[last.from + last.count] === line) last.count++;
+    else kept.push(from === undefined ? keep(line) : { kind: "copy", from, count: 1 });
+  }
+  return kept;
+}
+
+function hasAllPaths(value: Json | undefined, other: Json | undefined): boolean {
+  if (other === undefined) return true;
+  if (isJsonList(other)) return sameJson(value, other);
+  if (!isJsonObject(other)) return value !== undefined;
+  return isJsonObject(value) && Object.keys(other).every((name) => hasAllPaths(memberOf(value, name), other[name]));
+}

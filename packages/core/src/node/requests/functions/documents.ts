@@ -1,0 +1,60 @@
+/** A write of a document is a function that has travelled to the key's first owner as a put (decision 84). */
+import { ok } from "../../../base/failure.js";
+import type { KeyId } from "../../../base/key-id.js";
+import { EDIT_DOCUMENT, type DocumentEdit } from "../../../merging/document-edits.js";
+import { isCurrentContext } from "../../../versions/context-token.js";
+import type { Got, PutDone } from "../../../wire/messages.js";
+import type { DocumentWrite } from "../../../wire/put-messages.js";
+import type { Reply } from "../../api/api.js";
+import { checkPatch, sentPatch } from "../patch-check.js";
+import type { WriteDone } from "../put-driver.js";
+import type { WriteOrder } from "../writes.js";
+import type { Applied, Call } from "./call.js";
+import { receiptOf } from "./patches.js";
+import type { Rounds } from "./rounds.js";
+
+/** A state as a read answers it. */
+type Show = (key: KeyId, body: Uint8Array | undefined, counted: Pick<Got, "needed" | "received" | "fallbacks">) => Got;
+
+export function startDocument(
+  rounds: Rounds,
+  { request, command, context, plan, copies }: WriteOrder,
+  show: Show,
+  reply: Reply<PutDone>,
+): void {
+  const { primitives, buckets } = rounds.node;
+  const { id, operation, sloppy, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer } = command;
+  const { action, r, read } = command.document as DocumentWrite;
+  const bucket = buckets.configOf(id);
+  const hasContext = command.context.length > 0 && !isCurrentContext(command.context);
+  const argument: DocumentEdit = {
+    ...{ action, value: command.value as Uint8Array, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer },
+    operation: operation && { id: operation.id, check: operation.check },
+  };
+  const call: Call = {
+    request,
+    function: EDIT_DOCUMENT,
+    argument,
+    operation,
+    receipt: operation && receiptOf(primitives, operation),
+    needs: "quorum",
+    // A write for which one copy is enough must not fail for want of a second reader.
+    r: r ?? (copies === 1 ? 1 : bucket.r),
+    w: plan.w,
+    sloppy,
+    copies,
+    seen: hasContext || action === "update" ? { context, body: read } : undefined,
+    isUnprovenFine: action === "update" || (action === "put" && !ifAbsent),
+  };
+  const done: WriteDone<Applied> = (outcome) => {
+    if (!outcome.ok) return reply(outcome);
+    const { value, needed, received, fallbacks } = outcome.value;
+    const after = show(request.key, value.body, outcome.value);
+    const told = { context: value.ownContext, siblings: value.siblings, expiresAtMs: value.expiresAtMs };
+    reply(ok({ kind: "put-done", ...told, after, needed, received, fallbacks }));
+  };
+  const patch = action === "patch" ? sentPatch(command) : undefined;
+  if (patch === undefined) rounds.start(call, done);
+  else if (!patch.ok) reply(patch);
+  else rounds.start(call, done, (checked) => checkPatch(primitives, patch.value, buckets.nameOf(id), bucket, checked));
+}
