@@ -7,7 +7,6 @@
  * In an open loop, operations are due at a fixed rate, also while answers are slow. Latencies are measured from the
  * time at which an operation was due ("coordinated omission": Tene, "How NOT to Measure Latency", 2013).
  */
-import { setTimeout as pause } from "node:timers/promises";
 import { KvorumError } from "@kvorum/client/internal";
 import { Latencies, type LatencySummary } from "./latency.js";
 import type { Op, ValueSource, Workload } from "./workloads.js";
@@ -134,4 +133,9 @@ async function openLoop(run: Run, { concurrency }: LoadOptions, rate: number): P
     }
   };
   await Promise.all(Array.from({ length: concurrency }, caller));
+}
+
+/** With the global timer, which tests replace. */
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

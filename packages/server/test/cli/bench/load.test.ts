@@ -2,14 +2,14 @@
  * The load generator sends exactly the operations of its workload, and measures them correctly in closed and open
  * loops.
  */
-import { describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { OverloadedError, ValidationError } from "@kvorum/client/internal";
 import { Latencies } from "../../../src/cli/bench/latency.js";
 import { loadRecords } from "../../../src/cli/bench/load-records.js";
 import { runLoad, type LoadOptions, type Target } from "../../../src/cli/bench/load.js";
 import { recordKey, ValueSource, Workload, type WorkloadName } from "../../../src/cli/bench/workloads.js";
 
-/** Counts the operations, answers them in a later turn of the event loop, and fails on request. */
+/** Counts the operations, answers them after a millisecond, and fails on request. */
 class CountingTarget implements Target {
   inFlight = 0;
   inFlightMax = 0;
@@ -36,7 +36,7 @@ class CountingTarget implements Target {
 
   async #answer(): Promise<void> {
     this.inFlightMax = Math.max(this.inFlightMax, ++this.inFlight);
-    await new Promise((resolve) => setImmediate(resolve));
+    await new Promise((resolve) => setTimeout(resolve, 1));
     this.inFlight--;
     const failure = this.failures?.();
     if (failure !== undefined) throw failure;
@@ -49,9 +49,13 @@ function options(target: Target, name: WorkloadName, more: Partial<LoadOptions> 
 }
 
 describe("runLoad", () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+  const run = async (load: LoadOptions) => (await Promise.all([runLoad(load), vi.runAllTimersAsync()]))[0];
+
   test("keeps exactly the requested number of operations in flight", async () => {
     const target = new CountingTarget();
-    await runLoad(options(target, "a", { concurrency: 5 }));
+    await run(options(target, "a", { concurrency: 5 }));
     expect(target.inFlightMax).toBe(5);
     expect(target.inFlight).toBe(0);
   });
@@ -77,17 +81,16 @@ describe("runLoad", () => {
       if (target.reads === 20) await new Promise((resolve) => setTimeout(resolve, 100));
       await free();
     };
-    const result = await runLoad(options(target, "c", { rate: 200, concurrency: 1, durationMs: 500 }));
-    expect(result.ops).toBeGreaterThanOrEqual(90);
-    expect(result.ops).toBeLessThanOrEqual(100);
+    const result = await run(options(target, "c", { rate: 200, concurrency: 1, durationMs: 500 }));
+    expect(result.ops).toBe(100);
     expect(result.read.p95Ms).toBeGreaterThan(50);
-    const closed = await runLoad(options(new CountingTarget(), "c", { durationMs: 100 }));
+    const closed = await run(options(new CountingTarget(), "c", { durationMs: 100 }));
     expect(closed.read.p50Ms).toBeLessThan(50);
   });
 
   test("counts only operations that succeeded", async () => {
     const target = new CountingTarget();
-    const result = await runLoad(options(target, "a", { durationMs: 200 }));
+    const result = await run(options(target, "a", { durationMs: 200 }));
     expect(result.read.count).toBeGreaterThan(0);
     // Operations that were still running at the end were sent but do not count.
     expect(target.reads + target.updates - result.ops).toBeLessThanOrEqual(8);
@@ -97,14 +100,14 @@ describe("runLoad", () => {
 
   test("does not count the operations of the warm-up", async () => {
     const target = new CountingTarget();
-    const result = await runLoad(options(target, "c", { warmupMs: 100, durationMs: 100 }));
-    expect(target.reads).toBeGreaterThan(result.ops * 1.2);
+    const result = await run(options(target, "c", { warmupMs: 100, durationMs: 100 }));
+    expect([target.reads, result.ops]).toEqual([8 * 200, 8 * 100]);
   });
 
   test("counts failed operations by error code, and pauses after each", async () => {
     const target = new CountingTarget();
     target.failures = () => new OverloadedError("slow down", undefined);
-    const result = await runLoad(options(target, "c", { durationMs: 100 }));
+    const result = await run(options(target, "c", { durationMs: 100 }));
     expect(result.ops).toBe(0);
     expect(result.errors["overloaded"]).toBe(target.reads);
     expect(result.firstError).toBe("slow down");
@@ -114,7 +117,7 @@ describe("runLoad", () => {
   test("stops with an error that is a mistake in the program, instead of counting it", async () => {
     const target = new CountingTarget();
     target.failures = () => new TypeError("a mistake");
-    await expect(runLoad(options(target, "c"))).rejects.toThrow(TypeError);
+    await expect(run(options(target, "c"))).rejects.toThrow(TypeError);
   });
 
   test("sends the same operations for the same seed", () => {
