@@ -1,6 +1,6 @@
 /** A client's write of one key on its way to a coordinator, and the answer. */
 import { assert } from "../base/assert.js";
-import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { equalBytes, MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { documentActions, type DocumentAction } from "../base/document-action.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
@@ -99,8 +99,10 @@ function isBeyondProtocol1({ patch, ifMatch, ifNoneMatch, keepsValue }: Partial<
   return patch !== undefined || ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true;
 }
 
-/** Sent as the context of such a write, so that release 0.1 refuses it as malformed. So does 0.2 with a document. */
+/** Sent as the context of such a write, so that release 0.1 refuses it as malformed. */
 const REFUSED_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
+/** The same for a document and release 0.2. The document's fields and its context end the message. */
+const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
 /** The flags of those fields. */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
@@ -150,7 +152,7 @@ export const putMessages = {
         writer.blob(value);
         writer.string(message.contentType);
       }
-      writer.blob(isBeyondProtocol1(message) || message.document !== undefined ? REFUSED_CONTEXT : message.context);
+      writer.blob(message.document ? DOCUMENT_CONTEXT : isBeyondProtocol1(message) ? REFUSED_CONTEXT : message.context);
       writeQuorum(writer, message.w);
       if (operation !== undefined) writeOperation(writer, operation);
       if (expiry !== undefined) writer.uvarint(expiry);
@@ -195,10 +197,7 @@ export const putMessages = {
       const ifNoneMatch = hasFlag(more, 5) ? readVersions(reader) : undefined;
       const ageMs = hasFlag(more, 7) ? reader.uvarint() : undefined;
       const operation = tag && ageMs !== undefined ? { ...tag, ageMs } : tag;
-      const document =
-        (more & BEYOND_PROTOCOL_1) === 0 && context[0] === REFUSED_CONTEXT[0] && reader.remaining > 0
-          ? readDocument(reader)
-          : undefined;
+      const document = reader.remaining > 0 && equalBytes(context, DOCUMENT_CONTEXT) ? readDocument(reader) : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,

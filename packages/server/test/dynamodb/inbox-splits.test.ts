@@ -163,7 +163,11 @@ test("an update that decides one conflict of an item leaves the other in the inb
   const { story, merge } = await tables.wait(showConflict(keys, name));
   const items = story.versions.map(({ value }) => JSON.parse(Buffer.from(value).toString()) as object);
   expect([items, JSON.parse(String(merge)).questions]).toEqual([
-    [1, 2].map((b) => ({ pk: S("a"), a: N(3), b: N(b) })),
+    // Only the last version of a write has its changes.
+    [
+      { pk: S("a"), a: N(2), b: N(1) },
+      { pk: S("a"), a: N(3), b: N(2) },
+    ],
     1,
   ]);
   await update("SET b = :v", 4, "n2");

@@ -42,6 +42,7 @@ function updateOf(UpdateExpression: string): Update {
 class Record {
   state: KeyState = EMPTY_STATE;
   #writes = 0;
+  isPrepared = true;
 
   get shown(): Item | undefined {
     const { bytes } = merged(hashing, this.state.siblings);
@@ -56,7 +57,7 @@ class Record {
   update(expression: string, read = this.state.siblings, node = 1, name = 1000 + this.#writes): this {
     const argument = mergingOf({ rules: { action: "update", update: updateOf(expression) }, given: encodeItem({}) });
     const receipt = new Uint8Array(Float64Array.of(name).buffer);
-    const input = { argument, versions: read, receipt, isPrepared: true } as Partial<FunctionInput<Merging>>;
+    const input = { argument, versions: read, receipt, isPrepared: this.isPrepared } as Partial<FunctionInput<Merging>>;
     const made = MERGE_ITEM.run(input as FunctionInput<Merging>, hashing);
     if (!made.ok) throw new Error(made.failure.detail);
     for (const { value, changes, isTouch } of made.value.versions) this.store(value, read, node, changes, isTouch);
@@ -258,4 +259,12 @@ describe("I471: concurrent updates", () => {
     });
     fc.assert(property, { numRuns: count(60, 5_000) });
   });
+});
+
+it("I486: the decision before an update that builds on a conflict leaves the other attributes open", () => {
+  const record = new Record().update("SET z = :x");
+  const read = record.state.siblings;
+  record.update("SET n = :1, a = :x", read, 1).update("SET n = :huge, a = :y", read, 2);
+  record.isPrepared = false;
+  expect(record.update("ADD n :huge").open).toEqual(["a"]);
 });

@@ -65,3 +65,32 @@ test("every kind of write leaves a question open, until one decides it", () => {
   expect(document.write("n1", DECIDE, [["/title", "b"]], { context }).ok).toBe(true);
   expect(document.read()).toMatchObject({ value: { title: "b", n: 3, stale: true }, questions: [], siblings: [{}] });
 });
+
+test("a retry that has missed a version is refused only if all owners deny an earlier attempt", () => {
+  const document = new Document();
+  const [first, second] = document.cluster.owners("k") as [string, string];
+  document.write(first, PUT, { n: 0 });
+  const { context } = document.read();
+  document.write(first, PUT, { n: 0, other: true });
+  const retry = { context, operation: { id: new Uint8Array(16), check: 2n ** 60n, maybeRetry: true } };
+  expect(document.write(second, UPDATE, { n: 1 }, retry)).toMatchObject({ failure: { code: "condition-failed" } });
+  document.cluster.kill(first);
+  for (let attempt = 0; attempt < 2; attempt++) expect(document.write(second, UPDATE, { n: 1 }, retry).ok).toBe(true);
+  expect(document.read(second)).toMatchObject({ value: { n: 1, other: true }, questions: [], siblings: { length: 2 } });
+});
+
+test("an update that has lost has the document to itself, but not for ever", () => {
+  const document = new Document();
+  const { cluster } = document;
+  document.write("n1", PUT, { n: 0 });
+  const { context } = document.read();
+  cluster.get("n1", "k", { lostForMs: 400 });
+  cluster.timeline.run(400);
+  expect(document.write("n2", UPDATE, { n: -1 }, { context })).toMatchObject(LOST);
+  expect(document.write("n1", { ...UPDATE, hasLost: true }, { n: 1 }, { context }).ok).toBe(true);
+
+  cluster.get("n1", "k", { lostForMs: 200 });
+  const begunMs = cluster.timeline.nowMs;
+  expect(document.write("n3", PUT, { n: 2 }).ok).toBe(true);
+  expect(cluster.timeline.nowMs - begunMs).toBeCloseTo(400, -2);
+});

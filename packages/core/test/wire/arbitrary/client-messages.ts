@@ -1,4 +1,5 @@
 /** Arbitrary requests of clients, and their answers. */
+import { documentActions } from "../../../src/base/document-action.js";
 import { putResults } from "../../../src/wire/client-messages.js";
 import fc from "fast-check";
 import { failureCodes, type Failure } from "../../../src/base/failure.js";
@@ -127,6 +128,14 @@ export const clientMessages = {
         changes: optional(bytes()),
         touch: optional(bytes()),
         patch: optional(fc.record({ r: quorum })),
+        document: optional(
+          fc.record({
+            action: fc.constantFrom(...documentActions),
+            r: quorum,
+            read: optional(bytes()),
+            hasLost: fc.boolean(),
+          }),
+        ),
         hops: byte7,
       })
       // A delete has no content type; a write that says nothing of its expiry has no such field.
@@ -142,6 +151,7 @@ export const clientMessages = {
   "put-done": told(
     fc.record({
       kind: kind("put-done"),
+      after: optional(fc.record({ kind: kind("got"), body: bytes(), merging: optional(text), ...done })),
       siblings: natural,
       value: optional(bytes()),
       expiresAtMs: optional(natural),

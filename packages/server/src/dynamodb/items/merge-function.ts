@@ -1,16 +1,7 @@
 /** The writes of an available table's item, as functions on its versions. docs/formats/items.md has the bytes. */
 import { applyAnswers, asExpiring, conflictStory, countingOf, ok } from "@kvorum/core";
-import type {
-  FunctionInput,
-  Hashing,
-  Json,
-  KeyState,
-  Made,
-  NewVersion,
-  Sibling,
-  Step,
-  VersionsFunction,
-} from "@kvorum/core";
+import type { FunctionInput, Hashing, Json, KeyState, Made, NewVersion, Step, VersionsFunction } from "@kvorum/core";
+import type { Update } from "../expressions/tree.js";
 import type { Item } from "../values/value.js";
 import { unitsOf } from "./capacity.js";
 import { SHOW_ITEM, weightOfAll } from "./computations.js";
@@ -45,8 +36,10 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
       return refusalOf(error);
     }
     // A write that decides a conflict replaces the whole value, and can't be merged with others. So the decision goes first.
-    if (!input.isPrepared && shown.bytes !== undefined && buildsOnConflict(rules.update ?? [], shown))
-      return ok({ versions: [touchWith(hashing, input.versions, shown.bytes)], isPreparation: true });
+    if (!input.isPrepared && shown.bytes !== undefined && buildsOnConflict(rules.update ?? [], shown)) {
+      const decided = deciding(hashing, input, rules, shown, shown.bytes, []);
+      return ok({ versions: decided.map(asTouch), isPreparation: true });
+    }
     const { stored, written } = applied;
     const versions = stored === undefined ? deletion(input, rules) : replacement(hashing, input, rules, shown, stored);
     return ok({ versions, result: resultOf(written) });
@@ -66,7 +59,7 @@ export const STORE_MERGE: VersionsFunction<string> = {
   run({ argument: bucket, versions, vector }, hashing) {
     const { bytes, open } = merged(hashing, versions);
     const isDue = bytes !== undefined && open.length === 0 && hasOnlyValues(bucket, { siblings: versions, vector });
-    return ok({ versions: isDue ? [touchWith(hashing, versions, bytes)] : [] });
+    return ok({ versions: isDue ? versionsAfter(hashing, versions, bytes, [], {}).map(asTouch) : [] });
   },
   write: (writer, bucket) => writer.string(bucket),
   read: (reader) => reader.string(),
@@ -78,9 +71,7 @@ export function hasOnlyValues(bucket: string, state: KeyState): boolean {
   return versions.length > 1 && versions.every(({ deleted }) => !deleted);
 }
 
-function touchWith(hashing: Hashing, versions: readonly Sibling[], value: Uint8Array): NewVersion {
-  return { ...(versionsAfter(hashing, versions, value, [], {})[0] as NewVersion), isTouch: true };
-}
+const asTouch = (version: NewVersion): NewVersion => ({ ...version, isTouch: true });
 
 /** No answer is kept, so a retry is shown the item of now, at the least cost. It gets no result if it asks for old values. */
 function repeated(rules: WriteRules, { bytes }: Merged): Made {
@@ -102,13 +93,27 @@ function deletion(
   return [{ value: undefined, operation: operation && action === "expire" ? asExpiring(operation) : operation }];
 }
 
-/** An update must not decide conflicts in attributes that it does not name: they wait for a person. */
 function replacement(
+  hashing: Hashing,
+  input: FunctionInput<Merging>,
+  rules: WriteRules,
+  shown: Merged,
+  value: Uint8Array,
+): readonly NewVersion[] {
+  const { update = [] } = rules;
+  const made = deciding(hashing, input, rules, shown, value, update);
+  const operation = hasIncrement(update) || made.length > 1 ? undefined : input.operation;
+  return made.map((version) => ({ ...version, operation }));
+}
+
+/** An update must not decide conflicts in attributes that it does not name: they wait for a person. `value` has the actions that are `applied`. */
+function deciding(
   hashing: Hashing,
   input: FunctionInput<Merging>,
   { action, update = [] }: WriteRules,
   shown: Merged,
   value: Uint8Array,
+  applied: Update,
 ): readonly NewVersion[] {
   const decides = (name: Step | undefined): boolean =>
     action !== "update" || update.some(({ path }) => path[0] === name);
@@ -116,7 +121,5 @@ function replacement(
     .filter(({ steps }) => !decides(steps[0]))
     .map((path) => ({ ...path, value: path.candidates.at(-1)?.value }));
   const own = kept.length === 0 ? value : encodeItem(applyAnswers(decodeItem(value) as Json, kept) as Item);
-  const made = versionsAfter(hashing, input.versions, own, update, countingOf(input), decides);
-  const operation = hasIncrement(update) || made.length > 1 ? undefined : input.operation;
-  return made.map((version) => ({ ...version, operation }));
+  return versionsAfter(hashing, input.versions, own, applied, applied.length > 0 ? countingOf(input) : {}, decides);
 }
