@@ -3,6 +3,7 @@
  * effect.
  */
 import type { Effect, Failure, FailureCode, Trace } from "@kvorum/core/client";
+import type { PartlyMerged, Question, UnmergedPath } from "./question.js";
 import type { Sibling } from "./sibling.js";
 
 /**
@@ -166,24 +167,7 @@ abstract class SiblingsError<T> extends KvorumError implements KeyTrouble<T> {
   }
 }
 
-/** A path that the merge could not decide. */
-export interface UnmergedPath {
-  /** A JSON Pointer, in which an element of a list is named by its identity: `/lines/sku=pen/qty`. "" is the whole value. */
-  readonly path: string;
-  /** `conflict`: several siblings changed it. `unknown`: they differ, and it is not known which of them changed it. */
-  readonly kind: "conflict" | "unknown";
-  /** What stood there before; undefined if that is not known. */
-  readonly ancestor: { readonly value: unknown } | undefined;
-  /** The different values, the oldest first. */
-  readonly candidates: readonly {
-    /** Undefined if these siblings have nothing there. */
-    readonly value: unknown;
-    /** Places in the error's `siblings`. */
-    readonly siblings: readonly number[];
-    /** When the value was set, in milliseconds since the epoch. */
-    readonly timestamp: number;
-  }[];
-}
+export type { UnmergedPath };
 
 /** How far a merge has come. */
 export interface Unmerged {
@@ -195,17 +179,17 @@ export interface Unmerged {
 
 /**
  * The key has several versions, and the resolver leaves the choice to a person. Choose or merge them, then `put` the result with
- * `context`.
+ * `context`. `bucket.isConflict(error)` gives a caught error the type of the bucket's values.
  */
 export class ConflictError<T = unknown> extends SiblingsError<T> implements Unmerged {
   override readonly name = "ConflictError";
-  readonly paths: readonly UnmergedPath[];
-  readonly merged: unknown;
+  readonly paths: readonly Question<T>[];
+  readonly merged: PartlyMerged<T> | undefined;
 
   constructor(message: string, trouble: KeyTrouble<T>, details: KvorumErrorDetails & Partial<Unmerged> = {}) {
     super("conflict", message, trouble, details);
-    this.paths = details.paths ?? [];
-    this.merged = details.merged;
+    this.paths = (details.paths ?? []) as readonly Question<T>[];
+    this.merged = details.merged as PartlyMerged<T> | undefined;
   }
 }
 

@@ -55,6 +55,7 @@ export {
 } from "./errors.js";
 export type { ItemKey, Key } from "./key.js";
 export { connect, Kvorum, type ConnectOptions } from "./kvorum.js";
+export type { Answers, PartlyMerged, Question } from "./question.js";
 export type { QuorumReport, Sibling } from "./read-result.js";
 export { counter, type Counter } from "./resolvers/counter.js";
 export type { FieldRules, FieldsOptions } from "./resolvers/fields.js";

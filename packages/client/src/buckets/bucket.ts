@@ -1,6 +1,7 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
 import { sharedLimits } from "@kvorum/core/client";
 import { contextText } from "../context-text.js";
+import { ConflictError } from "../errors.js";
 import { copyOfKey, nameOf, shownKey, type ItemKey, type Key } from "../key.js";
 import type { PutGroup } from "../request-options.js";
 import type { LwwAdvice } from "../resolvers/lww.js";
@@ -312,6 +313,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   /** Lists the keys of this bucket that have several versions, which a person or a program should resolve. */
   conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
+  }
+
+  /** Whether a caught error is a conflict in this bucket. Its `paths`, `merged` and `siblings` then have the types of the bucket's values. */
+  isConflict(error: unknown): error is ConflictError<T> {
+    return error instanceof ConflictError && error.bucket === this.name;
   }
 
   #sourceFor(options: EntriesOptions<T>): ValueSource<Resolved<T> | Siblings<T>> {
