@@ -1,14 +1,21 @@
 /** Prints a document in pieces. As one string, a large answer would take long, and up to twelve times its values' size of the heap. */
 import { withoutPause, type Steps } from "@kvorum/core";
+import { asBuffer } from "./value-document.js";
 
 /** A part of a document that is JSON already. */
 export class RawJson {
   constructor(readonly bytes: Uint8Array) {}
+
+  /** Bytes cost a step of their own when pieces are joined, so a short part is text. */
+  get piece(): string | Uint8Array {
+    return this.bytes.length > SHORT_BYTES ? this.bytes : asBuffer(this.bytes).toString();
+  }
 }
 
 export type Pieces = Iterable<string | Uint8Array>;
 
 const PIECE_CHARS = 256 * 1024;
+const SHORT_BYTES = 4 * 1024;
 const PART_CHARS = 16;
 
 /** The text of `JSON.stringify`, for plain data. */
@@ -24,7 +31,7 @@ export function* jsonPieces(root: unknown): Pieces {
 }
 
 function* partsOf(value: unknown): Generator<string | Uint8Array | { readonly part: unknown }, void, void> {
-  if (value instanceof RawJson) return yield value.bytes;
+  if (value instanceof RawJson) return yield value.piece;
   if (typeof value !== "object" || value === null || roomAfter(value, PIECE_CHARS) > 0)
     return yield JSON.stringify(value ?? null);
   const isList = Array.isArray(value);

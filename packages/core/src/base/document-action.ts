@@ -3,7 +3,7 @@
  * - `put`: an edit of what its context covers. Without a context, it replaces the current value.
  * - `update`: an edit that fails with `condition-failed` if the key has a version beyond its context.
  * - `patch`: the value is a patch of the media type `contentType`.
- * - `decide`: the value is a JSON list of answers, each `[path, value]`, or `[path]` to remove what is there.
+ * - `decide`: the value is a JSON list of answers, each `[path, value]`, or `[path]` to remove what is there; or an object by path.
  * - `touch`: only the expiry changes, and the value is empty.
  */
 export const documentActions = ["put", "update", "patch", "decide", "touch"] as const;

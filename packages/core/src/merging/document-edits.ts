@@ -12,7 +12,7 @@ import { VersionVector } from "../versions/version-vector.js";
 import { applyAnswers, type Answer } from "./answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showDocument, type ShownDocument } from "./document.js";
-import { isJsonList, printJson, type Json } from "./json.js";
+import { isJsonList, isJsonObject, printJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
 import type { PatchType } from "./patch.js";
 import { expiryAfter, patched } from "./patching.js";
@@ -125,7 +125,8 @@ class Editor {
   decide(): Versions {
     const { text } = this.#options;
     const asked = answersIn(this.input.argument, text);
-    if (asked === undefined) return fail("bad-parameter", "a decision is a list of paths, each with its value or none");
+    if (asked === undefined)
+      return fail("bad-parameter", 'a decision is JSON such as {"/title":"Milk"}, or [["/note"]] to remove a path');
     const current = this.#baseOf(this.input.versions);
     const base = this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
     if (base === undefined) return fail("condition-failed", "the questions have changed since that read; read again");
@@ -229,7 +230,8 @@ function valuesOf(versions: readonly Sibling[]): Sibling[] {
 
 function answersIn(written: Written, text: TextCodec): Map<string, Json | undefined> | undefined {
   const content = contentOf(written, text);
-  const list = content.kind === "json" && isJsonList(content.value) ? content.value : [];
+  const value = content.kind === "json" ? content.value : undefined;
+  const list = isJsonObject(value) ? Object.entries(value) : isJsonList(value) ? value : [];
   const isAnswer = (each: Json): each is [string, Json] => isJsonList(each) && typeof each[0] === "string";
   return list.length > 0 && list.every(isAnswer) ? new Map(list) : undefined;
 }

@@ -1,10 +1,19 @@
 /** One request of the REST API and its answer. All handlers read the request and send their answer through this class. */
 import type { OutgoingHttpHeaders } from "node:http";
-import { everyone, withoutPause, type AccessControl, type Caller, type TokenAdmin } from "@kvorum/core";
+import {
+  everyone,
+  refusalOf,
+  refusalText,
+  withoutPause,
+  type AccessControl,
+  type Caller,
+  type TokenAdmin,
+} from "@kvorum/core";
 import type { NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
+import { NodeFailure } from "../../node-failure.js";
 import { withPauses } from "../../pacing.js";
 import type { OwnResources } from "../../observability/memory-report.js";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
@@ -66,6 +75,24 @@ export class Exchange extends HttpExchange<DoorContext> {
       if (outcome.ok) this.run(() => answer(outcome.value));
       else this.fail(outcome.failure);
     });
+  }
+
+  /** As {@link ask}, for work that throws a `NodeFailure`. */
+  awaits<T>(result: Promise<T>, answer: (value: T) => void): void {
+    this.asking();
+    result.then(
+      (value) => this.run(() => answer(value)),
+      (error: unknown) => (error instanceof NodeFailure ? this.fail(error.problem) : this.caught(error)),
+    );
+  }
+
+  /** For a right that the route at `path` needs only with certain parameters. @throws ProblemError */
+  needs(right: "read", bucket: string, path: string): void {
+    const why = refusalOf(this.caller, right, bucket);
+    if (why === undefined) return;
+    const { method, socket } = this.request;
+    this.door.access.denied({ door: "http", by: this.caller.name, from: socket.remoteAddress, method, path, why });
+    throw new ProblemError(why, refusalText(why, right));
   }
 
   /** Answers with a JSON document. Caches must not store it, because its content may change at any time. */

@@ -15,16 +15,28 @@ export interface QuorumParameters {
   readonly local: boolean;
   /** Return the path of the request through the cluster with the answer. */
   readonly explain: boolean;
-  /** What a read answers if there are several versions: all of them, their merge, only the newest, or a problem. */
+  /** What a read answers if there are several versions: all of them, their merge, their document, only the newest, or a problem. */
   readonly siblings: SiblingsAnswer;
+  /** Refuse a PUT of a document that has missed a version, instead of merging it. */
+  readonly rebase: boolean;
   readonly timeoutMs: number;
 }
 
 const PLACE_OF_BUCKET = 3;
-const WRITE_PARAMETERS = ["sort", "r", "w", "sloppy", "timeout", "explain"] as const;
-const READ_PARAMETERS = [...WRITE_PARAMETERS, "local", "siblings"] as const;
-export const siblingsAnswers = ["all", "merge", "newest", "refuse"] as const;
+const WRITE_PARAMETERS = ["sort", "r", "w", "sloppy", "timeout", "explain", "siblings"] as const;
+const PUT_PARAMETERS = [...WRITE_PARAMETERS, "rebase"] as const;
+const READ_PARAMETERS = [...WRITE_PARAMETERS, "local"] as const;
+export const siblingsAnswers = ["all", "merge", "document", "newest", "refuse"] as const;
 export type SiblingsAnswer = (typeof siblingsAnswers)[number];
+/** Of the reads of many keys. */
+export const itemAnswers = ["all", "merge", "document"] as const;
+export type MergedForm = "merge" | "document";
+
+/** Undefined if items have only their siblings. */
+export function mergedFormOf(query: Query): MergedForm | undefined {
+  const form = oneOf(query, "siblings", itemAnswers, "all");
+  return form === "all" ? undefined : form;
+}
 
 export function bucketOf({ path }: Target): string {
   return checkedBucket(decodeSegment(path[PLACE_OF_BUCKET] ?? "", "the bucket's name"));
@@ -78,9 +90,17 @@ export function quorumParametersOf(
   bucket: string,
   isRead: boolean,
 ): QuorumParameters {
-  const query = parseQuery(target.query, isRead ? READ_PARAMETERS : WRITE_PARAMETERS);
+  const known = isRead ? READ_PARAMETERS : exchange.operation === "put" ? PUT_PARAMETERS : WRITE_PARAMETERS;
+  const query = parseQuery(target.query, known);
   checkSloppy(exchange.door, query, bucket);
-  return quorumsOf(exchange, query, bucket);
+  const quorum = quorumsOf(exchange, query, bucket);
+  if (isRead || quorum.siblings === "document") return quorum;
+  if (quorum.rebase) throw new ProblemError("bad-parameter", "rebase=true needs siblings=document");
+  if (query.get("siblings") === undefined) return quorum;
+  throw new ProblemError(
+    "bad-parameter",
+    `siblings=${quorum.siblings} is for reads; a write takes only siblings=document`,
+  );
 }
 
 /** The node cannot check this: it does not learn whether the request has asked for fallbacks, or has them by default. */
@@ -99,6 +119,7 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
     local: flag(query, "local", false),
     explain: flag(query, "explain", false),
     siblings: oneOf(query, "siblings", siblingsAnswers, "all"),
+    rebase: flag(query, "rebase", false),
     timeoutMs: timeoutOf(exchange, query),
   };
 }

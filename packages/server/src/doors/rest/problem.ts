@@ -4,6 +4,7 @@
  */
 import { abridged, type Failure, type FailureCode } from "@kvorum/core";
 import type { Answer } from "../../http/refusal.js";
+import { jsonBytes } from "../../json-pieces.js";
 
 /** Failures of the node have the same name here. The others occur only over HTTP. */
 export type ProblemName =
@@ -74,6 +75,8 @@ export interface Problem extends Omit<Failure, "code"> {
   readonly failed?: readonly number[];
   /** The paths that a merge leaves open. */
   readonly paths?: readonly { readonly path: string; readonly kind: string }[];
+  /** If a write of a document has missed a version: the fields `merged` and `paths` of the document now. */
+  readonly current?: object | undefined;
 }
 
 /** Thrown when a request is invalid. The client receives the problem as its answer, and nothing was changed. */
@@ -137,7 +140,7 @@ export function problemDocument(
   if (problem.failed !== undefined) document["failed"] = problem.failed;
   if (problem.paths !== undefined) document["paths"] = problem.paths;
   if (problem.trace !== undefined) document["trace"] = problem.trace;
-  return document;
+  return Object.assign(document, problem.current);
 }
 
 export function problemAnswer(problem: Problem, method?: string, takesKey = true): Answer {
@@ -145,7 +148,7 @@ export function problemAnswer(problem: Problem, method?: string, takesKey = true
   const retryAfter = retryAfterSeconds(problem);
   if (retryAfter !== undefined) headers["Retry-After"] = retryAfter;
   if (problem.code === "unauthorized") headers["WWW-Authenticate"] = 'Bearer realm="kvorum"';
-  const body = Buffer.from(JSON.stringify(problemDocument(problem, method, takesKey)));
+  const body = jsonBytes(problemDocument(problem, method, takesKey), Infinity) as Buffer;
   return { status: problemKinds[problem.code].status, headers, body };
 }
 

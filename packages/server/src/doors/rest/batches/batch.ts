@@ -3,15 +3,18 @@ import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/cor
 import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
 import { NO_ROOM_TO_READ, type Reading } from "../../../http/reading.js";
+import { NodeFailure } from "../../../node-failure.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
 import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
+import { documentTypeOf, questionsAfter } from "../keys/document-writes.js";
 import { contextText, itemDocument } from "../keys/envelope.js";
 import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
+import { ItemMerges } from "../keys/merged-reads.js";
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
-import { checkedNames, checkSloppy, type QuorumParameters } from "../parameters.js";
+import { checkedNames, checkSloppy, mergedFormOf, type QuorumParameters } from "../parameters.js";
 import { Denial, problemDocument, ProblemError } from "../problem.js";
 import type { Query } from "../target.js";
 import { batchOperation } from "./schemas.js";
@@ -33,6 +36,7 @@ export class Batch {
   /** By id: the last operation on each key, for which the next one waits. */
   readonly #last = new Map<string, Promise<object>>();
   readonly #reads: Reading;
+  readonly #merges: ItemMerges | undefined;
   #readBytes = 0;
   #wasRefused = false;
   /** Why this member cannot tell that a bucket is not ordered. */
@@ -46,6 +50,8 @@ export class Batch {
     readonly headers: WriteHeaders,
     operations: readonly unknown[],
   ) {
+    const form = mergedFormOf(query);
+    this.#merges = form && new ItemMerges(exchange.door, form);
     this.#deadlineAtMs = exchange.door.clock.monotonicMs() + quorum.timeoutMs;
     const { valueBytesMax, batchBytesMax } = exchange.door.limits;
     const gets = (operations as readonly (Partial<Fields> | null)[]).filter((each) => each?.op === "get");
@@ -96,9 +102,13 @@ export class Batch {
     }
   }
 
+  #writesDocument(op: Fields["op"]): boolean {
+    return op === "put" && this.quorum.siblings === "document";
+  }
+
   #authorize({ op, bucket }: Fields): void {
     const { caller, door, request } = this.exchange;
-    const right = op === "get" ? "read" : "write";
+    const right = op === "get" ? "read" : this.#writesDocument(op) ? (["read", "write"] as const) : "write";
     const why = refusalOf(caller, right, bucket);
     if (why === undefined) return;
     const from = request.socket.remoteAddress;
@@ -108,10 +118,7 @@ export class Batch {
     throw new ProblemError(why, refusalText(why, right));
   }
 
-  #reading(
-    id: Uint8Array,
-    { op: _op, bucket: _bucket, key: _key, sort: _sort, ...others }: Fields,
-  ): () => Promise<object> {
+  #reading(id: Uint8Array, { op: _op, bucket, key: _key, sort: _sort, ...others }: Fields): () => Promise<object> {
     const [other] = Object.keys(others);
     if (other !== undefined) throw new ProblemError("bad-parameter", `a get takes no ${other}`);
     const { primitives, limits } = this.exchange.door;
@@ -119,14 +126,15 @@ export class Batch {
       const detail = `the answer has ${limits.batchBytesMax} bytes of values already; read this key in another request`;
       return problemDocument({ code: "too-large", detail, effect: "none" }, "POST");
     };
-    const resultOf = (got: Got): object => {
+    const resultOf = (got: Got): object | Promise<object> => {
       const { length } = got.body;
       const isLeftOut = this.#readBytes >= limits.batchBytesMax && length > 0;
       if (!this.#reads.got(length, isLeftOut ? 0 : length)) return problemDocument(NO_ROOM_TO_READ, "POST");
       if (isLeftOut) return full();
       this.#readBytes += length;
       const item = itemDocument(primitives, got);
-      return { status: [404, 200][item.siblings.length] ?? 300, ...item };
+      if (this.#merges === undefined) return { status: [404, 200][item.siblings.length] ?? 300, ...item };
+      return this.#merges.of(bucket, got).then(({ status, fields }) => ({ status, ...item, ...fields }), failed);
     };
     return async () => {
       const turn = await this.#reads.turn();
@@ -155,10 +163,16 @@ export class Batch {
     const headers = { context: contextOf(fields.context ?? undefined, limits), idempotencyKey, attempt, writer };
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);
     const conditions: Write["conditions"] = { ifAbsent, ifMatch: versions, ifNoneMatch: undefined };
-    const what: Written = { value, contentType: contentType ?? "", ttlSeconds, expiresAtMs };
+    const document = this.#writesDocument(op) ? ({ action: "put", r: this.quorum.r } as const) : undefined;
+    const type = document === undefined ? (contentType ?? "") : documentTypeOf(contentType);
+    const what: Written = { value, contentType: type, document, ttlSeconds, expiresAtMs };
     return async () => {
       const outcome = await this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what));
-      return outcome.ok ? written(outcome.value) : problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
+      if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
+      return written(
+        outcome.value,
+        document && (await questionsAfter(this.exchange.door, fields.bucket, outcome.value)),
+      );
     };
   }
 
@@ -169,8 +183,19 @@ export class Batch {
   }
 }
 
-function written({ context, version, siblings }: PutDone): object {
-  return { status: 204, context: contextText(context), etag: version && entityTag(version), siblingCount: siblings };
+function written({ context, version, siblings }: PutDone, questions: number | undefined): object {
+  return {
+    status: 204,
+    context: contextText(context),
+    etag: version && entityTag(version),
+    siblingCount: siblings,
+    questions,
+  };
+}
+
+function failed(error: unknown): object {
+  if (error instanceof NodeFailure) return problemDocument(error.problem, "POST");
+  throw error;
 }
 
 function refuse(problem: string | undefined): void {

@@ -1,5 +1,5 @@
 /** Batches, as OpenAPI describes them. */
-import { quorumParameters, writeHeaders } from "../openapi/parameters.js";
+import { quorumParameters, siblingsOfItems, writeHeaders } from "../openapi/parameters.js";
 import { json, jsonContent, problems, type OperationDescription } from "../openapi/responses.js";
 
 export const batchOperations: readonly OperationDescription[] = [
@@ -9,7 +9,7 @@ export const batchOperations: readonly OperationDescription[] = [
     operationId: "batch",
     tags: ["keys"],
     summary: "Read, write and delete many keys of any buckets, each on its own",
-    parameters: [...quorumParameters, ...writeHeaders].filter(
+    parameters: [...quorumParameters, siblingsOfItems, ...writeHeaders].filter(
       ({ name }) => name !== "explain" && name !== "Kvorum-Context",
     ),
     requestBody: { required: true, content: jsonContent("Batch") },

@@ -20,7 +20,7 @@ export const batchRoutes: readonly Route[] = [
 function batch(exchange: Exchange, target: Target): void {
   const { door, request } = exchange;
   const { batchOperationsMax, batchBytesMax, batchOperationsAtOnce } = door.limits;
-  const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout"]);
+  const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout", "siblings"]);
   const quorum = quorumsOf(exchange, query, "");
   refuseHeadersOfOneKey(request.headers);
   const headers = writeHeadersOf(request.headers, door.limits);

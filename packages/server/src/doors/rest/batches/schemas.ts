@@ -18,6 +18,7 @@ const result = z.object({
   ...item.partial().shape,
   status: z.int().meta({ description: "As for a request of its own. An error other than 404 has a problem's fields" }),
   siblingCount: count.optional().meta({ description: "After a write: how many values the key has" }),
+  questions: count.optional().meta({ description: "After a put of a document: as the header Kvorum-Questions" }),
 });
 
 export const batchDocuments = {

@@ -16,6 +16,7 @@ export const bucketOperations: readonly OperationDescription[] = [
       parameters.cursor,
       parameters.values,
       parameters.items,
+      parameters.siblingsOfItems,
       parameters.r,
       parameters.within,
       parameters.timeout,

@@ -13,7 +13,10 @@ export interface Write {
   readonly quorum: QuorumParameters;
 }
 
-export type Written = Pick<PutCommand, "value" | "contentType" | "changes" | "patch" | "ttlSeconds" | "expiresAtMs">;
+export type Written = Pick<
+  PutCommand,
+  "value" | "contentType" | "changes" | "patch" | "document" | "ttlSeconds" | "expiresAtMs"
+>;
 
 /** Gives the request to the node. */
 export type Question<T> = (reply: Reply<T>) => void;
@@ -57,6 +60,7 @@ export function writing(
     context,
     changes: what.changes,
     patch: what.patch,
+    document: what.document,
     writer,
     w,
     sloppy,

@@ -1,11 +1,13 @@
 /** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
-import { boundsProblem, keyProblem, notOrderedText, refusalOf, refusalText } from "@kvorum/core";
+import { boundsProblem, keyProblem, notOrderedText } from "@kvorum/core";
 import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
 import type { DoorContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
-import { NodeFailure } from "../../../node-failure.js";
-import { mergedFields, pageJson } from "./page-json.js";
+import type { MergedFields } from "./merge-document.js";
+import { ItemMerges } from "./merged-reads.js";
+import { pageJson, tableFields } from "./page-json.js";
+import { mergedFormOf, type MergedForm } from "../parameters.js";
 import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { previewsOf } from "./previews.js";
 import { ProblemError, Denial } from "../problem.js";
@@ -13,8 +15,11 @@ import type { Route } from "../routes.js";
 import { parseQuery } from "../target.js";
 import type { Query, Target } from "../target.js";
 
+const LIST_PATH = "/v1/kv/:bucket";
+const PAGE_PARAMETERS = ["prefix", "limit", "cursor", "timeout", "r", "siblings"] as const;
+
 export const listRoutes: readonly Route[] = [
-  { method: "GET", path: "/v1/kv/:bucket", needs: "list", operation: "list", handle: keys },
+  { method: "GET", path: LIST_PATH, needs: "list", operation: "list", handle: keys },
   { method: "GET", path: "/v1/ranges/:bucket/:key", needs: "read", operation: "range", handle: range },
   { method: "POST", path: "/v1/buckets/:bucket/previews", needs: "read", operation: "list", handle: previews },
 ];
@@ -22,8 +27,9 @@ export const listRoutes: readonly Route[] = [
 function keys(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const bucket = bucketOf(target);
-  const query = parseQuery(target.query, ["prefix", "limit", "cursor", "timeout", "within", "values", "items", "r"]);
-  if (flag(query, "values", false)) return entries(exchange, bucket, query);
+  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "within", "values", "items"]);
+  const form = mergedFormOf(query);
+  if (flag(query, "values", false)) return entries(exchange, bucket, query, form);
   const isWanted = (): boolean => !exchange.request.socket.destroyed;
   const timeoutMs = timeoutOf(exchange, query);
   const withinMs = wholeNumber(query, "within", { least: 1, most: door.limits.requestTimeoutMaxMs, unless: timeoutMs });
@@ -41,21 +47,21 @@ function keys(exchange: Exchange, target: Target): void {
   );
 }
 
-function entries(exchange: Exchange, bucket: string, query: Query): void {
-  const { door, caller } = exchange;
-  const refusal = refusalOf(caller, "read", bucket);
-  if (refusal !== undefined) throw new ProblemError(refusal, refusalText(refusal, "read"));
+function entries(exchange: Exchange, bucket: string, query: Query, form: MergedForm | undefined): void {
+  const { door } = exchange;
+  exchange.needs("read", bucket, LIST_PATH);
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => answerPage(exchange, bucket, "entries", listed),
+    (listed) => answerPage(exchange, bucket, "entries", listed, form),
   );
 }
 
 function range(exchange: Exchange, target: Target): void {
   const { door } = exchange;
-  const query = parseQuery(target.query, ["prefix", "start", "end", "reverse", "limit", "cursor", "r", "timeout"]);
+  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "start", "end", "reverse"]);
+  const form = mergedFormOf(query);
   const { bucket, key, sort } = keyNamesOf(door, target);
   if (sort === undefined) throw new Denial("bad-parameter", notOrderedText(bucket));
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
@@ -67,17 +73,35 @@ function range(exchange: Exchange, target: Target): void {
   const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => answerPage(exchange, bucket, "items", listed),
+    (listed) => answerPage(exchange, bucket, "items", listed, form),
   );
 }
 
-function answerPage(exchange: Exchange, bucket: string, name: "items" | "entries", page: ItemPage): void {
+function answerPage(
+  exchange: Exchange,
+  bucket: string,
+  name: "items" | "entries",
+  page: ItemPage,
+  form: MergedForm | undefined,
+): void {
   const { primitives, tables } = exchange.door;
-  const send = (merged?: readonly string[]): void => exchange.sendPieces(200, pageJson(primitives, name, page, merged));
+  const send = (merged?: readonly Partial<MergedFields>[]): void =>
+    exchange.sendPieces(200, pageJson(primitives, name, page, merged));
+  if (form !== undefined) return exchange.awaits(mergedPage(exchange, bucket, page, form), send);
   if (tables?.catalogue.ofBucket(bucket)?.isAvailable !== true) return send();
-  mergedFields(primitives, page)
-    .then(send)
-    .catch((error: unknown) => (error instanceof NodeFailure ? exchange.fail(error.problem) : exchange.caught(error)));
+  exchange.awaits(tableFields(primitives, page), send);
+}
+
+async function mergedPage(
+  exchange: Exchange,
+  bucket: string,
+  { items }: ItemPage,
+  form: MergedForm,
+): Promise<MergedFields[]> {
+  const merges = new ItemMerges(exchange.door, form);
+  const fields = [];
+  for (const { got } of items) if (exchange.open) fields.push((await merges.of(bucket, got)).fields);
+  return fields;
 }
 
 function optionsOf({ id, caller, connection }: Exchange, timeoutMs: number): RequestOptions {

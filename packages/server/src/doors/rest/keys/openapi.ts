@@ -1,5 +1,6 @@
 /** The operations on one key, as OpenAPI describes them. */
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE } from "@kvorum/core";
+import { DECISION_TYPE } from "./document-writes.js";
 import { ENVELOPE_TYPE } from "./envelope.js";
 import * as parameters from "../openapi/parameters.js";
 import {
@@ -16,13 +17,29 @@ import { PROBLEM_TYPE } from "../problem.js";
 const KEY = "/v1/kv/{bucket}/{key}";
 const anyBytes = { "*/*": { schema: {} } };
 const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sort, parameters.sentPath];
-const causal = { "Kvorum-Context": parameters.contextHeader, "Kvorum-Fallbacks": parameters.fallbacksHeader };
+const causal = {
+  "Kvorum-Context": parameters.contextHeader,
+  "Kvorum-Fallbacks": parameters.fallbacksHeader,
+  "Kvorum-Questions": parameters.questionsHeader,
+};
 const tagged = { ...causal, ETag: parameters.entityTagHeader };
 const written = { ...tagged, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
 const found = {
   ...tagged,
   "Kvorum-Siblings": parameters.siblingsHeader,
   "Kvorum-Expires": parameters.expiresHeader,
+};
+
+const asEnvelope = {
+  ...parameters.accept,
+  description: `With siblings=document, ${ENVELOPE_TYPE} returns the envelope of the key after the write`,
+};
+const envelope = jsonContent("Envelope", ENVELOPE_TYPE);
+const decisionContext: parameters.Parameter = {
+  name: "Kvorum-Context",
+  in: "header",
+  description: "Only for a decision: the context of the read that showed the questions",
+  schema: { type: "string" },
 };
 
 const conditional = ["exists", "condition-failed", "outcome-unknown"] as const;
@@ -44,6 +61,9 @@ export const keyOperations: readonly OperationDescription[] = [
       parameters.ttl,
       parameters.expires,
       parameters.changes,
+      parameters.siblingsOfWrite,
+      parameters.rebase,
+      asEnvelope,
       ...parameters.conditions,
     ],
     requestBody: {
@@ -52,7 +72,10 @@ export const keyOperations: readonly OperationDescription[] = [
       content: anyBytes,
     },
     responses: {
-      "200": json("ExplainedWrite", "On w disks; the answer with explain=true"),
+      "200": {
+        description: "On w disks; the answer with explain=true, or the envelope of a document",
+        content: { ...jsonContent("ExplainedWrite"), ...envelope },
+      },
       "204": { description: "On w disks", headers: written },
       ...problems(...write, ...conditional, "too-large"),
     },
@@ -67,25 +90,33 @@ export const keyOperations: readonly OperationDescription[] = [
       ...keyInPath,
       ...parameters.quorumParameters,
       ...parameters.patchHeaders,
+      parameters.siblingsOfWrite,
+      decisionContext,
+      asEnvelope,
       parameters.expires,
       ...parameters.conditions,
     ],
     requestBody: {
-      description: "A JSON Merge Patch (RFC 7396), or changes of counters and sets. A missing key counts as {}",
+      description:
+        "A JSON Merge Patch (RFC 7396), or changes of counters and sets. A missing key counts as {}. With siblings=document also a decision: an object with a value for each path, or a list of [path, value], in which [path] removes",
       required: true,
-      content: { [MERGE_PATCH_TYPE]: { schema: {} }, ...jsonContent("KvorumPatch", KVORUM_PATCH_TYPE) },
+      content: {
+        [MERGE_PATCH_TYPE]: { schema: {} },
+        ...jsonContent("KvorumPatch", KVORUM_PATCH_TYPE),
+        [DECISION_TYPE]: { schema: { type: ["object", "array"] } },
+      },
     },
     responses: {
       "200": {
         description: "On w disks: the new value, or for a retry the value now. With explain=true an ExplainedWrite",
         headers: { ...written, "Kvorum-Expires": parameters.expiresHeader },
-        content: { "application/json": { schema: {} } },
+        content: { "application/json": { schema: {} }, ...envelope },
       },
       ...problems(
         ...read,
         ...conditional,
         ...(["siblings", "unpatchable", "idempotency-mismatch", "unsupported-media-type"] as const),
-        ...(["too-large", "clock-skew", "storage-full"] as const),
+        ...(["too-large", "clock-skew", "storage-full", "bad-context", "not-found"] as const),
       ),
     },
   },
@@ -95,7 +126,13 @@ export const keyOperations: readonly OperationDescription[] = [
     operationId: "deleteValue",
     tags: ["keys"],
     summary: "Remove what the context covers; a value written concurrently survives",
-    parameters: [...keyInPath, ...parameters.quorumParameters, ...parameters.writeHeaders, ...parameters.conditions],
+    parameters: [
+      ...keyInPath,
+      ...parameters.quorumParameters,
+      ...parameters.writeHeaders,
+      parameters.siblingsOfWrite,
+      ...parameters.conditions,
+    ],
     responses: {
       "200": json("ExplainedWrite", "Removed, or nothing was there; the answer with explain=true"),
       "204": { description: "Removed, or nothing was there", headers: written },
@@ -113,6 +150,7 @@ export const keyOperations: readonly OperationDescription[] = [
       ...parameters.bounds,
       parameters.limit,
       parameters.cursor,
+      parameters.siblingsOfItems,
       parameters.r,
       parameters.timeout,
     ],

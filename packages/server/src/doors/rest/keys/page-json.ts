@@ -16,36 +16,41 @@ import { contextText, siblingsOf } from "./envelope.js";
 import { SHOW_ITEM } from "../../../dynamodb/items/computations.js";
 import { computed } from "../../../pacing.js";
 import { stateIn } from "../../../dynamodb/items/merging.js";
-import type { Pieces } from "../../../json-pieces.js";
+import type { MergedFields } from "./merge-document.js";
+import { RawJson, type Pieces } from "../../../json-pieces.js";
 import { valueDocument } from "../../../value-document.js";
 
-/** Only `entries` name their keys. `merged`: for an available table, its {@link mergedFields}. */
+/** Only `entries` name their keys. `merged`: further fields of each item. */
 export function* pageJson(
   primitives: Primitives,
   name: "items" | "entries",
   { items, cursor }: ItemPage,
-  merged: readonly string[] = [],
+  merged: readonly (Partial<MergedFields> | undefined)[] = [],
 ): Pieces {
   yield `{"${name}":[`;
   for (const [at, { key, sort, got }] of items.entries()) {
-    const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}${merged[at] ?? ""}`;
+    const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}`;
     const version = field("context", contextText(got.context)) + field("etag", got.version && entityTag(got.version));
     yield `${start}${field("sort", sort)}${version}"siblings":[`;
     for (const [place, sibling] of siblingsOf(primitives, got).entries())
       yield (place === 0 ? "" : ",") + siblingJson(sibling);
-    yield "]}";
+    yield "]";
+    const more = merged[at];
+    if (more?.merged !== undefined) yield* [`,${field("unmerged", more.unmerged)}"merged":`, more.merged.piece];
+    if (more?.paths !== undefined) yield* [',"paths":', more.paths.piece];
+    yield "}";
   }
   yield `],"cursor":${JSON.stringify(cursor)}}`;
 }
 
 /** What SDKs see of several versions. The siblings do not tell: they lack deletes and change records. */
-export async function mergedFields(primitives: Primitives, { items }: ItemPage): Promise<string[]> {
-  const fields: string[] = [];
+export async function tableFields(primitives: Primitives, { items }: ItemPage): Promise<Partial<MergedFields>[]> {
+  const fields: Partial<MergedFields>[] = [];
   for (const [at, { got }] of items.entries()) {
     const versions = versionsOf(stateIn(primitives, got));
     if (versions.length < 2) continue;
     const { bytes } = await computed(primitives, SHOW_ITEM, { versions });
-    fields[at] = `"merged":${bytes === undefined ? "null" : valueDocument(bytes).value},`;
+    fields[at] = { merged: new RawJson(bytes ?? Buffer.from("null")) };
   }
   return fields;
 }

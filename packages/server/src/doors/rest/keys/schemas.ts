@@ -39,7 +39,7 @@ export const trace = z.object({
 
 const held = z.object({ value: z.unknown().optional().meta({ description: "Left out if nothing stands there" }) });
 
-const openPath = z.object({
+export const openPath = z.object({
   path: z.string().meta({ description: "Such as /lines/sku=pen/qty; empty for the whole value" }),
   kind: z.enum(["conflict", "unknown"]).meta({
     description: "conflict: several versions changed it. unknown: they differ, and it is not known which changed it",
@@ -81,15 +81,29 @@ const sibling = z.object({
 
 const sort = z.string().optional().meta({ description: "In an ordered bucket" });
 
+const merge = {
+  merged: z.unknown().optional().meta({
+    description:
+      "With siblings=merge: the merged value without its open paths; null if the whole value is open. With siblings=document, these paths have their newest candidates",
+  }),
+  paths: z.array(openPath).optional().meta({ description: "With `merged`: what the merge could not decide" }),
+  unmerged: z
+    .string()
+    .optional()
+    .meta({ description: "Why `merged` is null, and only the siblings tell the value: they are bytes, or too large" }),
+};
+
 export const item = z.object({
   context: z.string().optional().meta({ description: "In an available bucket: for the write that follows" }),
   etag: z.string().optional().meta({ description: "In a consistent bucket: for If-Match" }),
   siblings: z.array(sibling),
+  ...merge,
 }) satisfies z.ZodType<ItemDocument>;
 
 const listed = item.extend({
   merged: z.unknown().optional().meta({
-    description: "If an item of an available table has several versions: what SDKs see; null if a delete is the newest",
+    description:
+      "As in the envelope. An item of an available table with several versions always has it: what SDKs see, or null if a delete is the newest",
   }),
 });
 
@@ -106,10 +120,7 @@ export const envelope = z.object({
   }),
   version,
   siblings: z.array(sibling),
-  merged: z.unknown().optional().meta({
-    description: "With siblings=merge: the merged value without its open paths; null if the whole value is open",
-  }),
-  paths: z.array(openPath).optional().meta({ description: "With siblings=merge: what the merge could not decide" }),
+  ...merge,
   ancestor: held.optional().meta({ description: "With siblings=merge: what all writers had read, if it is known" }),
   quorum,
   trace: trace.optional(),

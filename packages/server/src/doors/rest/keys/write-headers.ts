@@ -1,8 +1,8 @@
 /** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, and the expiry. */
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
-import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, patchTypes, writerProblem } from "@kvorum/core";
-import type { PatchType, PutCommand } from "@kvorum/core";
+import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, writerProblem } from "@kvorum/core";
+import type { PutCommand } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE } from "../../../content-type.js";
 import type { HttpLimits } from "../../../http/context.js";
@@ -60,10 +60,9 @@ export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits):
   throw new ProblemError("bad-parameter", detail);
 }
 
-/** Undefined if the Content-Type is not that of a patch. Its parameters are ignored: JSON is UTF-8. */
-export function patchTypeOf(headers: IncomingHttpHeaders): PatchType | undefined {
-  const named = headers["content-type"]?.split(";")[0]?.trim().toLowerCase();
-  return patchTypes.find((type) => type === named);
+/** The Content-Type of a patch. Its parameters are ignored: JSON is UTF-8. */
+export function mediaTypeOf(headers: IncomingHttpHeaders): string {
+  return headers["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? "";
 }
 
 /** Refuses a context on a PATCH, whose client might take it for a condition. */

@@ -1,7 +1,7 @@
 /** The parameters and headers of the API in the OpenAPI document. */
 import { limits } from "@kvorum/core";
 import { LIFETIME } from "../../../config/duration.js";
-import { siblingsAnswers } from "../parameters.js";
+import { itemAnswers, siblingsAnswers } from "../parameters.js";
 
 export interface Parameter {
   readonly name: string;
@@ -141,8 +141,26 @@ export const local = query(
 
 export const siblings = query(
   "siblings",
-  "What is answered if several versions stand: all with 300; their three-way merge with 200, or with 300 if paths stay open; only the newest with 200; or the problem `siblings` with 409",
+  "What is answered if several versions stand: all with 300; their three-way merge with 200, or with 300 if paths stay open; their document, which is the merge with the newest candidate at each open path, with 200; only the newest with 200; or the problem `siblings` with 409",
   { enum: siblingsAnswers, default: "all" },
+);
+
+export const siblingsOfItems = query(
+  "siblings",
+  "merge, document: each item that is read also has `merged` and `paths`, as in the envelope. With document, the puts of a batch write documents",
+  { enum: itemAnswers, default: "all" },
+);
+
+export const siblingsOfWrite = query(
+  "siblings",
+  "Write a document: a JSON value of an available bucket. It decides only the questions whose paths it changes, and needs the right to read too. A PUT without a context replaces the value. A DELETE is the same with and without it",
+  { enum: ["document"] },
+);
+
+export const rebase = query(
+  "rebase",
+  "With siblings=document: if the key's owner has a version beyond the context, write nothing, and answer 412 with the document and its context. In a fault the write may be merged instead",
+  { type: "boolean", default: false },
 );
 
 export const prefix = query("prefix", "Only keys that start so", { ...text, maxLength: limits.keyBytesMax });
@@ -291,6 +309,11 @@ export const siblingsHeader: Header = {
   description: "How many values stand",
   required: true,
   schema: { type: "integer", minimum: 1 },
+};
+
+export const questionsHeader: Header = {
+  description: "With siblings=document: how many paths the merge cannot decide",
+  schema: { type: "integer", minimum: 0 },
 };
 
 export const writtenSiblingsHeader: Header = {

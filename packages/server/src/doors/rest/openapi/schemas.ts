@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { bucketChange, bucketConfig, bucketList, emptied, emptyOrder, keyPage } from "../buckets/schemas.js";
 import { change, cluster, digests, explanation, place, removal, repair, ring, risk, stay } from "../cluster/schemas.js";
-import { entryPage, envelope, explainedWrite, kvorumPatch, rangePage, trace } from "../keys/schemas.js";
+import { entryPage, envelope, explainedWrite, kvorumPatch, openPath, rangePage, trace } from "../keys/schemas.js";
 import { count } from "./schema-parts.js";
 
 export const backupOrder = z.strictObject({
@@ -37,8 +37,12 @@ export const problem = z.object({
     .array(count)
     .optional()
     .meta({ description: "The indexes of a transaction's operations whose condition has failed" }),
+  merged: envelope.shape.merged.meta({
+    description: "If a write of a document has missed a version: the document now; left out if the key has no value",
+  }),
+  unmerged: envelope.shape.unmerged,
   paths: z
-    .array(z.object({ path: z.string(), kind: z.enum(["conflict", "unknown"]) }))
+    .array(openPath.partial({ candidates: true }))
     .optional()
     .meta({ description: "The paths that a merge leaves open" }),
   needed: count.optional().meta({ description: "Replies that the quorum needed" }),

@@ -3,7 +3,7 @@ import { ok, refusalOf, refusalText, rightsToWatch, type ClientWatched } from "@
 import { credentialOf } from "../credentials.js";
 import { EVENT_HEADERS } from "../events.js";
 import type { Exchange } from "../exchange.js";
-import { bucketOf } from "../parameters.js";
+import { bucketOf, mergedFormOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { parseQuery, type Target } from "../target.js";
@@ -18,7 +18,8 @@ export const watchRoutes: readonly Route[] = [
 
 function watch(exchange: Exchange, target: Target): void {
   const { door, request, caller } = exchange;
-  const query = parseQuery(target.query, ["key", "prefix", "cursor"]);
+  const query = parseQuery(target.query, ["key", "prefix", "cursor", "siblings"]);
+  const form = mergedFormOf(query);
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
   const refusal = () => refusalOf(door.access.identify(credentialOf(request)), rightsToWatch(scope), scope.bucket);
   const why = refusal();
@@ -48,7 +49,7 @@ function watch(exchange: Exchange, target: Target): void {
       door.node.watches.watch({ ...scope, cursor, waitMs: 0 }, answer, exchange.connection.hangup);
     },
     (page) => {
-      const stream = new WatchStream(exchange, scope, () => refusal() === undefined);
+      const stream = new WatchStream(exchange, scope, () => refusal() === undefined, form);
       // Events mark their own ends, so both sides are spared the chunks around them.
       exchange.response.removeHeader("Transfer-Encoding");
       exchange.stream(EVENT_HEADERS, stream, () => {});

@@ -3,21 +3,17 @@
  * takes no more memory than two pages, and these count towards the memory of all connections (I427).
  */
 import { Readable } from "node:stream";
-import type { ClientWatched, Failure, KeyChange, Outcome, Primitives, WatchScope } from "@kvorum/core";
-import { jsonBytes } from "../../../json-pieces.js";
+import type { ClientWatched, Failure, Outcome, WatchScope } from "@kvorum/core";
+import { NodeFailure } from "../../../node-failure.js";
 import type { Exchange } from "../exchange.js";
-import { itemDocument } from "../keys/envelope.js";
+import type { MergedForm } from "../parameters.js";
+import { changeJson, mergedChangesJson, type ChangeJson } from "./change-json.js";
 
 /** How often the stream checks the token, its memory, and whether the node is about to stop. */
 const LOOK_MS = 500;
 const RETRY_MS = 250;
 /** How long a browser waits before it connects again. */
 const RECONNECT_MS = 1_000;
-/** Larger documents are not copied for each watcher. */
-const JOINED_BYTES_MAX = 16 * 1024;
-
-/** The watchers of a node get the same objects, so each change is turned into JSON once. */
-const documents = new WeakMap<KeyChange, string | Buffer>();
 
 export class WatchStream extends Readable {
   #cursor = "";
@@ -31,6 +27,7 @@ export class WatchStream extends Readable {
     readonly exchange: Exchange,
     readonly scope: WatchScope,
     readonly isAllowed: () => boolean,
+    readonly form: MergedForm | undefined,
   ) {
     super({ highWaterMark: 1 });
   }
@@ -41,7 +38,7 @@ export class WatchStream extends Readable {
     this.#cursor = cursor || first.cursor;
     this.push(`retry: ${RECONNECT_MS}\nevent: ready\nid: ${this.#cursor}\ndata: {}\n\n`);
     this.#look();
-    if (first.isReset || first.changes.length > 0) return this.#send(first);
+    if (first.isReset || first.changes.length > 0) return this.#show(first);
     this.#cursor = first.cursor;
     this.#ask();
   }
@@ -69,18 +66,32 @@ export class WatchStream extends Readable {
   #take(outcome: Outcome<ClientWatched>): void {
     if (this.#isOver) return;
     if (!this.isAllowed()) return this.#end();
-    if (outcome.ok) return this.#send(outcome.value);
+    if (outcome.ok) return this.#show(outcome.value);
     if (!isPassing(outcome.failure)) return this.#end();
     if (this.readableLength === 0) this.push(":\n\n");
     this.exchange.door.clock.after(RETRY_MS, () => this.#ask());
   }
 
+  /** If the node is too busy to merge, the cursor stays, and the page is asked for again. */
+  #show(page: ClientWatched): void {
+    const { door } = this.exchange;
+    if (this.form === undefined)
+      return this.#send(
+        page,
+        page.changes.map((change) => changeJson(door.primitives, change)),
+      );
+    mergedChangesJson(door, this.scope.bucket, page.changes, this.form).then(
+      (documents) => (this.#isOver ? undefined : this.#send(page, documents)),
+      (error: unknown) =>
+        error instanceof NodeFailure ? this.#take({ ok: false, failure: error.problem }) : this.destroy(error as Error),
+    );
+  }
+
   /** A page's cursor lies behind all its changes, so only the last one may carry it. */
-  #send({ isReset, changes, cursor }: ClientWatched): void {
+  #send({ isReset, changes, cursor }: ClientWatched, documents: readonly ChangeJson[]): void {
     const pieces: (string | Buffer)[] = [];
     let text = "";
-    for (const [at, change] of changes.entries()) {
-      const document = documentOf(this.exchange.door.primitives, change);
+    for (const [at, document] of documents.entries()) {
       text += `event: change\nid: ${at === changes.length - 1 ? cursor : this.#cursor}\ndata: `;
       if (typeof document === "string") text += document;
       else {
@@ -119,17 +130,4 @@ export class WatchStream extends Readable {
 
 export function isPassing({ code }: Failure): boolean {
   return code === "quorum-not-met" || code === "overloaded" || code === "clock-skew";
-}
-
-function documentOf(primitives: Primitives, change: KeyChange): string | Buffer {
-  const known = documents.get(change);
-  if (known !== undefined) return known;
-  const item = itemDocument(primitives, change.got);
-  const json = jsonBytes(
-    { key: change.key, sort: change.sort, deleted: item.siblings.length === 0, ...item },
-    Infinity,
-  ) as Buffer;
-  const document = json.length > JOINED_BYTES_MAX ? json : json.toString();
-  documents.set(change, document);
-  return document;
 }
