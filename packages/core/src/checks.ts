@@ -25,7 +25,7 @@ export { mergeVersions } from "./merging/merge.js";
 export * from "./merging/patch.js";
 export * from "./merging/paths.js";
 export * from "./merging/recording.js";
-export { changesSettings, mergeRuleNames, mergeRulesProblem } from "./merging/rules.js";
+export { changesSettings, mergeRuleNames, mergeRulesProblem, mergeRuleText } from "./merging/rules.js";
 export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
 export { partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";

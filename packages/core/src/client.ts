@@ -24,7 +24,14 @@ export * from "./merging/json.js";
 export { mergeVersions } from "./merging/merge.js";
 export * from "./merging/patch.js";
 export { recordChanges } from "./merging/recording.js";
-export { RulesAt, changesSettings, mergeRuleNames, mergeRulesProblem } from "./merging/rules.js";
+export {
+  RulesAt,
+  changesSettings,
+  mergeRuleNames,
+  mergeRulesProblem,
+  mergeRuleText,
+  takesNewest,
+} from "./merging/rules.js";
 export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
 export * from "./merging/settings.js";
 export type * from "./merging/types.js";

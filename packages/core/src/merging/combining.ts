@@ -13,7 +13,7 @@ import {
   joinTallies,
   type Counter,
 } from "./record/tally.js";
-import type { PathRule } from "./rules.js";
+import { takesNewest, type PathRule } from "./rules.js";
 import type { Side, Site } from "./site.js";
 import type { Held, MergeText } from "./types.js";
 
@@ -30,7 +30,7 @@ export function combined(
   how: Combining,
 ): Held | undefined {
   const values = sides.map(({ at }) => at.value);
-  if (rule === "newest") return { value: sides.reduce((a, b) => (b.at.stamp >= a.at.stamp ? b : a)).at.value };
+  if (takesNewest(rule)) return { value: sides.reduce((a, b) => (b.at.stamp >= a.at.stamp ? b : a)).at.value };
   if (rule === "max" || rule === "min") return extreme(values, rule === "max" ? 1 : -1);
   if (rule === "text") return mergedText(site, sides, how);
   if (rule !== "union" || !values.every(isJsonList)) return undefined;

@@ -7,7 +7,7 @@ import { changedPaths } from "./changed.js";
 import { printJson, sameJson, type Json } from "./json.js";
 import { Cursor } from "./record/cursor.js";
 import { Trail } from "./record/trail.js";
-import { RulesAt, type MergeRules } from "./rules.js";
+import { RulesAt, takesNewest, type MergeRules } from "./rules.js";
 import { Site } from "./site.js";
 import type { Hashing, Merge, MergeOptions, MergeVersion } from "./types.js";
 import { bytesOfText, contentOf, isFirst, recordOf } from "./values.js";
@@ -102,7 +102,7 @@ function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing)
 function unmerged(placed: readonly Placed[], count: number, reason: string, rules: MergeRules): Merge {
   const { value, contentType } = (placed.at(-1) as Placed).version;
   const isDecided =
-    RulesAt.root(rules).rule === "newest" || placed.every(({ version }) => equalBytes(version.value, value));
+    takesNewest(RulesAt.root(rules).rule) || placed.every(({ version }) => equalBytes(version.value, value));
   const isCreated = placed.every(({ version }) => isFirst(version));
   const ancestor = isCreated ? { value: undefined } : undefined;
   const candidates = placed.map(({ version, index }) => ({

@@ -4,8 +4,8 @@
  */
 import type { TextCodec } from "../base/bytes.js";
 import { isJsonObject, parseJson, type Json } from "./json.js";
-import type { RulesAt } from "./rules.js";
-import { isKeyed, takeApart, type Parts } from "./shapes.js";
+import { isWholeRule, type RulesAt } from "./rules.js";
+import { isKeyed, partsIn, possibleShapes, takeApart, type Parts, type Shape } from "./shapes.js";
 
 /** The old value and the new one. */
 type Pair = readonly [Json, Json];
@@ -24,9 +24,9 @@ const DEPTH_MAX = 8;
 
 /** Two JSON objects without the members and elements that are equal. Undefined if one was added, removed or moved. */
 export function narrowed(old: Uint8Array, next: Uint8Array, rules: RulesAt, text: TextCodec): Pair | undefined {
-  if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT) return undefined;
+  if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT || isWholeRule(rules.rule)) return undefined;
   const scan = new Scan(old, next, text);
-  const pair = scan.parts(0);
+  const pair = scan.parts(rules, 0);
   return pair && scan.isRestSame && scan.isFaithful(pair[0], pair[1], rules) ? pair : undefined;
 }
 
@@ -61,7 +61,7 @@ class Scan {
    * Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that
    * differ. The parts before `equalUpTo` are known to be equal.
    */
-  parts(depth: number, equalUpTo = 0): Pair | undefined {
+  parts(rules: RulesAt, depth: number, equalUpTo = 0): Pair | undefined {
     const { old } = this;
     const isList = old[this.#at] === OPEN_LIST;
     this.#at = Math.max(this.#at + 1, equalUpTo);
@@ -76,7 +76,8 @@ class Scan {
       this.#at = isList ? start : this.#endOfPart(old, start, this.#sameEnd, COLON) + 1;
       if (this.#at > this.#sameEnd) return undefined;
       const name = isList ? count++ : this.#parsed(old, start, this.#at - 1);
-      const pair = this.#differing(isList ? DEPTH_MAX : depth);
+      const pair =
+        typeof name === "string" ? this.#differing(rules.below(name), depth) : this.#differing(rules, DEPTH_MAX);
       const isName = isList || (typeof name === "string" && name !== "__proto__");
       if (!isName || pair === undefined) return undefined;
       this.#at = this.#endOfPart(old, this.#at, this.isRestSame ? this.#at : this.#sameEnd);
@@ -88,14 +89,14 @@ class Scan {
   }
 
   /** Moves past the values that begin here. */
-  #differing(depth: number): Pair | undefined {
+  #differing(rules: RulesAt, depth: number): Pair | undefined {
     const { old, next } = this;
     while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
     const [from, shift] = [this.#at, this.#shift];
     const first = old[from];
     const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
-    if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd) {
-      const pair = this.parts(depth + 1, this.#innerPart);
+    if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd && !isWholeRule(rules.rule)) {
+      const pair = this.parts(rules, depth + 1, this.#innerPart);
       if (pair !== undefined) return pair;
     }
     const [end, nextEnd] = [this.#endOfPart(old, from, old.length), this.#endOfPart(next, from + shift, next.length)];
@@ -115,6 +116,9 @@ class Scan {
     if (!this.#thinned.includes(old)) return true;
     const apart = takeApart([old, next], rules.rule);
     if (apart === undefined || !isKeyed(apart.shape)) return false;
+    // A `sku` or a `key` may repeat among the elements that were left out. The list is then matched by another field.
+    const isRival = (shape: Shape): boolean => shape !== apart.shape && partsIn(old, shape) !== undefined;
+    if (apart.shape !== "=id" && possibleShapes([old], rules.rule).some(isRival)) return false;
     const [before, after] = (apart.parts as Parts[]).map((parts) => [...parts.keys()]) as [string[], string[]];
     return before.every((key, at) => key === after[at]);
   }

@@ -7,7 +7,7 @@ import { addDecimals, isAddable, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
 import { ListIndex } from "./list-index.js";
 import { namesOfPointer, pointerOf } from "./paths.js";
-import { RulesAt, type MergeRules } from "./rules.js";
+import { isWholeRule, RulesAt, type MergeRules } from "./rules.js";
 
 export const MERGE_PATCH_TYPE = "application/merge-patch+json";
 export const KVORUM_PATCH_TYPE = "application/vnd.kvorum.patch+json";
@@ -51,7 +51,10 @@ export function patchTypeFor(text: string): PatchType {
 export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: string): string | undefined {
   for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
     const needed = verb === "increment" ? "sum" : "set";
-    if (names.reduce((at, name) => at.below(name), RulesAt.root(rules)).rule === needed) continue;
+    const { rule } = names.reduce((at, name) => (isWholeRule(at.rule) ? at : at.below(name)), RulesAt.root(rules));
+    if (rule === needed) continue;
+    if (isWholeRule(rule))
+      return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, but the rule "whole" covers that path: set the value instead, or remove that rule`;
     // The rules are one setting: one with only this rule would replace the others.
     const command = bucketCommand(bucket, `--merge ${quoted(`${path}=${needed}`)}`);
     const advice = `add ${JSON.stringify({ [path]: needed })} to the rules in the bucket's setting "merge", as ${command} does`;

@@ -2,10 +2,37 @@
 import { sharedLimits } from "../base/limits.js";
 import { namesOfPointer, type Step } from "./paths.js";
 
-export const mergeRuleNames = ["ask", "newest", "max", "min", "union", "set", "sum", "text", "attributes"] as const;
+export const mergeRuleNames = [
+  "ask",
+  "newest",
+  "max",
+  "min",
+  "union",
+  "set",
+  "sum",
+  "text",
+  "whole",
+  "attributes",
+] as const;
 
-/** What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list. */
-export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string };
+/**
+ * What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list.
+ * `whole` makes an object or a list one value, in which no other rule applies; `{ whole: "newest" }` also decides it.
+ */
+export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string } | { readonly whole: "newest" };
+
+/** As the command line takes it: `sum`, `by:sku` or `whole:newest`. */
+export function mergeRuleText(rule: PathRule): string {
+  return typeof rule === "string" ? rule : Object.entries(rule).flat().join(":");
+}
+
+export function isWholeRule(rule: PathRule | undefined): boolean {
+  return typeof rule === "object" ? "whole" in rule : rule === "whole";
+}
+
+export function takesNewest(rule: PathRule | undefined): boolean {
+  return typeof rule === "object" ? "whole" in rule : rule === "newest";
+}
 
 /**
  * Rules by JSON Pointer. `*` stands for every element of a list or member of an object; a name goes before `*`. `newest`,
@@ -35,7 +62,7 @@ export function mergeRulesProblem(rules: unknown): string | undefined {
       return `${JSON.stringify(path)} is not a JSON Pointer: a path begins with "/", as in "/stock", and has "~0" for "~" and "~1" for "/" in a name`;
     }
     if (!isRule(rule)) {
-      return `the merge rule for ${JSON.stringify(path)} must be one of ${mergeRuleNames.join(", ")}, or {"by":"FIELD"} for a list${typeof rule === "string" ? `, not ${JSON.stringify(rule)}` : ""}`;
+      return `the merge rule for ${JSON.stringify(path)} must be one of ${mergeRuleNames.join(", ")}, {"whole":"newest"}, or {"by":"FIELD"} for a list${typeof rule === "string" ? `, not ${JSON.stringify(rule)}` : ""}`;
     }
   }
   const size = encodeURIComponent(JSON.stringify(rules)).replace(/%../g, "x").length;
@@ -45,7 +72,8 @@ export function mergeRulesProblem(rules: unknown): string | undefined {
 
 function isRule(rule: unknown): boolean {
   if (typeof rule !== "object" || rule === null) return mergeRuleNames.some((name) => name === rule);
-  return Object.keys(rule).length === 1 && "by" in rule && typeof rule.by === "string" && rule.by !== "";
+  if (Object.keys(rule).length !== 1) return false;
+  return "whole" in rule ? rule.whole === "newest" : "by" in rule && typeof rule.by === "string" && rule.by !== "";
 }
 
 /**
@@ -82,6 +110,7 @@ export class RulesAt {
     inherited: PathRule | undefined,
   ) {
     this.rule = patterns.find(({ names }) => names.length === depth)?.rule ?? inherited;
+    if (isWholeRule(this.rule)) this.patterns = [];
   }
 
   static root(rules: MergeRules): RulesAt {

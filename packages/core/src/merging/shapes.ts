@@ -1,7 +1,7 @@
 /** How values are taken apart: objects by their members, and lists by the identities of their elements. */
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type Json } from "./json.js";
 import type { Step } from "./paths.js";
-import { RulesAt, type MergeRules, type PathRule } from "./rules.js";
+import { isWholeRule, RulesAt, type MergeRules, type PathRule } from "./rules.js";
 
 /** An object, a set, or a list whose elements are identified by the field after the equals sign. */
 export type Shape = "{}" | "[]" | `=${string}`;
@@ -9,7 +9,7 @@ export type Shape = "{}" | "[]" | `=${string}`;
 /** The parts of a value in their order, by key: the name of a member, or the identity of an element as canonical JSON. */
 export type Parts = ReadonlyMap<string, Json>;
 
-const USUAL_IDENTITIES: readonly Shape[] = ["=id", "=sku", "=key"];
+const USUAL_IDENTITIES: readonly Shape[] = ["=id", "=sku", "=key", "=_id", "=uuid"];
 
 /** The shape that all values have, with their parts. Undefined if they can only be compared as wholes. */
 export function takeApart(
@@ -25,13 +25,14 @@ export function takeApart(
 
 /** The shapes to try, in this order. */
 export function possibleShapes(values: readonly (Json | undefined)[], rule: PathRule | undefined): readonly Shape[] {
+  if (isWholeRule(rule)) return [];
   if (values.every(isJsonObject)) {
     const isRetyped = rule === "typed" && new Set(values.flatMap((value) => Object.keys(value))).size > 1;
     return isRetyped ? [] : ["{}"];
   }
   if (!values.every(isJsonList)) return [];
   if (rule === "set") return ["[]"];
-  return typeof rule === "object" ? [`=${rule.by}`] : USUAL_IDENTITIES;
+  return typeof rule === "object" && "by" in rule ? [`=${rule.by}`] : USUAL_IDENTITIES;
 }
 
 /** Undefined if the value does not have this shape. */

@@ -9,6 +9,8 @@ const [pen, book, lamp, cup] = ["pen", "book", "lamp", "cup"].map((sku) => ({ sk
 const pens = { ...pen, qty: 3 };
 const open = (paths: Record<string, string>): unknown => ({ open: paths });
 const id = (n: number): { id: string } => ({ id: `7f3a-${n}-9c1e` });
+const point = (x: number, y: number): object => ({ at: { x, y } });
+const twoPens = (...amounts: number[]): object => ({ l: amounts.map((qty, uuid) => ({ uuid, sku: "pen", qty })) });
 
 // prettier-ignore
 const cases: [name: string, base: unknown, sides: unknown[], result: unknown, rules?: MergeRules][] = [
@@ -30,6 +32,15 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
   ["identities that look like secrets", [id(1), id(2)], [[id(2)], [id(1), id(2), id(3)]], [id(2), id(3)]],
   ["a list without identities", { at: [3, 4] }, [{ at: [5, 4] }, { at: [3, 6] }], open({ "/at": "conflict" })],
   ["a declared identity", [{ n: 1 }], [[{ n: 1, x: 1 }], [{ n: 1 }, { n: 2 }]], [{ n: 1, x: 1 }, { n: 2 }], { "": { by: "n" } }],
+  ["_id", [{ _id: "a" }], [[{ _id: "a", x: 1 }], [{ _id: "a" }, { _id: "b" }]], [{ _id: "a", x: 1 }, { _id: "b" }]],
+  ["uuid, beside a sku that repeats", twoPens(1, 1), [twoPens(2, 1), twoPens(1, 3)], twoPens(2, 3)],
+  ["whole", point(1, 1), [point(2, 1), point(1, 3)], open({ "/at": "conflict" }), { "/at": "whole" }],
+  ["whole, changed once", point(1, 1), [point(2, 1), { ...point(1, 1), n: 1 }], { ...point(2, 1), n: 1 }, { "/at": "whole" }],
+  ["whole and newest", point(1, 1), [point(2, 2), point(3, 1)], point(3, 1), { "/*": { whole: "newest" } }],
+  ["whole at the root", { x: 1, y: 1 }, [{ x: 2, y: 1 }, { x: 1, y: 3 }], open({ "": "conflict" }), { "": "whole" }],
+  ["whole above a sum", point(1, 1), [point(2, 1), point(2, 1)], point(2, 1), { "/at": "whole", "/at/x": "sum" }],
+  ["a whole list", twoPens(1, 1), [twoPens(2, 1), twoPens(1, 3)], open({ "/l": "conflict" }), { "/l": "whole" }],
+  ["whole elements", [pen], [[pens], [{ ...pen, x: 1 }, cup]], open({ "/sku=pen": "conflict" }), { "/*": "whole" }],
   ["a new object twice", {}, [{ a: { x: 1 } }, { a: { y: 2 } }], { a: { x: 1, y: 2 } }],
   ["another type", { a: { x: 1 } }, [{ a: 5 }, { a: { x: 2 } }], open({ "/a": "conflict" })],
   ["null is a value", { a: null, b: 1 }, [{ b: 1 }, { a: null, b: null }], { b: null }],
@@ -62,6 +73,14 @@ describe.each([
 });
 
 describe("long histories", () => {
+  it("applies `whole` to versions from before the rule, and merges their parts when it is removed", () => {
+    const sides = [point(2, 1), point(1, 3)];
+    const [before, under] = [forked(point(1, 1), sides), forked(point(1, 1), sides, { rules: { "/at": "whole" } })];
+    [before.rules, under.rules] = [under.rules, before.rules];
+    expect(before.merge().open).toMatchObject([{ path: "/at", kind: "conflict", ancestor: { value: { x: 1, y: 1 } } }]);
+    expect(under.result()).toEqual(point(2, 3));
+  });
+
   it("asks only about what both changed, also if a context is 1,000 writes old", () => {
     const key = new Key();
     const old = key.put({ ...order, visits: 0 });

@@ -1,6 +1,7 @@
 /** Cuts a merge of JSON into the rows that a person sees: fields, and elements of lists. Equal subtrees are one row. */
 import {
   RulesAt,
+  takesNewest,
   canonicalJson,
   inSameOrder,
   isJsonList,
@@ -89,7 +90,7 @@ export class JsonParts {
     if (group !== undefined) return Object.assign(placed, group);
     const differs = (at: number): boolean => ancestor !== undefined && !sameJson(values[at], ancestor.value);
     const changedBy = [...values.keys()].filter((at) => differs(at) || this.#changers.get(id)?.has(at) === true);
-    const { rule } = place.rules;
+    const rule = takesNewest(place.rules.rule) ? "newest" : place.rules.rule;
     const isRuled = typeof rule === "string" && changedBy.some((at) => !sameJson(values[at], result));
     return {
       ...placed,

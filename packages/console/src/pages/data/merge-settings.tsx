@@ -1,11 +1,11 @@
 /** The fields for a bucket's settings `merge` and `changes`, and what was entered in them. */
-import { changesSettings, mergeRuleNames, mergeRulesProblem } from "@kvorum/core/checks";
+import { changesSettings, mergeRulesProblem, mergeRuleText } from "@kvorum/core/checks";
 import type { ChangesSetting, MergeRule, MergeRules } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { typed } from "../../parts/dialog.js";
 import { refuse } from "../../parts/form-dialog.js";
 
-type RuleName = (typeof mergeRuleNames)[number] | "by";
+type RuleName = Extract<MergeRule, string> | "whole:newest" | "by";
 
 const ruleWords: Readonly<Record<RuleName, string>> = {
   ask: "a person decides",
@@ -16,6 +16,8 @@ const ruleWords: Readonly<Record<RuleName, string>> = {
   set: "adds and removes",
   sum: "adds up the changes",
   text: "merges by lines",
+  whole: "one value, never mixed",
+  "whole:newest": "the later one",
   attributes: "a table's item",
   by: "a list, matched by…",
 };
@@ -37,7 +39,9 @@ interface Row {
 export function MergeFields({ merge, changes }: { readonly merge: MergeRules; readonly changes: ChangesSetting }) {
   const [rows, setRows] = useState<readonly Row[]>(() =>
     Object.entries(merge).map(([path, rule], id) =>
-      typeof rule === "string" ? { id, path, rule, by: "" } : { id, path, rule: "by", by: rule.by },
+      isByField(rule)
+        ? { id, path, rule: "by", by: rule.by }
+        : { id, path, rule: mergeRuleText(rule) as RuleName, by: "" },
     ),
   );
   const add = (): void => setRows([...rows, { id: (rows.at(-1)?.id ?? 0) + 1, path: "/", rule: "newest", by: "" }]);
@@ -63,7 +67,7 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
               value={row.rule}
               onChange={(event) => choose(row, event.currentTarget.value as RuleName)}
             >
-              <Options names={[...mergeRuleNames, "by"]} words={ruleWords} chosen={row.rule} />
+              <Options names={Object.keys(ruleWords) as RuleName[]} words={ruleWords} chosen={row.rule} />
             </select>
             <input
               name="by"
@@ -101,6 +105,10 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
   );
 }
 
+function isByField(rule: MergeRule): rule is { readonly by: string } {
+  return typeof rule === "object" && "by" in rule;
+}
+
 function Options<Name extends string>(props: {
   readonly names: readonly Name[];
   readonly words: Readonly<Record<Name, string>>;
@@ -122,7 +130,10 @@ export function mergeSettingsIn(form: FormData): { readonly merge: MergeRules; r
   const [paths = [], rules = [], fields = []] = ["path", "rule", "by"].map((name) => form.getAll(name) as string[]);
   const twice = paths.find((path, at) => paths.indexOf(path) < at);
   if (twice !== undefined) refuse(`there are two rules for ${JSON.stringify(twice)}; remove one`);
-  const ruleAt = (at: number): MergeRule => (rules[at] === "by" ? { by: fields[at] ?? "" } : (rules[at] as MergeRule));
+  const ruleAt = (at: number): MergeRule => {
+    if (rules[at] === "by") return { by: fields[at] ?? "" };
+    return rules[at] === "whole:newest" ? { whole: "newest" } : (rules[at] as MergeRule);
+  };
   const merge = Object.fromEntries(paths.map((path, at) => [path, ruleAt(at)]));
   refuse(mergeRulesProblem(merge));
   return { merge, changes: typed(form, "changes") as ChangesSetting };
@@ -142,7 +153,7 @@ export function MergeSummary({
       {rules.length > 0 && " Merges "}
       {rules.map(([path, rule], at) => (
         <span key={path}>
-          <code>{path || "the whole value"}</code> by {typeof rule === "string" ? rule : <code>{rule.by}</code>}
+          <code>{path || "the whole value"}</code> by {isByField(rule) ? <code>{rule.by}</code> : mergeRuleText(rule)}
           {at === rules.length - 1 ? "." : ", "}
         </span>
       ))}

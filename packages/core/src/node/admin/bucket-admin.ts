@@ -6,6 +6,7 @@ import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { isWholeRule } from "../../merging/rules.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
@@ -14,6 +15,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { Peers } from "../rpc/peers.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
@@ -24,6 +26,7 @@ export interface BucketAdminOptions {
   readonly facts: FactStore;
   readonly peers: Peers;
   readonly membership: Membership;
+  readonly releases: Releases;
   readonly buckets: Buckets;
   readonly sweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
@@ -72,7 +75,7 @@ export class BucketAdmin {
 
   #set(bucket: string, change: BucketChange, done: Reply<true>): void {
     const { buckets, lister, quorum } = this.#options;
-    const refusal = this.#kindRefusal(bucket, change);
+    const refusal = this.#kindRefusal(bucket, change) ?? this.#ruleRefusal(change);
     if (refusal !== undefined) return done(refusal);
     const gained = (): string => kindGained(buckets.config(bucket), change);
     if (gained() === "") return buckets.set(bucket, change, done);
@@ -83,6 +86,18 @@ export class BucketAdmin {
       // Another member may have been asked for the same meanwhile. Those that know of it list no keys of the old kind any more.
       quorum.reachAll(() => (gained() === "" ? buckets.set(bucket, change, done) : done(refused)));
     });
+  }
+
+  /** A member of 0.2 takes settings with a rule that it does not know for damaged. */
+  #ruleRefusal({ merge }: BucketChange): Outcome<never> | undefined {
+    const { membership, releases } = this.#options;
+    if (!Object.values(merge ?? {}).some(isWholeRule)) return undefined;
+    const earlier = membership.memberTable.members().flatMap(({ name }) => (releases.isCurrent(name) ? [] : [name]));
+    if (earlier.length === 0) return undefined;
+    return fail(
+      "bad-parameter",
+      `the rule "whole" needs release 0.3 or later on every member: upgrade ${earlier.join(", ")}`,
+    );
   }
 
   #kindRefusal(bucket: string, change: BucketChange): Outcome<never> | undefined {

@@ -59,7 +59,17 @@ export function composeAdmin(
   const confirmations = new Confirmations({ self, clock, catchUp: parts.catchUp, membership, quorum });
   intake.confirm = (timeoutMs, reply) => confirmations.confirm(timeoutMs, reply);
   environment.access.seemsCutOff = () => confirmations.seemsCutOff();
-  const bucketAdmin = new BucketAdmin({ environment, facts, peers, membership, buckets, sweeper, quorum, lister });
+  const bucketAdmin = new BucketAdmin({
+    environment,
+    facts,
+    peers,
+    membership,
+    releases: parts.releases,
+    buckets,
+    sweeper,
+    quorum,
+    lister,
+  });
   const tableBuckets = new TableAdmin({
     ...{ facts, membership, buckets, quorum, intake, bucketAdmin },
     afterDeletion,

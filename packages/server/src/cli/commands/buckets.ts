@@ -1,6 +1,6 @@
 /** `buckets` and `bucket`: which buckets there are, and how one is configured. */
 import type { BucketChange, BucketConfig, MergeRule, MergeRules } from "@kvorum/core";
-import { changesSettings, mergeRuleNames } from "@kvorum/core/checks";
+import { changesSettings, mergeRuleNames, mergeRuleText } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
 import { secondsOf } from "../http/request-options.js";
@@ -64,7 +64,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     .option("--w <replies>", "how many disks a write must be on by default")
     .option(
       "--merge <path=rule>",
-      `the merge rule at a path, beside the others: ${mergeRuleNames.join(", ")}, by:FIELD for a list, or none; can be repeated`,
+      `the merge rule at a path, beside the others: ${mergeRuleNames.join(", ")}, whole:newest, by:FIELD for a list, or none; can be repeated`,
       (text, earlier: readonly RuleChange[] | undefined) => [...(earlier ?? []), ruleChangeOf(text)],
     )
     .addOption(
@@ -109,19 +109,18 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
     ...Object.entries(
       consistency === "consistent" ? { ...kind, ttl, n } : { ...kind, conflicts, ttl, r, w, n, changes },
     ),
-    ...Object.entries(merge).map(
-      ([path, rule]) => ["merge", printable(`${path}=${typeof rule === "string" ? rule : `by:${rule.by}`}`)] as const,
-    ),
+    ...Object.entries(merge).map(([path, rule]) => ["merge", printable(`${path}=${mergeRuleText(rule)}`)] as const),
   ];
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
 }
 
 function ruleChangeOf(text: string): RuleChange {
-  const [, path = "", by, name] = /^(.*?)=(?:by[:=](.+)|(\w+))$/s.exec(text) ?? [];
+  const [, path = "", by, whole, name] = /^(.*?)=(?:by[:=](.+)|(whole[:=]newest)|(\w+))$/s.exec(text) ?? [];
+  if (whole !== undefined) return [path, { whole: "newest" }];
   const rule = by === undefined ? mergeRuleNames.find((each) => each === name) : { by };
   if (rule !== undefined || name === "none") return [path, rule];
   throw new InvalidArgumentError(
-    `It is PATH=RULE, such as /stock=sum. The rules are ${mergeRuleNames.join(", ")}, by:FIELD and none.`,
+    `It is PATH=RULE, such as /stock=sum. The rules are ${mergeRuleNames.join(", ")}, whole:newest, by:FIELD and none.`,
   );
 }
 

@@ -20,8 +20,8 @@ const conflicts = z.enum(["siblings", "lww"]).meta({
 const ttl = z.int().min(1).max(limits.ttlSecondsMax);
 
 const mergeRule = z.union(
-  [z.enum(mergeRuleNames), z.strictObject({ by: z.string().min(1) })],
-  `expected one of ${mergeRuleNames.join(", ")}, or {"by":"FIELD"} for a list`,
+  [z.enum(mergeRuleNames), z.strictObject({ by: z.string().min(1) }), z.strictObject({ whole: z.literal("newest") })],
+  `expected one of ${mergeRuleNames.join(", ")}, {"whole":"newest"}, or {"by":"FIELD"} for a list`,
 );
 
 const merge = z.record(z.string(), mergeRule).meta({
