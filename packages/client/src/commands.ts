@@ -60,8 +60,9 @@ export function putCommandOf(
 ): PutCommand {
   const { w, sloppy = true, ifAbsent = false, ifVersion, explain, own, changes, touch, patch, keepsValue } = options;
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
+  const { document } = options;
   const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
-  const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue };
+  const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   return {
     kind: "put",
     id,
@@ -81,6 +82,7 @@ export function putCommandOf(
     changes,
     touch,
     patch,
+    document,
     hops: 0,
     explain,
   };
@@ -104,6 +106,7 @@ export function writeResult(done: PutDone): WriteResult {
     version,
     value: value?.slice(),
     expires: expiresAtMs,
+    after: done.after && new ReadResult(nodeText, done.after),
     quorum: { needed, received, fallbacks },
   };
   return trace === undefined ? result : { ...result, trace };

@@ -15,7 +15,10 @@ import { ConsistentBucket } from "./consistent/consistent-bucket.js";
 import { ConsistentKinds } from "./consistent/kinds.js";
 import type { ConsistentBucketOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
-import { UpdateLines } from "./consistent/update-line.js";
+import { documentCodec } from "./documents/codec.js";
+import { Documents } from "./documents/documents.js";
+import type { DocumentsOptions } from "./documents/options.js";
+import { DocumentSteps } from "./documents/steps.js";
 import { KvorumError, ValidationError } from "./errors.js";
 import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
 import type { Lock } from "./locks/lock.js";
@@ -31,6 +34,7 @@ import { RetryingTransport } from "./transports/retrying.js";
 import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
 import type { Transport } from "./transports/transport.js";
+import { UpdateLines } from "./updating/update-line.js";
 import { keptAlive } from "./waits/keep-alive.js";
 
 export interface ConnectOptions extends ClientDefaults {
@@ -75,6 +79,22 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   /** @internal Adds request tracing and retries to `transport`. */
   static over(transport: Transport, defaults: ClientDefaults): Kvorum {
     return new Kvorum(stackOver(transport, defaults.timeout), defaults, new LwwAdvice(transport));
+  }
+
+  /** Returns the JSON documents of an available bucket, which any number of programs may change at once (docs/guide/documents.md). */
+  documents<T>(name: string, options: DocumentsOptions<T> = {}): Documents<T> {
+    const codec = documentCodec(options);
+    const {
+      r,
+      w,
+      sloppy,
+      ttl,
+      timeout = this.#defaults.timeout,
+      hedge = this.#defaults.hedge,
+    } = taken("documents", options);
+    const complete = { codec, r, w, sloppy, ttl, timeout, hedge };
+    const bucket = new Bucket<T>(name, this.#transport, complete, this.#lwwAdvice);
+    return new Documents(bucket, new DocumentSteps(name, this.#transport, complete), this.#lines);
   }
 
   /**

@@ -270,7 +270,7 @@ export class RawClient implements Transport {
   #send({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
     const message = putCommandOf(this.session.primitives, id, write, options, this.session.writer);
     const isRepeatable = message.operation !== undefined;
-    const isForProposer = options.consistent === true;
+    const isForProposer = options.consistent === true || options.document !== undefined;
     const writtenKey = isForProposer ? undefined : writtenKeyOf(hash);
     const question = { message, partition, writtenKey, isForProposer, isRepeatable, accept: writeResultOf };
     const asked = this.session.ask(question, options);

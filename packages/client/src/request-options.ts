@@ -2,9 +2,9 @@
  * The options of a request in bytes: those of a bucket's calls, but with milliseconds in their names and contexts as bytes. Only types,
  * in a separate file, so that a program that imports them compiles without Node's types.
  */
-import type { GetCommand, Trace, Transact } from "@kvorum/core/client";
+import type { DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "./buckets/options.js";
-import type { QuorumReport } from "./read-result.js";
+import type { QuorumReport, ReadResult } from "./read-result.js";
 import type { DrawnKey } from "./transactions/drawn-key.js";
 
 export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
@@ -46,7 +46,9 @@ export interface TransactOptions extends CallOptions {
 }
 
 export interface GetOptions
-  extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {}
+  extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
+  readonly isOfDocument?: boolean | undefined;
+}
 
 /** Without an idempotency key or an operation id, the client never repeats a write that may have arrived. */
 export interface DeleteOptions
@@ -78,6 +80,7 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
   readonly keepsValue?: true | undefined;
   /** Set if the bytes are a patch of the media type `contentType`, which an owner applies to what `r` replicas have. */
   readonly patch?: { readonly r: buckets.ReadOptions["r"] } | undefined;
+  readonly document?: DocumentWrite | undefined;
   /** The put may share a message with others of this group. */
   readonly group?: PutGroup | undefined;
 }
@@ -99,6 +102,8 @@ export interface WriteResult {
   readonly value?: Uint8Array | undefined;
   /** After a patch, or a write of a register. */
   readonly expires?: number | undefined;
+  /** After a write of a document: the whole key. */
+  readonly after?: ReadResult | undefined;
   readonly quorum: QuorumReport;
   /** Only if the request was to be explained. */
   readonly trace?: Trace | undefined;

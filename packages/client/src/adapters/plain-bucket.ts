@@ -8,7 +8,7 @@ import type { Codec } from "../codecs/codec.js";
 import { DEFAULT_CONTENT_TYPE } from "../commands.js";
 import { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { Registers } from "../consistent/registers.js";
-import { UpdateLines } from "../consistent/update-line.js";
+import { UpdateLines } from "../updating/update-line.js";
 import { ConditionFailedError } from "../errors.js";
 import type { Kvorum } from "../kvorum.js";
 import { lastWriteWins, LwwAdvice } from "../resolvers/lww.js";

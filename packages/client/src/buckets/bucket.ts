@@ -10,13 +10,14 @@ import { PacedTransport } from "../transports/paced.js";
 import type { Transport } from "../transports/transport.js";
 import { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS } from "./asked.js";
+import { putEach, runBatch } from "./bulk-calls.js";
 import { collectionOf, type Collection } from "./collection.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
-import { copyOfOptions, expiresOf, refuseConditionsOfOperation, taken } from "./known-options.js";
+import { copyOfOptions, taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
-import { forEachInOrder, forEachKey, hasForeignSort, keyedByEntry, optionsOfEntry, unknownOperation } from "./many.js";
+import { forEachKey, hasForeignSort } from "./many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
 import { checkOptions } from "./option-check.js";
 import type {
@@ -159,20 +160,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
         all.length >= GROUP_MIN &&
         new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
     });
-    const optionsOf = keyedByEntry(this.name, options ?? NO_OPTIONS);
-    return forEachKey(all, (entry) => {
-      const { key, sort, value, context } = entry;
-      const ttl = entry.ttl ?? undefined;
-      const expires = expiresOf(entry, ttl ?? options?.ttl);
-      return paced.put(sort === undefined ? key : { key, sort }, value, {
-        ...optionsOf(entry),
-        context,
-        ...(entry.ifAbsent === true && { ifAbsent: true }),
-        // So that `put` refuses it.
-        ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),
-        ...((ttl ?? expires) !== undefined && { ttl, expires }),
-      });
-    });
+    return putEach<T>(paced, all, options, false);
   }
 
   /**
@@ -183,16 +171,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     operations: O,
     options: BatchOptions = {},
   ): Promise<BatchOutcomes<O, { get: { readonly found: Found | undefined }; put: Written; delete: Written }>> {
-    checkOptions(taken("batch", options));
-    const { r, w, signal, timeout, sloppy } = options;
-    const paced = this.#paced();
-    return (await forEachInOrder<BatchOperation<T>, object>([...operations], async (each) => {
-      if (!["get", "put", "delete"].includes(each.op)) throw unknownOperation(each);
-      refuseConditionsOfOperation(each);
-      if (each.op === "get") return { found: await paced.get(each, { signal, timeout, sloppy, r }) };
-      const writing = optionsOfEntry({ signal, timeout, sloppy, w }, each);
-      return each.op === "put" ? paced.put(each, each.value, writing) : paced.delete(each, writing);
-    })) as never;
+    return (await runBatch<T>(this.#paced(), operations, options)) as never;
   }
 
   /**

@@ -13,6 +13,7 @@ import { checkLaterOptions } from "./option-check.js";
 const CALL = "signal timeout";
 const READ = `${CALL} explain r sloppy hedge`;
 const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expires expireIn`;
+const PATCH = `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch`;
 const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const LIST = `${CALL} prefix pageSize limit`;
 const DEFAULTS = "timeout hedge resolve";
@@ -24,7 +25,7 @@ const names = {
   delete: WRITE,
   update: `${READ} resolve w ttl expireIn`,
   touch: `${READ} resolve w`,
-  patch: `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch`,
+  patch: PATCH,
   keys: LIST,
   entries: `${LIST} resolve`,
   range: `${LIST} start end reverse r resolve`,
@@ -33,6 +34,17 @@ const names = {
   "consistent watch": "signal key prefix cursor",
   conflicts: `${CALL} limit`,
   bucket: `${DEFAULTS} codec r w sloppy ttl`,
+  documents: "timeout hedge schema bigint migrate r w sloppy ttl",
+  "documents.get": READ,
+  "documents.update": `${CALL} explain r w sloppy ttl expireIn`,
+  "documents.put": WRITE,
+  "documents.patch": PATCH,
+  "documents.decide": `${CALL} explain r w sloppy context idempotencyKey`,
+  "documents.delete": WRITE,
+  "documents.touch": `${CALL} explain r w sloppy`,
+  "documents.entries": LIST,
+  "documents.range": `${LIST} start end reverse r`,
+  "documents.watch": "signal key prefix cursor",
   consistentBucket: "timeout hedge codec ttl ordered",
   "consistent get": `${CALL} explain hedge`,
   "consistent put": `${CONDITIONAL} ifAbsent ttl expires expireIn`,
@@ -89,11 +101,11 @@ function warnOnce(about: string, advice: () => string): void {
 }
 
 /** What reads, writes, lists, batches and watches give beside a context. */
-const RESULT_FIELDS = "value siblings expires guessed trace key sort ok type deleted cursor".split(" ");
+const RESULT_FIELDS = "value questions siblings expires guessed trace key sort ok type deleted cursor".split(" ");
 
 /** Programs pass a result as the options of a write, for its context. */
 function isResult(options: object): boolean {
-  return "context" in options && "siblings" in options;
+  return "context" in options && ("siblings" in options || "questions" in options);
 }
 
 /** The result of a range has its item's sort key. */
@@ -117,12 +129,16 @@ export function warnOfUnknown(
         synonyms.find(([other, ours]) => other.test(name) && list.includes(ours))?.[1] ?? closest(name, list);
       const unit = meant === "ttl" ? ", in seconds" : "";
       const others = [...known].flatMap(([other, its]) =>
-        its.includes(name) && isConsistent(other) === isConsistent(call) ? `${other}()` : [],
+        its.includes(name) && kindOf(other) === kindOf(call) ? `${other}()` : [],
       );
       if (others.length > 0 && meant !== "ttl") return `; did you mean to give it to ${others.join(" or ")}?`;
       return meant === undefined ? `; did you mean one of ${list.join(", ")}?` : `; did you mean ${meant}${unit}?`;
     });
   }
+}
+
+function kindOf(call: string): "consistent" | "documents" | "bucket" {
+  return isConsistent(call) ? "consistent" : call.startsWith("documents") ? "documents" : "bucket";
 }
 
 function isConsistent(call: string): boolean {
@@ -178,7 +194,7 @@ function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: r
  * their `ttl`. The rows of a database have null where there is no expiry.
  */
 export function expiresOf(given: { readonly expires?: number | null | undefined }, ttl: unknown): number | undefined {
-  return ttl !== undefined && "siblings" in given ? undefined : (given.expires ?? undefined);
+  return ttl !== undefined && ("siblings" in given || "questions" in given) ? undefined : (given.expires ?? undefined);
 }
 
 /**
@@ -196,7 +212,7 @@ export function copyOfOptions<T extends object>(call: keyof typeof names, option
 /** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. `key`: that of a write. */
 export function taken<T extends object>(call: keyof typeof names, options: T, key?: Key): T {
   const list = known.get(call) as string[];
-  refuseConditions(call, options, list, isConsistent(call) || LATER_CALLS.includes(call));
+  refuseConditions(call, options, list, kindOf(call) !== "bucket" || LATER_CALLS.includes(call));
   if (!isResultOf(key, options)) refuseSort(call, options, list);
   if (isConsistent(call) || call === "transaction") refuseQuorums(options);
   const { expireIn, ttl, expires: given, explain } = options as Record<string, unknown>;

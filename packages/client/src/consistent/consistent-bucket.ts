@@ -31,8 +31,9 @@ import type {
   VersionWritten,
 } from "./options.js";
 import { Registers, versioned, versionWritten } from "./registers.js";
-import { Update } from "./update.js";
-import type { UpdateLines } from "./update-line.js";
+import { RegisterRequests } from "./update-requests.js";
+import { Update } from "../updating/update.js";
+import type { UpdateLines } from "../updating/update-line.js";
 
 const NO_BYTES = new Uint8Array();
 
@@ -141,7 +142,9 @@ export class ConsistentBucket<T> {
     options: ConsistentUpdateOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
     return this.#call("update", key, copyOfOptions("consistent update", options), (key, each, deadline) =>
-      this.#lines.update(new Update(this.registers, key, change, each, deadline)),
+      this.#lines.update(
+        new Update<T, Versioned<T>>(this.registers, new RegisterRequests(this.registers), key, change, each, deadline),
+      ),
     );
   }
 

@@ -14,6 +14,7 @@ import { hasSort, type ItemKey, type Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
+import type { Expiry, Held } from "../updating/target.js";
 import { after } from "../waits/after.js";
 import { Deadline } from "../waits/deadline.js";
 import type { ConsistentKinds } from "./kinds.js";
@@ -25,16 +26,7 @@ import type {
   VersionWritten,
 } from "./options.js";
 
-/** A value as a register holds it. */
-export interface Held {
-  readonly bytes: Uint8Array;
-  readonly contentType: string;
-  readonly version: string;
-  readonly expires?: number | undefined;
-}
-
-/** The options that give a write its expiry. With none, it gets the bucket's. */
-export type Expiry = Pick<ConsistentPutOptions, "ttl" | "expires">;
+export type { Expiry, Held };
 
 export class Registers<T> {
   readonly codec: Codec<T>;

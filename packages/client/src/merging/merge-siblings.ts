@@ -83,7 +83,7 @@ function isText({ value }: Sibling<unknown>): boolean {
   return typeof value === "string" || value instanceof Uint8Array;
 }
 
-function pathOf({ path, kind, ancestor, candidates }: OpenPath, partOf: (json: Json) => unknown): UnmergedPath {
+export function pathOf({ path, kind, ancestor, candidates }: OpenPath, partOf: (json: Json) => unknown): UnmergedPath {
   const valueOf = ({ value }: Held): unknown => (value === undefined ? undefined : partOf(value));
   return {
     path,

@@ -19,8 +19,7 @@ export interface Basis {
 const ENTRY_BYTES = 512;
 const recent = new Recent<Basis>(sharedLimits.clientRecentReadsBytes);
 
-export function rememberRead({ read, rules }: Basis): void {
-  const context = read.contextText;
+export function rememberRead({ read, rules }: Basis, context = read.contextText): void {
   if (context === "" || read.merging.changes === "off") return;
   const known = recent.getYoung(context);
   if (known !== undefined && known.rules === rules) return;

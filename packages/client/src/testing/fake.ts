@@ -6,6 +6,7 @@ import type { Resolved, Siblings } from "../buckets/found.js";
 import { taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { ClientDefaults } from "../buckets/options.js";
+import { Documents } from "../documents/documents.js";
 import type { Key } from "../key.js";
 import { Kvorum, stackOver } from "../kvorum.js";
 import type { AnyResolver } from "../resolvers/resolver.js";
@@ -27,11 +28,12 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
    * a change of it.
    */
   async injectConflict<T, Found extends Resolved<T> | Siblings<T>>(
-    bucket: Bucket<T, Found>,
+    target: Bucket<T, Found> | Documents<T>,
     key: Key,
     values: readonly T[],
     options?: { readonly ancestor?: T },
   ): Promise<void> {
+    const bucket = target instanceof Documents ? target.bucket : target;
     const ancestor = options?.ancestor;
     const read = async (): Promise<string | null> => (await bucket.getSiblings(key))?.context ?? null;
     if (ancestor !== undefined) await bucket.put(key, ancestor, { context: await read() });

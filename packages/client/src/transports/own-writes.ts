@@ -1,6 +1,6 @@
 /**
  * Remembers the contexts of this client's own writes, so that a put without a context replaces them, and nothing that
- * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers need none of this.
+ * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers and documents need none of this.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { nameOf, shownKey, type Key } from "../key.js";
@@ -41,13 +41,17 @@ export class OwnWritesTransport extends TransportAround {
 
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);
-    return this.#read === undefined || options.consistent === true
+    return this.#read === undefined || options.consistent === true || options.isOfDocument === true
       ? reading
       : reading.then((read) => this.#noteRead(bucket, key, read));
   }
 
   override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     if (options.consistent === true) return this.inner.put(bucket, key, value, options);
+    if (options.document !== undefined) {
+      this.#read?.delete(bucket, key);
+      return this.inner.put(bucket, key, value, options);
+    }
     const name = nameOf(bucket, key);
     if (options.patch !== undefined) return this.#patch(bucket, key, value, options);
     const isAlone = options.context === undefined && options.ifAbsent !== true;

@@ -4,10 +4,11 @@ import { weightOfVersions } from "../base/computation.js";
 import type { DocumentAction } from "../base/document-action.js";
 import { abridged, fail, ok, type Outcome } from "../base/failure.js";
 import type { Computation, Primitives } from "../base/primitives.js";
+import { parseDot } from "../versions/actor.js";
 import type { CausalContext } from "../versions/context.js";
 import { newestStamp } from "../versions/key-state.js";
 import type { Operation } from "../versions/operation.js";
-import type { Sibling } from "../versions/sibling.js";
+import { compareAge, type Sibling } from "../versions/sibling.js";
 import { VersionVector } from "../versions/version-vector.js";
 import { applyAnswers, type Answer } from "./answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
@@ -26,6 +27,8 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly value: Uint8Array;
   readonly contentType: string;
   readonly ifAbsent: boolean;
+  /** See `DocumentWrite.only`. */
+  readonly only?: string | undefined;
   readonly operation: Operation | undefined;
 }
 
@@ -107,18 +110,24 @@ class Editor {
 
   patch(): Versions {
     const { argument, versions, valueBytesMax } = this.input;
-    const old = this.#show(versions);
+    const base = this.#baseOf(versions);
+    const old = this.#show(base.versions);
     if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
     const patch = { type: argument.contentType as PatchType, bytes: argument.value };
     const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
-    return result.ok ? ok(this.#rewrite(this.#baseOf(versions), result.value)) : result;
+    return result.ok ? ok(this.#rewrite(base, result.value)) : result;
   }
 
   touch(): Versions {
-    const { versions } = this.input;
-    const shown = this.#show(versions);
-    if (shown === undefined) return valuesOf(versions).length > 0 ? NO_DOCUMENT : ok([]);
-    return ok(this.#rewrite(this.#baseOf(versions), shown).map((each) => ({ ...each, isTouch: true })));
+    const { versions, argument } = this.input;
+    const values = valuesOf(versions);
+    const bases =
+      argument.only === undefined ? [this.#baseOf(versions)] : values.sort(compareAge).map((each) => exactly([each]));
+    const made = bases.flatMap((base) => {
+      const shown = this.#show(base.versions);
+      return shown === undefined ? [] : this.#rewrite(base, shown);
+    });
+    return made.length === 0 && values.length > 0 ? NO_DOCUMENT : ok(made.map((each) => ({ ...each, isTouch: true })));
   }
 
   /** A decision closes only the candidates that its writer has seen. Beside others, it becomes one more. */
@@ -164,7 +173,8 @@ class Editor {
    * carry the candidates that it replaces, so they move out of its way (I622).
    */
   #mergedBefore(read: Base | undefined): NewVersion[] {
-    const { versions, seen } = this.input;
+    const { versions, seen, argument } = this.input;
+    if (argument.only !== undefined) return [];
     const values = valuesOf(versions);
     const replaced = values.filter(({ dot }) => seen?.context.vector.covers(dot)).length;
     const bytes = values.reduce((sum, { value, changes }) => sum + value.length + (changes?.length ?? 0), 0);
@@ -181,13 +191,13 @@ class Editor {
     return seen?.versions && this.#baseOf(seen.versions, seen.context);
   }
 
-  /** Siblings that are not JSON were not shown, so they are not replaced. */
+  /** Siblings that are not JSON, or do not stem from `only`, were not shown. So they are not replaced. */
   #baseOf(all: readonly Sibling[], replaces?: CausalContext): Base {
     const isJson = (each: Sibling): boolean => each.deleted || contentOf(each, this.#options.text).kind === "json";
-    const versions = all.length === 1 ? all : all.filter(isJson);
+    const only = parseDot(this.input.argument.only ?? "");
+    const versions = all.length === 1 ? all : all.filter((each) => (!only || each.clock.covers(only)) && isJson(each));
     if (versions.length === all.length || valuesOf(versions).length === 0) return { versions: all, replaces };
-    const vector = versions.reduce((sum, { clock }) => sum.union(clock), VersionVector.EMPTY);
-    return { versions, replaces: { vector, stamp: newestStamp({ siblings: versions, vector }) } };
+    return exactly(versions);
   }
 
   #show(versions: readonly Sibling[]): ShownDocument | undefined {
@@ -222,6 +232,11 @@ class Editor {
     const made = besideConflicts(versions, written, rules, how);
     return made.map((each) => ({ writer: argument.writer, ...each, ttlSeconds, expiresAtMs, replaces }));
   }
+}
+
+function exactly(versions: readonly Sibling[]): Base {
+  const vector = versions.reduce((sum, { clock }) => sum.union(clock), VersionVector.EMPTY);
+  return { versions, replaces: { vector, stamp: newestStamp({ siblings: versions, vector }) } };
 }
 
 function valuesOf(versions: readonly Sibling[]): Sibling[] {

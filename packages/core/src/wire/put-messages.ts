@@ -43,6 +43,8 @@ export interface DocumentWrite {
   readonly read?: Uint8Array | undefined;
   /** Whether an update's read had a `lostForMs` above 0. */
   readonly hasLost?: boolean | undefined;
+  /** The dot of the one version to change, from a client whose schema refuses the merge. The others stay beside it. */
+  readonly only?: string | undefined;
 }
 
 /** A client's write. `value: undefined` deletes the key. With an empty context the write replaces no existing version. */
@@ -272,11 +274,12 @@ export const putMessages = {
   }),
 };
 
-function writeDocument(writer: Writer, { action, r, read, hasLost }: DocumentWrite, context: Uint8Array): void {
+function writeDocument(writer: Writer, { action, r, read, hasLost, only }: DocumentWrite, context: Uint8Array): void {
   writer.u8(documentActions.indexOf(action));
-  writeFlags(writer, read !== undefined, hasLost === true);
+  writeFlags(writer, read !== undefined, hasLost === true, only !== undefined);
   writeQuorum(writer, r);
   if (read !== undefined) writer.blob(read);
+  if (only !== undefined) writer.string(only);
   writer.blob(context);
 }
 
@@ -284,9 +287,10 @@ function writeDocument(writer: Writer, { action, r, read, hasLost }: DocumentWri
 function readDocument(reader: Reader): DocumentWrite {
   const action = documentActions[reader.u8()];
   if (action === undefined) throw new MalformedError("an unknown action on a document");
-  const bits = readBits(reader, 2);
+  const bits = readBits(reader, 3);
   const r = readQuorum(reader);
-  return { action, r, read: hasFlag(bits, 0) ? reader.blob() : undefined, hasLost: hasFlag(bits, 1) };
+  const read = hasFlag(bits, 0) ? reader.blob() : undefined;
+  return { action, r, read, hasLost: hasFlag(bits, 1), only: hasFlag(bits, 2) ? reader.string() : undefined };
 }
 
 function writeVersions(writer: Writer, versions: readonly string[]): void {

@@ -24,11 +24,12 @@ export function startDocument(
 ): void {
   const { primitives, buckets } = rounds.node;
   const { id, operation, sloppy, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer } = command;
-  const { action, r, read } = command.document as DocumentWrite;
+  const { action, r, read, only } = command.document as DocumentWrite;
   const bucket = buckets.configOf(id);
   const hasContext = command.context.length > 0 && !isCurrentContext(command.context);
   const argument: DocumentEdit = {
     ...{ action, value: command.value as Uint8Array, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer },
+    only,
     operation: operation && { id: operation.id, check: operation.check },
   };
   const call: Call = {

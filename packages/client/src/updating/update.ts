@@ -1,14 +1,13 @@
-/** One call of `update` in a consistent bucket: its change, how far it has come, and its result. */
-import type { Trace } from "@kvorum/core/client";
+/** One call of `update` on a register or a document: its change, how far it has come, and its result. */
 import { tell } from "../buckets/found.js";
 import { contentTypeOf } from "../buckets/kept.js";
+import type { PutOptions } from "../buckets/options.js";
 import { isThenable } from "../buckets/values.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
 import type { Key } from "../key.js";
 import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
-import type { ConsistentUpdateOptions, Versioned } from "./options.js";
-import { versioned, type Held, type Registers } from "./registers.js";
+import type { Committed, Held, Requests, Target } from "./target.js";
 
 /** What a change wants the key to hold. */
 interface Draft<T> extends Pick<Held, "bytes" | "contentType"> {
@@ -18,26 +17,25 @@ interface Draft<T> extends Pick<Held, "bytes" | "contentType"> {
 /** Even an error counts only when the value that the change has seen is known to have been the key's. */
 export type Tried<T> = Draft<T> | { readonly error: unknown };
 
-export class Update<T> {
+export class Update<T, Result = unknown> {
   readonly begunMs = performance.now();
-  readonly result: Promise<Versioned<T>>;
+  readonly result: Promise<Result>;
   /** With `write`, its change may take effect. */
   waitsFor: Wait = "turn";
   /** How often another client has changed the key first. */
   losses = 0;
-  /** False once a reservation was refused: a node may take larger values than a transaction does. */
-  mayReserve = true;
   #isSettled = false;
-  #settle: (outcome: () => Versioned<T>) => void = () => {};
+  #settle: (outcome: () => Result) => void = () => {};
 
   constructor(
-    readonly registers: Registers<T>,
+    readonly target: Target<T>,
+    readonly requests: Requests,
     readonly key: Key,
     readonly change: (current: T | undefined) => T | Promise<T>,
-    readonly options: ConsistentUpdateOptions,
+    readonly options: Pick<PutOptions, "ttl" | "explain">,
     readonly deadline: Deadline,
   ) {
-    const settled = new Promise<() => Versioned<T>>((settle) => (this.#settle = settle));
+    const settled = new Promise<() => Result>((settle) => (this.#settle = settle));
     this.result = deadline.within("turn", settled).then(
       (outcome) => outcome(),
       (reason: unknown) => this.#giveUp(reason),
@@ -51,19 +49,19 @@ export class Update<T> {
 
   /** Runs the change on a value of its own, so that one which modifies its argument spoils no other. Never throws or rejects. */
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
-    const { registers, change, deadline } = this;
+    const { target, change, deadline } = this;
     const draftOf = (value: T): Draft<T> | Promise<Draft<T>> => {
       if (value === undefined)
         throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
-      const contentType = contentTypeOf(registers.codec, held === undefined ? [] : [held]);
-      return after(registers.encoded(value, held?.version, deadline), (bytes) => {
-        registers.transport.checkSize(bytes);
+      const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
+      return after(target.encoded(value, held?.version, deadline), (bytes) => {
+        target.transport.checkSize(bytes);
         return { value, bytes, contentType };
       });
     };
     this.waitsFor = "change";
     try {
-      const given = after(held && registers.decoded(held, deadline), (current) => {
+      const given = after(held && target.decoded(held, deadline), (current) => {
         const changed = change(current);
         return isThenable(changed) ? deadline.within("change", changed).then(draftOf) : draftOf(changed);
       });
@@ -73,11 +71,11 @@ export class Update<T> {
     }
   }
 
-  succeed(value: T, written: Held, trace: Trace | undefined): void {
+  succeed(value: T, own: Held, done: Committed): void {
     this.#isSettled = true;
     this.#settle(() => {
-      tell(this.options, trace);
-      return versioned(value, written, this.options.explain ? trace : undefined);
+      tell(this.options, done.trace);
+      return done.resultOf(value, own, this.options.explain ? done.trace : undefined) as Result;
     });
   }
 

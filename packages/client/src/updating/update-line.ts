@@ -6,25 +6,19 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ConditionFailedError, ValidationError } from "../errors.js";
 import { hasSort, nameOf } from "../key.js";
-import type { Versioned } from "./options.js";
-import { heldIn } from "./registers.js";
-import { UpdateReservation } from "./reservation.js";
 import { UpdateBatch } from "./update-batch.js";
 import { sharedBy, type Update } from "./update.js";
 
 /** Updates through different bucket objects may have different types. They hand each other bytes. */
 type Line = Update<unknown>[];
 
-/** Other updates can win before an update has its turn, and again when turns are shared. Later losses are to other writes. */
-const LOSSES_TO_RESERVE = 3;
-
 /** The lines of one client. */
 export class UpdateLines {
   /** By the key's name, in the order of the calls. */
   readonly #lines = new Map<string, Line>();
 
-  update<T>(update: Update<T>): Promise<Versioned<T>> {
-    const name = nameOf(update.registers.name, update.key);
+  update<T, Result>(update: Update<T, Result>): Promise<Result> {
+    const name = nameOf(update.target.name, update.key);
     const line = this.#lines.get(name);
     if (line === undefined) void this.#run(name, [update as Update<unknown>]);
     else line.push(update as Update<unknown>);
@@ -35,56 +29,55 @@ export class UpdateLines {
   async #run(name: string, line: Line): Promise<void> {
     /** How many of the next rounds have one update each. */
     let alone = 0;
-    let reservation: UpdateReservation | undefined;
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
       // Updates that come during the round must see what was written before their call, so they wait for the next read.
       const updates = alone-- > 0 ? [first] : sharersOf(first, line);
-      reservation =
-        first.mayReserve && first.losses >= LOSSES_TO_RESERVE
-          ? new UpdateReservation(first.registers, first.key, reservation)
-          : undefined;
       try {
-        await round(first, updates, reservation);
+        await round(first, updates);
       } catch (error) {
-        // A refusal, such as that of a value which is too large, may be the fault of the reservation, or of one of the updates.
-        if (error instanceof ValidationError && error.effect === "none" && (reservation || updates.length > 1)) {
-          if (reservation) first.mayReserve = false;
-          else alone = updates.length;
+        // A refusal, such as that of a value which is too large, may be the fault of a reservation, or of one of the updates.
+        const isRefusal = error instanceof ValidationError && error.effect === "none";
+        const yields = isRefusal && first.requests.yields?.() === true;
+        if (yields || (isRefusal && updates.length > 1)) {
+          if (!yields) alone = updates.length;
           for (const update of updates) update.waitsFor = "turn";
         } else recover(line, error);
       }
-      reservation?.release();
+      first.requests.release?.();
       line = line.filter(({ isOver }) => !isOver);
     }
     this.#lines.delete(name);
   }
 }
 
-/** The updates at the head of the line that name their key as the first does. */
+/** The updates at the head of the line that would send the same requests as the first. */
 function sharersOf(first: Update<unknown>, line: Line): Line {
-  const end = line.findIndex(({ key }) => hasSort(key) !== hasSort(first.key));
+  const end = line.findIndex(
+    ({ key, requests }) =>
+      hasSort(key) !== hasSort(first.key) || requests.sharing.some((each, at) => each !== first.requests.sharing[at]),
+  );
   return line.slice(0, end < 0 ? undefined : end);
 }
 
-async function round(
-  { registers, key, losses, begunMs }: Update<unknown>,
-  updates: Line,
-  reservation: UpdateReservation | undefined,
-): Promise<void> {
+async function round(first: Update<unknown>, updates: Line): Promise<void> {
+  const { requests, losses, begunMs } = first;
   for (const update of updates) update.waitsFor = "read";
   const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
-  const deadline = sharedBy(updates);
-  const base = await (reservation?.read(key, deadline) ??
-    registers.read(key, {}, deadline, lostForMs).then((read) => read && heldIn(read)));
-  let batch = new UpdateBatch(key, base, reservation);
+  let batch = new UpdateBatch(await requests.read(first, lostForMs, sharedBy(updates)));
   for (const update of updates) update.waitsFor = "turn";
   for (const update of updates) {
     if (update.isOver) continue;
+    if ((batch.base.onlyFor ?? update.target.codec) !== update.target.codec) break;
     let tried = update.try(batch.held);
     if (tried instanceof Promise) {
       // A change that waits for something must not hold up the earlier ones: it may be waiting for their result.
-      if (!batch.isEmpty && (await Promise.race([tried, nextTurn()])) === undefined) batch = await batch.write();
+      if (!batch.isEmpty && (await Promise.race([tried, nextTurn()])) === undefined) {
+        const { held } = batch;
+        batch = await batch.write();
+        // In a fault, the write was merged with others, which this change has not seen.
+        if (!held || !batch.held || Buffer.compare(held.bytes, batch.held.bytes) !== 0) return;
+      }
       tried = await tried;
     }
     if (!update.isOver) batch.add(update, tried);

@@ -1,8 +1,6 @@
 /** Updates of one key whose changes are made from each other, so that one conditional write serves them all (SPEC, I384). */
 import { keeping } from "../buckets/kept.js";
-import type { Key } from "../key.js";
-import type { Expiry, Held } from "./registers.js";
-import type { UpdateReservation } from "./reservation.js";
+import type { Base, Expiry, Held } from "./target.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
 
 type Expiring = Held & { readonly expiry: Expiry };
@@ -19,14 +17,8 @@ export class UpdateBatch {
   held: Expiring | undefined;
   readonly #steps: Step[] = [];
 
-  /** `base`: what the key is known to have held after the calls of these updates began. */
-  constructor(
-    readonly key: Key,
-    readonly base: Held | undefined,
-    /** Set if it has read `base`. */
-    readonly reservation?: UpdateReservation,
-  ) {
-    this.held = base && { ...base, expiry: keeping(base.expires) };
+  constructor(readonly base: Base) {
+    this.held = base.held && { ...base.held, expiry: keeping(base.held.expires) };
   }
 
   get isEmpty(): boolean {
@@ -39,9 +31,9 @@ export class UpdateBatch {
       update.waitsFor = "turn";
     } else {
       const { ttl } = update.options;
-      const expiry = ttl === undefined ? (this.held?.expiry ?? {}) : { ttl };
+      const expiry = ttl === undefined ? (this.held?.expiry ?? { ttl: update.target.options.ttl }) : { ttl };
       // The key never has this version, so a condition on it fails: that write would replace later changes, which its caller has not seen.
-      const version = `${this.base?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
+      const version = `${this.base.held?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
       this.held = { bytes: tried.bytes, contentType: tried.contentType, version, expires: expiry.expires, expiry };
       update.waitsFor = "write";
     }
@@ -50,26 +42,18 @@ export class UpdateBatch {
 
   /** Settles its updates, and returns the batch that goes on from their value. @throws ConditionFailedError if the key has changed. */
   async write(): Promise<UpdateBatch> {
-    const { key, base, held } = this;
+    const { base, held } = this;
     const updates = this.#steps.map(({ update }) => update);
-    const [first] = updates;
-    if (first === undefined || held === undefined) return this;
-    const condition = base === undefined ? { ifAbsent: true } : { ifVersion: base.version };
-    const writing = {
-      ...held.expiry,
-      ...condition,
-      isNextStep: true,
-      explain: updates.some(({ options }) => options.explain),
-    };
-    const writer = this.reservation ?? first.registers;
-    const done = await writer.write(key, held.bytes, held.contentType, writing, sharedBy(updates));
-    const written = { ...held, version: done.version ?? "", expires: done.expires };
+    if (this.isEmpty || held === undefined) return this;
+    const explain = updates.some(({ options }) => options.explain);
+    const done = await base.write(held, { ...held.expiry, explain }, sharedBy(updates));
+    const written = { ...done.written, expiry: held.expiry };
     for (const { update, tried, held: own } of this.#steps) {
       if ("error" in tried) update.fail(tried.error);
       else
-        update.succeed(tried.value, own === held ? written : { ...own, expires: expiresOf(own, written) }, done.trace);
+        update.succeed(tried.value, own === held ? done.written : { ...own, expires: expiresOf(own, written) }, done);
     }
-    return new UpdateBatch(key, written);
+    return new UpdateBatch(done.next);
   }
 }
 

@@ -1,0 +1,50 @@
+/** The requests of a register's updates: a read, and a write on the condition of its version. */
+import type { Key } from "../key.js";
+import type { Base, Held, Leader, Requests } from "../updating/target.js";
+import type { Deadline } from "../waits/deadline.js";
+import { heldIn, versioned, type Registers } from "./registers.js";
+import { UpdateReservation } from "./reservation.js";
+
+/** Other updates can win before an update has its turn, and again when turns are shared. Later losses are to other writes. */
+const LOSSES_TO_RESERVE = 3;
+
+export class RegisterRequests implements Requests {
+  readonly sharing = ["register"];
+  #reservation: UpdateReservation | undefined;
+  /** False once a reservation was refused: a node may take larger values than a transaction does. */
+  #mayReserve = true;
+
+  constructor(readonly registers: Registers<unknown>) {}
+
+  async read({ key, losses }: Leader, lostForMs: number, deadline: Deadline): Promise<Base> {
+    const { registers } = this;
+    const reserves = this.#mayReserve && losses >= LOSSES_TO_RESERVE;
+    this.#reservation = reserves ? new UpdateReservation(registers, key, this.#reservation) : undefined;
+    const held = await (this.#reservation?.read(key, deadline) ??
+      registers.read(key, {}, deadline, lostForMs).then((read) => read && heldIn(read)));
+    return this.#baseOf(key, held, this.#reservation);
+  }
+
+  yields(): boolean {
+    if (this.#reservation === undefined) return false;
+    this.#mayReserve = false;
+    return true;
+  }
+
+  release(): void {
+    this.#reservation?.release();
+  }
+
+  #baseOf(key: Key, base: Held | undefined, reservation?: UpdateReservation): Base {
+    const condition = base === undefined ? { ifAbsent: true } : { ifVersion: base.version };
+    return {
+      held: base,
+      write: async (held, options, deadline) => {
+        const writing = { ...options, ...condition, isNextStep: true };
+        const done = await (reservation ?? this.registers).write(key, held.bytes, held.contentType, writing, deadline);
+        const written = { ...held, version: done.version ?? "", expires: done.expires };
+        return { written, trace: done.trace, next: this.#baseOf(key, written), resultOf: versioned };
+      },
+    };
+  }
+}

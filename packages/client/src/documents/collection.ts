@@ -1,0 +1,48 @@
+/** The documents of one key in an ordered bucket. */
+import type { Written } from "../buckets/found.js";
+import type { PatchOptions, PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
+import type { MergePatch, Operations } from "../buckets/patch.js";
+import type { Sorted } from "../buckets/value-lists.js";
+import { itemOf, type ItemKey } from "../key.js";
+import type { Answers } from "../question.js";
+import type { DecideOptions, Document, DocumentUpdateOptions } from "./options.js";
+
+/** The calls on one item, as `Documents` describes them for one key. `Sort` names the item. */
+export interface DocumentCalls<Sort, T> {
+  get(sort: Sort, options?: ReadOptions): Promise<Document<T> | undefined>;
+  update(
+    sort: Sort,
+    change: (current: T | undefined) => T | Promise<T>,
+    options?: DocumentUpdateOptions,
+  ): Promise<Document<T>>;
+  put(sort: Sort, value: T, options?: PutOptions): Promise<Written>;
+  patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Document<T>>;
+  decide(sort: Sort, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
+  delete(sort: Sort, options?: WriteOptions | PutOptions): Promise<Written>;
+  touch(sort: Sort, ttl: number, options?: Omit<DocumentUpdateOptions, "ttl">): Promise<Document<T> | undefined>;
+}
+
+/** `documents.collection(key)` gives it, and sends nothing. */
+export interface DocumentCollection<T> extends DocumentCalls<string, T> {
+  readonly key: string;
+  /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
+  range(options?: Omit<RangeOptions<T>, "resolve">): AsyncGenerator<Sorted<Document<T>>, void>;
+}
+
+export function collectionOf<T>(
+  documents: DocumentCalls<ItemKey, T>,
+  key: string,
+  range: DocumentCollection<T>["range"],
+): DocumentCollection<T> {
+  return {
+    key,
+    range,
+    get: async (sort, options) => await documents.get(itemOf(key, sort), options),
+    update: async (sort, change, options) => await documents.update(itemOf(key, sort), change, options),
+    put: async (sort, value, options) => await documents.put(itemOf(key, sort), value, options),
+    patch: async (sort, patch, options) => await documents.patch(itemOf(key, sort), patch, options),
+    decide: async (sort, answers, options) => await documents.decide(itemOf(key, sort), answers, options),
+    delete: async (sort, options) => await documents.delete(itemOf(key, sort), options),
+    touch: async (sort, ttl, options) => await documents.touch(itemOf(key, sort), ttl, options),
+  };
+}

@@ -1,0 +1,216 @@
+/** The JSON values of an available bucket, read through the merge (decision 84). */
+import { NO_OPTIONS } from "../buckets/asked.js";
+import type { Bucket } from "../buckets/bucket.js";
+import { putEach, runBatch } from "../buckets/bulk-calls.js";
+import { errorAt } from "../buckets/error-at.js";
+import { tell, type Written } from "../buckets/found.js";
+import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
+import { forEachKey } from "../buckets/many.js";
+import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../buckets/many.js";
+import { checkOptions } from "../buckets/option-check.js";
+import type { BatchOptions, CallOptions, KeysOptions, ListOptions, PatchOptions } from "../buckets/options.js";
+import type { PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
+import type { MergePatch, Operations } from "../buckets/patch.js";
+import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "../buckets/value-lists.js";
+import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
+import { ValidationError } from "../errors.js";
+import { copyOfKey, itemKeyOf, shownKey, type ItemKey, type Key } from "../key.js";
+import type { Answers } from "../question.js";
+import { PacedTransport } from "../transports/paced.js";
+import type { UpdateLines } from "../updating/update-line.js";
+import { Update } from "../updating/update.js";
+import { collectionOf, type DocumentCollection } from "./collection.js";
+import { isOfDraft, refuseDraft } from "./drafts.js";
+import { Editing } from "./edits.js";
+import type { DecideOptions, Document, DocumentUpdateOptions } from "./options.js";
+import { DocumentSteps } from "./steps.js";
+import { DocumentRequests } from "./update-requests.js";
+
+/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. */
+export class Documents<T> {
+  readonly name: string;
+  /** @internal The same keys, with their siblings. */
+  readonly bucket: Bucket<T>;
+  readonly #steps: DocumentSteps<T>;
+  readonly #lines: UpdateLines;
+
+  /** @internal */
+  constructor(bucket: Bucket<T>, steps: DocumentSteps<T>, lines: UpdateLines) {
+    this.name = bucket.name;
+    this.bucket = bucket;
+    this.#steps = steps;
+    this.#lines = lines;
+  }
+
+  /**
+   * Returns undefined if the key has no value. It never rejects because of a conflict. If the schema refuses the merged value, it
+   * gives the newest version that the schema accepts, and a question at "".
+   */
+  get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Document<T> | undefined> {
+    return this.#call("get", key, options, async ({ steps, key, deadline }, each) => {
+      const read = await steps.read(key, each, deadline);
+      tell(each, read.trace);
+      return steps.foundOf(read, deadline);
+    });
+  }
+
+  /**
+   * Calls `change` with the value (undefined if there is none), and writes the result. If another write came first, it calls `change` again,
+   * so that should have no other effects. This is no lock: while owners cannot reach each other, each takes writes, which are merged later.
+   * If `change` throws, the call rejects with that error and writes nothing. The value keeps its expiry, unless `ttl` is given.
+   *
+   * Updates of one key that wait in this client share one write. The context of any but the last is valid only in this process, and a write with
+   * it rejects with a ConditionFailedError if it would undo one of the later updates.
+   */
+  update(
+    key: Key,
+    change: (current: T | undefined) => T | Promise<T>,
+    options: DocumentUpdateOptions = NO_OPTIONS,
+  ): Promise<Document<T>> {
+    return this.#call("update", key, options, ({ steps, key, deadline }, each) => {
+      if (typeof change !== "function")
+        throw new ValidationError(
+          "bad-parameter",
+          "update takes a function of the current value; to set fields, use patch",
+        );
+      const requests = new DocumentRequests(steps, each);
+      return this.#lines.update(new Update<T, Document<T>>(steps, requests, key, change, each, deadline));
+    });
+  }
+
+  /**
+   * Replaces the current value. With a `context` it is an edit of what was read: only the differences count, and the changes of others stay.
+   * The result's context is that of `value`, for the next save.
+   */
+  put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
+    return this.#call("put", key, options, (editing, each) => editing.put(value, each));
+  }
+
+  /** Changes the document at its owner, and returns it. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or else the fields to set. */
+  patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
+    return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each));
+  }
+
+  /**
+   * Answers questions by their paths, also with the value that is shown; `undefined` removes what is there. Other questions stay open.
+   * @throws ValidationError if a path has no question.
+   */
+  decide(key: Key, answers: Answers<T>, options: DecideOptions = NO_OPTIONS): Promise<Document<T>> {
+    return this.#call("decide", key, options, (editing, each) => editing.decide(answers, each));
+  }
+
+  /** Deletes what `context` covers; without a context, what a quorum read sees now. A value that is written at the same time remains. */
+  delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
+    return this.#call("delete", key, options, ({ key }, each) =>
+      isOfDraft(each.context) ? refuseDraft() : this.bucket.delete(key, each),
+    );
+  }
+
+  /** Sets how long the document stays from now on, in seconds (0: it never expires), and returns it. A delete at the same time wins. */
+  touch(
+    key: Key,
+    ttl: number,
+    options: Omit<DocumentUpdateOptions, "ttl"> = NO_OPTIONS,
+  ): Promise<Document<T> | undefined> {
+    return this.#call("touch", key, options, (editing, { r, w, sloppy, explain }) => {
+      checkOptions({ ttl: ttl ?? null });
+      return editing.touch({ r, w, sloppy, explain, ttl });
+    });
+  }
+
+  /** Reads many keys. The result has one entry for each, in their order; a key that fails does not reject the whole call. */
+  getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Document<T>>[]> {
+    options = copyOfOptions("documents.get", options);
+    const paced = this.#paced();
+    return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
+  }
+
+  /** Writes many keys as `put` does, with results like those of {@link getMany}. */
+  async putMany(
+    entries: Iterable<Entry<T> & ItemKey>,
+    options: Omit<PutOptions, "context"> = {},
+  ): Promise<PutOutcome[]> {
+    return putEach<T>(this.#paced(), [...entries], copyOfOptions("documents.put", options), true);
+  }
+
+  /** Reads, writes and deletes many keys, each on its own. Operations on one key run in their order, all others at the same time. */
+  async batch<const O extends readonly BatchOperation<T>[]>(
+    operations: O,
+    options: BatchOptions = {},
+  ): Promise<BatchOutcomes<O, { get: { readonly found: Document<T> | undefined }; put: Written; delete: Written }>> {
+    return (await runBatch<T>(this.#paced(), operations, options)) as never;
+  }
+
+  /** Lists all keys, in no particular order. */
+  keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
+    return this.bucket.keys(options);
+  }
+
+  /** Lists all documents, in no particular order. A value that is not JSON, or that the schema refuses, ends the list with an error. */
+  async *entries(options: KeysOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
+    checkOptions(taken("documents.entries", options));
+    yield* entriesOf(this.#sourceFor(options), { timeout: this.#steps.options.timeout, ...options });
+  }
+
+  /** Lists the documents that have questions, in no particular order. It reads each key that has several versions. */
+  async *conflicts(options: ListOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
+    checkOptions(taken("conflicts", options));
+    const each = { signal: options.signal, timeout: options.timeout ?? this.#steps.options.timeout };
+    let left = limitOf(options.limit);
+    if (left === 0) return;
+    for await (const conflict of this.bucket.conflicts(each)) {
+      const found = await this.get(conflict, each);
+      if (found === undefined || found.questions.length === 0) continue;
+      yield { ...itemKeyOf(conflict), ...found };
+      if (--left === 0) return;
+    }
+  }
+
+  /** Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts (docs/guide/watch.md). */
+  async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Document<T>>, void> {
+    checkOptions(taken("documents.watch", options));
+    yield* watchOf(this.#sourceFor(options), options);
+  }
+
+  /** The documents of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
+  collection(key: string): DocumentCollection<T> {
+    return collectionOf<T>(this, key, (options = {}) => this.#range(key, options));
+  }
+
+  async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>>, void> {
+    checkOptions(taken("documents.range", options));
+    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
+    yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });
+  }
+
+  #sourceFor(options: CallOptions): ValueSource<Document<T>> {
+    const steps = this.#steps;
+    const { name: bucket, transport } = steps;
+    return { bucket, transport, consistent: false, foundOf: (_, read) => steps.foundOf(read, steps.deadline(options)) };
+  }
+
+  #paced(): Documents<T> {
+    const { name, transport, options } = this.#steps;
+    return new Documents(this.bucket, new DocumentSteps(name, new PacedTransport(transport), options), this.#lines);
+  }
+
+  /** Copies the key, checks the options, starts the call's time, and names the key in errors. */
+  async #call<O extends CallOptions, R>(
+    call: "get" | "update" | "put" | "patch" | "decide" | "delete" | "touch",
+    key: Key,
+    options: O,
+    work: (editing: Editing<T>, options: O) => Promise<R>,
+  ): Promise<R> {
+    key = copyOfKey(key);
+    const deadline = this.#steps.deadline(options);
+    try {
+      if (options !== NO_OPTIONS) {
+        options = taken(`documents.${call}`, copyOfOptions(`documents.${call}`, options), key);
+        checkOptions(options);
+      }
+      return await work(new Editing(this.#steps, key, deadline), options);
+    } catch (error) {
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * The contexts of values that were never stored, because later updates shared their write (SPEC, I635). The context of that write
+ * would let a put undo the later updates, and that of the read would count the earlier ones twice. So this process remembers such a
+ * draft, and moves an edit of it onto what was written.
+ */
+import { randomUUID } from "node:crypto";
+import { mergeVersions, recordChanges, sharedLimits, stampAt, VersionVector } from "@kvorum/core/client";
+import type { MergeRules, MergeVersion } from "@kvorum/core/client";
+import { JSON_TYPE } from "../codecs/json-codec.js";
+import { ConditionFailedError } from "../errors.js";
+import { listed, MERGING } from "../merging/conflicted.js";
+import { Recent } from "../transports/recent.js";
+
+export interface Draft {
+  /** What the caller has. */
+  readonly seen: Uint8Array;
+  readonly written: Uint8Array;
+  readonly rules: MergeRules;
+}
+
+/** No context of the cluster has this character. */
+const MARK = ".";
+const ENTRY_BYTES = 256;
+const drafts = new Recent<Draft>(sharedLimits.clientRecentReadsBytes);
+
+/** `context`: that of the write. */
+export function draftContext(context: string, draft: Draft): string {
+  const name = context + MARK + randomUUID();
+  drafts.set(name, draft, Math.max(draft.seen.length, draft.written.length) + ENTRY_BYTES);
+  return name;
+}
+
+export function isOfDraft(context: unknown): context is string {
+  return typeof context === "string" && /\.[\da-f-]{36}$/.test(context);
+}
+
+/** The context that the cluster knows. */
+export function writtenContext<C>(context: C): C | string {
+  return isOfDraft(context) ? context.slice(0, context.lastIndexOf(MARK)) : context;
+}
+
+/** Undefined for other contexts. @throws ConditionFailedError if this process does not remember the draft. */
+export function draftOf(context: unknown): Draft | undefined {
+  return isOfDraft(context) ? (drafts.get(context) ?? refuseDraft()) : undefined;
+}
+
+export function refuseDraft(changed = "the document"): never {
+  throw new ConditionFailedError(
+    `this context is of an update whose write also held later changes of ${changed}: get the document again`,
+  );
+}
+
+/** The written value with the changes from the draft to `edited`. @throws ConditionFailedError if they conflict. */
+export function rebased({ seen, written, rules }: Draft, edited: Uint8Array): Uint8Array {
+  const versionOf = (value: Uint8Array, instance: number, ...read: MergeVersion[]): MergeVersion => {
+    const dot = { actor: { instance, boot: 0, birth: 0, chain: 0 }, n: 1 };
+    const clock = VersionVector.of(dot).union(read[0]?.clock ?? VersionVector.EMPTY);
+    const version = { dot, clock, stamp: stampAt(instance), value, contentType: JSON_TYPE };
+    return { ...version, changes: recordChanges(read, version, rules, MERGING) };
+  };
+  const ancestor = versionOf(seen, 1);
+  const merge = mergeVersions([versionOf(written, 2, ancestor), versionOf(edited, 3, ancestor)], rules, MERGING);
+  return merge.bytes ?? refuseDraft(listed(merge.open));
+}

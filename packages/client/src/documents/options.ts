@@ -1,0 +1,34 @@
+/** The options and results of the calls on documents. */
+import type { Trace } from "@kvorum/core/client";
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { BucketDefaults, ReadOptions, UpdateOptions, WriteOptions } from "../buckets/options.js";
+import type { NumberOptions } from "../codecs/codecs.js";
+import type { SchemaOptions } from "../codecs/schema.js";
+import type { Question } from "../question.js";
+
+export interface DocumentsOptions<T> extends BucketDefaults, NumberOptions, SchemaOptions {
+  /** Checks what is read and written, and determines `T`. Without it, `T` is only a claim. */
+  readonly schema?: StandardSchemaV1<unknown, T> | undefined;
+}
+
+/** A JSON value, read through the merge. */
+export interface Document<T> {
+  /** It has the newest candidate at each question. */
+  readonly value: T;
+  /** The paths that the merge could not decide. */
+  readonly questions: readonly Question<T>[];
+  /** A `put` with it is an edit of `value`. */
+  readonly context: string;
+  /** When the value expires, in milliseconds since the epoch; absent if it does not. */
+  readonly expires?: number;
+  /** Only with `explain`. */
+  readonly trace?: Trace;
+}
+
+/** The timeout covers all runs of the change, with their reads and writes. */
+export type DocumentUpdateOptions = Omit<UpdateOptions<never>, "resolve" | "hedge">;
+
+export interface DecideOptions extends WriteOptions, Pick<ReadOptions, "r"> {
+  /** That of the read which showed the questions. A candidate that came later stays open. Without it, all candidates are closed. */
+  readonly context?: string | undefined;
+}

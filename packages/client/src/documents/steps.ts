@@ -1,0 +1,97 @@
+/** The steps of which the calls on documents consist: requests, and values through the codec. */
+import { sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
+import { readingOf, writingOf } from "../buckets/asked.js";
+import type { BucketOptions, CallOptions, PutOptions, ReadOptions } from "../buckets/options.js";
+import { encoded } from "../buckets/values.js";
+import type { Codec } from "../codecs/codec.js";
+import { contextText } from "../context-text.js";
+import type { Key } from "../key.js";
+import { recentRead, rememberRead } from "../merging/recent-reads.js";
+import type { ReadResult } from "../read-result.js";
+import type { WriteResult } from "../request-options.js";
+import type { Transport } from "../transports/transport.js";
+import type { Held, Target } from "../updating/target.js";
+import { after } from "../waits/after.js";
+import { Deadline } from "../waits/deadline.js";
+import type { Document } from "./options.js";
+import { documentOf, valueIn, viewOf, type View } from "./view.js";
+
+/** What a request needs beside its value and the versions that were read. */
+const FRAME_SPARE_BYTES = 256 * 1024;
+
+export type Edit = Pick<Held, "bytes" | "contentType"> & Omit<DocumentWrite, "r">;
+export type Edited = WriteResult & { readonly after: ReadResult };
+
+export class DocumentSteps<T> implements Target<T> {
+  readonly codec: Codec<T>;
+
+  constructor(
+    readonly name: string,
+    readonly transport: Transport,
+    readonly options: Omit<BucketOptions<T>, "resolve">,
+  ) {
+    this.codec = options.codec;
+  }
+
+  deadline({ timeout, signal }: CallOptions): Deadline {
+    const timeoutMs = timeout ?? this.options.timeout ?? sharedLimits.requestTimeoutMs;
+    return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
+  }
+
+  /** `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
+  read(
+    key: Key,
+    { r, sloppy, hedge, explain }: ReadOptions,
+    deadline: Deadline,
+    lostForMs?: number,
+  ): Promise<ReadResult> {
+    const each = { r, sloppy, hedge, explain, signal: deadline.ends.signal, timeout: deadline.left("read") };
+    const inTurn = lostForMs !== undefined && { lostForMs, hedgeMs: undefined, isNextStep: lostForMs > 0 };
+    return this.transport.get(this.name, key, { ...readingOf(each, this.options), isOfDocument: true, ...inTurn });
+  }
+
+  async write(key: Key, edit: Edit, options: PutOptions & Pick<ReadOptions, "r">, deadline: Deadline): Promise<Edited> {
+    const { bytes, contentType, action, hasLost, only, read = recentRead(options.context)?.read.body } = edit;
+    const fits = bytes.length + (read?.length ?? 0) + FRAME_SPARE_BYTES <= sharedLimits.clientFrameBytesMax;
+    const each = { ...options, signal: deadline.ends.signal, timeout: deadline.left("write") };
+    // A decision keeps the expiry.
+    const defaults = action === "decide" ? { ...this.options, ttl: undefined } : this.options;
+    const done = (await this.transport.put(this.name, key, bytes, {
+      ...writingOf(each, defaults, contentType),
+      isNextStep: action === "update",
+      document: { action, hasLost, only, r: options.r ?? this.options.r, read: fits ? read : undefined },
+    })) as Edited;
+    // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
+    rememberRead({ read: done.after, rules: undefined }, contextText(done.context));
+    return done;
+  }
+
+  /** What `get` gives for a read. */
+  foundOf(
+    read: ReadResult,
+    deadline: Deadline,
+    trace: Trace | undefined = read.trace,
+  ): Document<T> | undefined | Promise<Document<T> | undefined> {
+    rememberRead({ read, rules: undefined });
+    return after(
+      this.viewOf(read, deadline),
+      (view) => view && after(this.decoded(view, deadline), (value) => documentOf(value, view, trace)),
+    );
+  }
+
+  viewOf(read: ReadResult, deadline: Deadline): View | undefined | Promise<View | undefined> {
+    return inTime(viewOf(this.codec, read), deadline);
+  }
+
+  decoded(held: Held, deadline: Deadline): T | Promise<T> {
+    return inTime(valueIn(this.codec, held), deadline);
+  }
+
+  encoded(value: T, context: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array> {
+    return inTime(encoded(this.codec, value, context), deadline);
+  }
+}
+
+function inTime<V>(given: V | Promise<V>, deadline: Deadline): V | Promise<V> {
+  return given instanceof Promise ? deadline.within("codec", given) : given;
+}

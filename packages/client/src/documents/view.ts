@@ -1,0 +1,96 @@
+/** Turns a read into a document. No conflict makes that fail (SPEC, I633). */
+import { lastExpiry } from "@kvorum/core/checks";
+import { compareAge, printJson, showDocument, type Json, type Trace } from "@kvorum/core/client";
+import { decoded } from "../buckets/values.js";
+import type { Codec } from "../codecs/codec.js";
+import { aidsOf } from "../codecs/merge-aids.js";
+import { ValidationError } from "../errors.js";
+import { MERGING } from "../merging/conflicted.js";
+import { pathOf } from "../merging/merge-siblings.js";
+import { NO_RULES } from "../merging/rules.js";
+import type { Question, UnmergedPath } from "../question.js";
+import type { ReadResult } from "../read-result.js";
+import type { Held } from "../updating/target.js";
+import type { Document } from "./options.js";
+
+/** A document before its last decoding. */
+export interface View extends Held {
+  readonly questions: readonly UnmergedPath[];
+  /** Set if the schema refuses the merged value: the dot of the version that is shown instead. */
+  readonly only?: string;
+}
+
+/** Undefined if the key has no value. @throws ValidationError if no version is JSON. */
+export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<View> | undefined {
+  const { siblings, contextText: version } = read;
+  const [first] = siblings;
+  if (first === undefined) return undefined;
+  const { received: bytes, contentType, expires } = first;
+  if (siblings.length === 1 && codec.writes?.(contentType) === true)
+    return { bytes, contentType, version, expires, questions: [] };
+  const shown = showDocument(read.versions, read.merging.merge ?? NO_RULES, MERGING);
+  if (shown === undefined)
+    throw new ValidationError(
+      "bad-value",
+      `a document is JSON, and this value is ${contentType}: read it with kv.bucket`,
+    );
+  const questions = shown.questions.map((open) => pathOf(open, (json) => partOf(codec, json)));
+  const view = {
+    bytes: shown.bytes,
+    contentType: shown.contentType,
+    version,
+    expires: lastExpiry(siblings),
+    questions,
+  };
+  return siblings.length > 1 && aidsOf(codec).check !== undefined ? acceptedView(codec, read, view) : view;
+}
+
+/** Changes that are valid each may be invalid together. The newest valid version then stands in for their merge. */
+async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View): Promise<View> {
+  if (await isAccepted(codec, merged)) return merged;
+  const candidates = [];
+  let view = merged;
+  let shownAt = -1;
+  for (const each of read.siblings.toSorted((a, b) => compareAge(a.stored, b.stored))) {
+    const alone = showDocument([each.stored], NO_RULES, MERGING);
+    if (alone === undefined) continue;
+    const own = { ...merged, bytes: alone.bytes, contentType: alone.contentType, only: each.dot };
+    if (await isAccepted(codec, own)) [view, shownAt] = [own, candidates.length];
+    candidates.push({
+      value: partOf(codec, alone.value),
+      siblings: [read.siblings.indexOf(each)],
+      timestamp: each.timestamp,
+    });
+  }
+  // The last candidate of a question is the one that is shown.
+  candidates.push(...candidates.splice(shownAt, 1));
+  return { ...view, questions: [{ path: "", kind: "conflict", ancestor: undefined, candidates }] };
+}
+
+async function isAccepted<T>(codec: Codec<T>, held: Held): Promise<boolean> {
+  try {
+    await valueIn(codec, held);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function partOf<T>(codec: Codec<T>, json: Json): unknown {
+  return aidsOf(codec).parse?.(printJson(json));
+}
+
+export function valueIn<T>(codec: Codec<T>, { bytes, contentType, version }: Held): T | Promise<T> {
+  return decoded(codec, { value: bytes, received: bytes, contentType, dot: "" }, version);
+}
+
+/** Fields that are not set are left out. */
+export function documentOf<T>(value: T, { questions, version, expires }: View, trace: Trace | undefined): Document<T> {
+  return {
+    value,
+    questions: questions as readonly Question<T>[],
+    context: version,
+    ...(expires !== undefined && { expires }),
+    ...(trace !== undefined && { trace }),
+  };
+}

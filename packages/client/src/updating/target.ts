@@ -1,0 +1,64 @@
+/** What the queue of updates needs from registers and from documents. */
+import type { PutOptions } from "../buckets/options.js";
+import type { Codec } from "../codecs/codec.js";
+import type { Key } from "../key.js";
+import type { WriteResult } from "../request-options.js";
+import type { Transport } from "../transports/transport.js";
+import type { Deadline } from "../waits/deadline.js";
+
+/** A value as a key holds it. */
+export interface Held {
+  readonly bytes: Uint8Array;
+  readonly contentType: string;
+  /** For a document, its context. */
+  readonly version: string;
+  readonly expires?: number | undefined;
+}
+
+/** The options that give a write its expiry. With none, it gets the bucket's. */
+export type Expiry = Pick<PutOptions, "ttl" | "expires">;
+
+/** The bucket of an update. */
+export interface Target<T> {
+  readonly name: string;
+  readonly transport: Transport;
+  readonly codec: Codec<T>;
+  readonly options: Pick<Expiry, "ttl">;
+  decoded(held: Held, deadline: Deadline): T | Promise<T>;
+  encoded(value: T, version: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array>;
+}
+
+/** The oldest update of a round. */
+export interface Leader {
+  readonly key: Key;
+  /** How often another client has changed the key first. */
+  readonly losses: number;
+}
+
+/** Sends the requests of the rounds that one update leads. */
+export interface Requests {
+  /** Updates share a round if these lists have the same elements. */
+  readonly sharing: readonly unknown[];
+  read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
+  /** After a refusal: whether the next round will ask in another way. */
+  yields?(): boolean;
+  /** The round has ended. */
+  release?(): void;
+}
+
+/** What the key is known to have held after the calls of a round began. */
+export interface Base {
+  readonly held: Held | undefined;
+  /** Set if an update with another codec might see another value. */
+  readonly onlyFor?: Codec<unknown> | undefined;
+  /** @throws ConditionFailedError if the key has changed; then nothing was written. */
+  write(held: Held, options: Expiry & { readonly explain: boolean }, deadline: Deadline): Promise<Committed>;
+}
+
+export interface Committed extends Pick<WriteResult, "trace"> {
+  readonly written: Held;
+  /** Further updates of the round go on from it. */
+  readonly next: Base;
+  /** What an update returns. `own` is `written` for the last one. */
+  resultOf(value: unknown, own: Held, trace: WriteResult["trace"]): unknown;
+}
