@@ -3,10 +3,12 @@ import type { VersionVector } from "../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
 import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
+import { unseenAssignment } from "./record/assignments.js";
 import { amountIn, isCountable } from "./record/cursor.js";
 import {
   addUnseen,
   aligned,
+  besideAssignment,
   countedOnce,
   fromEqualStarts,
   hasDiscarded,
@@ -72,12 +74,15 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
     const old = ancestors.between(site, a.clock, b.clock);
     // Equal decisions about one conflict are one decision.
     if (old === "open") return fromEqualStarts(a, b);
+    // Both have created the key, and no record tells any more whether they added to 0.
+    if (a.clock.intersection(b.clock).isEmpty) return fromEqualStarts(a, b);
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };
   const sum = folded(counters, (one, other) => {
     const [a, b] = [aligned(one, other), aligned(other, one)];
-    const value = addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b);
+    const assignment = unseenAssignment(a.tally, b.clock) ?? unseenAssignment(b.tally, a.clock);
+    const value = assignment ? besideAssignment(a, b) : (addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b));
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });
   return sum && countedOnce(sum);

@@ -1,6 +1,7 @@
 /** Tells which versions have changed a path. */
 import type { Ancestors } from "./ancestors.js";
 import type { Json } from "./json.js";
+import { unseenAssignment } from "./record/assignments.js";
 import { carriedBy, carriesAny, marksOfChanges } from "./record/carried.js";
 import { coversAll, unionOf } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
@@ -68,6 +69,8 @@ export class Judge {
 
   #verdict(side: Side, other: Side): "changed" | "unchanged" | undefined {
     if (hasUnseenEntry(side, other.version.clock)) return "changed";
+    // A put that sets a counter to its old number is a reset.
+    if (this.site.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
     // Both have seen the same changes and still differ, so they were merged with different rules.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
     const old = this.ancestors.between(this.site, side.version.clock, other.version.clock);

@@ -1,6 +1,7 @@
 /** Compares a value with the one that it replaces, and gives each path that differs an entry. */
 import { addDecimals } from "./decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
+import { assignedTally } from "./record/assignments.js";
 import { carriedEntry } from "./record/carried.js";
 import { checksumOf } from "./record/codec.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
@@ -27,7 +28,7 @@ import type { MergeVersion, RecordOptions } from "./types.js";
 import { linesOf } from "./values.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
-type Counting = Pick<RecordOptions, "receipt" | "isIncremented">;
+type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind">;
 
 /**
  * What a version does at a question: it carries a candidate, has `decided`, or has `left` the decision to another version
@@ -100,7 +101,9 @@ export class Recorder {
     // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
     const isKeptWhole = question?.candidates.every(({ value }) => hasAllPaths(next, value)) === true;
     const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
-    const tally = !isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined;
+    const tally =
+      (isAbsent ? undefined : assignedBy(trail, this.options)) ??
+      (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined);
     const node = leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
     return kept === ABSENT && tally === undefined ? created(trail, node, next, this.options) : node;
   }
@@ -140,6 +143,8 @@ function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefi
 export function created(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
   const { receipt } = counting;
   const entry = node.entry as Entry;
+  const tally = assignedBy(trail, counting);
+  if (tally !== undefined) return leafOf({ ...entry, tally });
   if (receipt === undefined || !trail.rules.maySum) return node;
   const own = isCounted(trail, counting) ? amountIn(value, trail.rules.rule) : undefined;
   if (own !== undefined) {
@@ -155,6 +160,10 @@ export function created(trail: Trail, node: ChangeNode, value: Json | undefined,
   return children.size === 0 ? node : { entry, shape: "{}", children };
 }
 
+function assignedBy({ rules }: Trail, { isBlind }: Counting): Tally | undefined {
+  return isBlind === true && rules.has("sum") ? assignedTally(OWN, OWN_STAMP) : undefined;
+}
+
 function isCounted(trail: Trail, { isIncremented }: Counting): boolean {
   const { rule } = trail.rules;
   return rule === "sum" || (rule === "count" && isIncremented?.(trail.steps) === true);
@@ -164,8 +173,8 @@ function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receip
   const before = old.value === undefined ? 0 : amountIn(old.value, rules.rule);
   const after = amountIn(next, rules.rule);
   if (before === undefined || after === undefined) return undefined;
-  const { base, totals } = bounded(old.tally);
-  return { base, totals, own: addDecimals(after, before, -1), receipt };
+  const { base, totals, assigned } = bounded(old.tally);
+  return { base, totals, assigned, own: addDecimals(after, before, -1), receipt };
 }
 
 /** The old text as runs of lines of the new one, and the lines that only the old one has. */

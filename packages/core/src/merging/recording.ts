@@ -28,7 +28,8 @@ export function recordChanges(
   rules: MergeRules,
   options: RecordOptions,
 ): Uint8Array | undefined {
-  if (options.changes === "off") return undefined;
+  // Without its record, the first update of a counter would pass for a put that sets it.
+  if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
   const versions = read.filter(({ deleted }) => deleted !== true);
   const root = changedRecord(versions, written, rules, options);
   return root && encodedRecord(root, versions, written, rules, options);
@@ -48,6 +49,8 @@ export function encodedRecord(
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
   const rulesAt = RulesAt.root(rules);
+  // Only counters need to know that the value began with a put.
+  if (root.entry?.tally?.totals.length === 0 && !rulesAt.has("sum")) root.entry = { ...root.entry, tally: undefined };
   const keepCounters = (): boolean => {
     const content = contentOf(written, text);
     return content.kind === "json" && addIdleCounters(Trail.root(rulesAt, options), Cursor.root(content.value, root));

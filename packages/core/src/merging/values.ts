@@ -5,8 +5,9 @@ import { kindOfValue } from "../versions/reading/conflict.js";
 import { vectorBytes } from "../versions/vector-codec.js";
 import type { VersionVector } from "../versions/version-vector.js";
 import { parseJson, type Json } from "./json.js";
+import { assignedTally } from "./record/assignments.js";
 import { decodeRecord } from "./record/codec.js";
-import { boundOf, creationOf, leafOf, type ChangeNode } from "./record/record.js";
+import { boundOf, creationOf, leafOf, type ChangeNode, type Entry } from "./record/record.js";
 import type { MergeVersion } from "./types.js";
 
 /** `reason` continues a sentence that begins with the value's name. */
@@ -33,7 +34,10 @@ export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];
-  return isFirst(version) ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
+  const root = isFirst(version) ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
+  // An update or a patch that has found no value has a record, so this is a put.
+  if (version.origin?.context === false) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
+  return root;
 }
 
 export function isFirst({ dot, clock, origin }: MergeVersion): boolean {

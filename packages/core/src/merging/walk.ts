@@ -45,11 +45,14 @@ export class Walk {
   merge(site: Site, taking: readonly Side[]): Outcome {
     const sides = withoutSuperseded(taking);
     const [first] = sides as [Side];
+    const { rules } = site.trail;
     if (sides.length === 1) {
       const others = taking.map(({ at }) => at);
-      return plain(first.at.value, this.options.isRecorded ? takenAmong(first.at, others) : undefined);
+      return plain(
+        first.at.value,
+        this.options.isRecorded ? takenAmong(first.at, others, rules.has("sum")) : undefined,
+      );
     }
-    const { rules } = site.trail;
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value, this.#unequal));
     // Equal numbers may hide changes: 10 became 9 twice.
     if (isEqual && !rules.maySum) return this.#equal(sides);

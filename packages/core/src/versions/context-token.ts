@@ -23,6 +23,14 @@ export function isCurrentContext(token: Uint8Array): boolean {
   return token.length === 1 && token[0] === 0;
 }
 
+/** With `replacesOwn`, the client library has added the context, and the program has read nothing. */
+export function followsRead(write: {
+  readonly context: Uint8Array;
+  readonly replacesOwn?: boolean | undefined;
+}): boolean {
+  return write.context.length > 0 && write.replacesOwn !== true && !isCurrentContext(write.context);
+}
+
 /**
  * Encodes and seals a context: version (1 byte), keyed hash (16), stamp, vector. `secret` is the cluster's, `keyId` is
  * `bucket/key` in UTF-8.

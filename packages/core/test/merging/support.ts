@@ -32,6 +32,8 @@ export const plainText = (source: string): Raw => new Raw(source, "text/plain");
 export interface How {
   /** Whether the write has no record. */
   readonly plain?: boolean;
+  /** If given, even a first write has a record: that of a document's put, or of an update. */
+  readonly isBlind?: boolean;
   /** The coordinator. */
   readonly node?: number;
 }
@@ -59,13 +61,15 @@ export class Key {
   }
 
   /** Undefined deletes. Returns what the writer knows afterwards. */
-  put(value: unknown, read: Read = this.read(), { plain = false, node = 1 }: How = {}): Read {
+  put(value: unknown, read: Read = this.read(), { plain = false, node = 1, isBlind }: How = {}): Read {
     const { source, contentType } = value instanceof Raw ? value : new Raw(JSON.stringify(value) ?? "");
     const written = { value: bytesOf(source), contentType };
     const hasRead = !read.context.vector.isEmpty;
-    const options = { ...hashing, mergeText, changes: this.changes };
+    const options = { ...hashing, mergeText, changes: this.changes, isBlind };
     const changes =
-      plain || !hasRead || value === undefined ? undefined : recordChanges(read.versions, written, this.rules, options);
+      plain || (!hasRead && isBlind === undefined) || value === undefined
+        ? undefined
+        : recordChanges(read.versions, written, this.rules, options);
     const done = write(this.state, {
       ...written,
       ...(changes && { changes }),

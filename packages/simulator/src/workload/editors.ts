@@ -107,7 +107,7 @@ export class Editors {
       value: Uint8Array.from(JSON.stringify(document), (ascii) => ascii.charCodeAt(0)),
       contentType: `${TYPE}${serial}`,
     };
-    const isRecorded = versions.length > 0 && (subject.isTyped || rng.chance(0.5));
+    const isRecorded = versions.length === 0 || subject.isTyped || rng.chance(0.5);
     // Without the rules, the coordinator would record their results as decisions of this writer, and the oracle does not.
     const unrecorded = versions.length > 1 ? NO_CHANGES : undefined;
     const changes = isRecorded ? recordChanges(versions, written, DOCUMENT_RULES, primitives) : unrecorded;

@@ -61,7 +61,9 @@ function play(seed: number, writers: Writers, found: string[]): MergeOracle["cou
     const document = edited(rng, decided, oracle.next);
     for (let left = writers.ballast ?? 0; left > 0; left--) document[`ballast${rng.below(60)}`] = oracle.next;
     const versions = writers.recorded?.(read, held) ?? read.versions;
-    const [written] = key.put(document, { ...read, versions }, { node, plain: rng.chance(writers.plain) }).versions;
+    // Without a record, a first write would be a put, which sets the counter.
+    const plain = rng.chance(writers.plain) && read.versions.length > 0;
+    const [written] = key.put(document, { ...read, versions }, { node, plain, isBlind: false }).versions;
     numbers.set(written?.stamp ?? 0, oracle.next);
     oracle.wrote(writes, result, document);
     states[node] = key.state;

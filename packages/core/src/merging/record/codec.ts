@@ -5,6 +5,7 @@ import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { decimalIn, type Decimal } from "../decimal.js";
 import type { Shape } from "../shapes.js";
 import type { MergeVersion } from "../types.js";
+import { assignedTally, storedTotals, tallyOfStored } from "./assignments.js";
 import { NO_MARKS, OWN, OWN_PAST, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import {
   ABSENT,
@@ -184,9 +185,9 @@ class Encoder {
   }
 
   #tally(tally: Tally): void {
-    const { base, totals, own } = tally;
+    const { base, own } = tally;
     this.#marks(base);
-    this.#list(totals, ({ dot, from, sum, stamp, receipts }) => {
+    this.#list(storedTotals(tally), ({ dot, from, sum, stamp, receipts }) => {
       this.#dot(dot);
       this.writer.uvarint(from);
       this.writer.string(String(sum));
@@ -349,6 +350,7 @@ class Decoder {
 
   #tally(): Tally {
     const { reader } = this;
+    const forgotten = this.#forgotten;
     const base = this.#marks();
     let last: Dot | undefined;
     const totals = this.#list((): Total => {
@@ -363,7 +365,10 @@ class Decoder {
     });
     const own = reader.string();
     const receipt = nameIn(this.#receipts());
-    return own === "" ? { base, totals } : withOwnCounted({ base, totals, receipt }, decimalOf(own), this.version);
+    const tally = tallyOfStored(base, totals, this.version.clock);
+    if (own !== "") return withOwnCounted(tally, decimalOf(own), receipt, this.version);
+    const isAssigned = base === this.#own && forgotten === this.#forgotten && totals.length === 0;
+    return isAssigned ? assignedTally(base, this.version.stamp) : tally;
   }
 
   #receipts(): Uint8Array {

@@ -15,10 +15,15 @@ interface Joined {
  * The record of a value that is taken from one side. The entries above it will be joined with those of the others. So
  * where these differ, it gets an entry of its own for what they said.
  */
-export function takenAmong({ value, node, above }: Cursor, others: readonly Cursor[]): ChangeNode | undefined {
+export function takenAmong(
+  { value, node, above }: Cursor,
+  others: readonly Cursor[],
+  hasSums: boolean,
+): ChangeNode | undefined {
   if (value === undefined || node?.entry !== undefined) return node;
   if (others.every((other) => sameMarks(other.above.entry.marks, above.entry.marks))) return node;
-  return { entry: entryFrom(above), shape: node?.shape, children: node?.children };
+  const entry = { ...entryFrom(above), tally: hasSums ? above.entry.tally : undefined };
+  return { entry, shape: node?.shape, children: node?.children };
 }
 
 /** What the entries above say about a path that has a value, as an entry of its own. */

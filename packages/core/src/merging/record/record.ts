@@ -79,10 +79,17 @@ export interface Tally {
   readonly base: Marks;
   /** Sorted by actor. */
   readonly totals: readonly Total[];
+  readonly assigned?: Assignment | undefined;
   /** What the write that is being recorded adds. */
   readonly own?: Decimal;
   /** The name in its receipt, if it gets one. */
   readonly receipt?: Uint8Array | undefined;
+}
+
+/** The puts that have set a counter without reading it, and the newest of their stamps. */
+export interface Assignment {
+  readonly marks: Marks;
+  readonly stamp: number;
 }
 
 /** The sum of a chain's changes from its event `from` up to `dot`. */

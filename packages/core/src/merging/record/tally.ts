@@ -2,6 +2,7 @@
 import { compareActors, compareDots, formatActor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { addDecimals, compareDecimals, type Decimal } from "../decimal.js";
+import { joinAssignments, unseenAssignment } from "./assignments.js";
 import { coversAll, unionOf } from "./marks.js";
 import { NO_RECEIPTS, withReceipt, withoutRepeats } from "./receipts.js";
 import type { Tally, Total } from "./record.js";
@@ -18,15 +19,16 @@ export interface Counter {
 
 /** Adds the change of a write, now that its dot is known, to the total of its chain. */
 export function withOwnCounted(
-  { base, totals, receipt }: Tally,
+  { base, totals, assigned }: Tally,
   own: Decimal,
+  receipt: Uint8Array | undefined,
   { dot, stamp }: { dot: Dot; stamp: number },
 ): Tally {
   const old = totals.find((total) => compareActors(total.dot.actor, dot.actor) === 0);
   const earlier = old?.receipts ?? NO_RECEIPTS;
   const receipts = receipt === undefined ? earlier : withReceipt(earlier, receipt, dot.n, own);
   const total = { dot, from: old?.from ?? dot.n, sum: addDecimals(old?.sum ?? 0, own), stamp, receipts };
-  return { base, totals: sorted([...totals.filter((other) => other !== old), total]) };
+  return { base, totals: sorted([...totals.filter((other) => other !== old), total]), assigned };
 }
 
 /** Without the totals of the chains that have been idle longest. */
@@ -34,7 +36,7 @@ export function bounded(tally: Tally): Tally {
   if (tally.totals.length <= TOTALS_MAX) return tally;
   const byAge = tally.totals.toSorted((a, b) => b.stamp - a.stamp);
   const base = unionOf([tally.base, ...byAge.slice(TOTALS_MAX).map(({ dot }) => [dot])]);
-  return { base, totals: sorted(byAge.slice(0, TOTALS_MAX)) };
+  return { base, totals: sorted(byAge.slice(0, TOTALS_MAX)), assigned: tally.assigned };
 }
 
 /**
@@ -51,13 +53,13 @@ export function aligned(counter: Counter, other: Counter): Counter {
     value = addDecimals(value, addDecimals(total.sum, mine.sum, -1));
     return total;
   });
-  return { value, tally: { base: counter.tally.base, totals }, clock: counter.clock };
+  return { value, tally: { ...counter.tally, totals }, clock: counter.clock };
 }
 
 /** The result of a merge with every increment once, also if it has receipts in several chains. */
 export function countedOnce({ value, tally, clock }: Counter): Counter {
   const { totals, excess } = withoutRepeats(tally.totals);
-  return { value: excess === 0 ? value : addDecimals(value, excess, -1), tally: { base: tally.base, totals }, clock };
+  return { value: excess === 0 ? value : addDecimals(value, excess, -1), tally: { ...tally, totals }, clock };
 }
 
 /** The value of `to` with the changes that only `from` has seen. Undefined if `from` has not counted all of these. */
@@ -87,6 +89,23 @@ export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
   return addDecimals(startOf(a), sumOf(joined));
 }
 
+/**
+ * Merges counters of which one was set by a put that the other has not seen. Puts of one number count as one, unless
+ * a put came after the other side's changes, and so was meant to undo them. Undefined if a person must choose.
+ */
+export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
+  for (const [{ tally, value }, other] of [
+    [a, b],
+    [b, a],
+  ] as const) {
+    const put = tally.totals.length === 0 ? unseenAssignment(tally, other.clock) : undefined;
+    if (put === undefined) continue;
+    if (compareDecimals(value, other.value) === 0) return value;
+    if (other.tally.totals.some(({ stamp }) => stamp <= put.stamp)) return undefined;
+  }
+  return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
+}
+
 /** Whether `counter` has seen changes in a total of `other`, and has started again without them. */
 export function hasDiscarded(counter: Counter, other: Counter): boolean {
   const known = byActor(counter.tally);
@@ -104,7 +123,8 @@ export function joinTallies(a: Counter, b: Counter): Tally {
     const lead = seenOf(a, dot, x) - seenOf(b, dot, y);
     return (lead > 0 ? x : lead < 0 ? y : (x ?? y)) ?? [];
   });
-  return { base: unionOf([a.tally.base, b.tally.base]), totals: sorted(totals) };
+  const assigned = joinAssignments(a.tally.assigned, b.tally.assigned);
+  return { base: unionOf([a.tally.base, b.tally.base]), totals: sorted(totals), assigned };
 }
 
 /** How many events of the dot's chain a counter has seen. Its total still knows that when its clock was shortened. */

@@ -7,6 +7,7 @@ import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
 import { bodyIn, lifetimeIn, type LifetimeMark } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
+import { followsRead } from "../../versions/context-token.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Extension } from "../../versions/sibling.js";
@@ -81,7 +82,7 @@ export class FastWrites {
       stamp,
       node: self,
       writer: command.writer,
-      withContext: command.context.length > 0,
+      withContext: followsRead(command),
       contentType: command.contentType,
       value: command.value,
       expiresAtMs,

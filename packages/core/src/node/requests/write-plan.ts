@@ -6,7 +6,7 @@ import { isRegister, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import { quorumProblem, type QuorumArg } from "../../base/quorum-arg.js";
-import { isCurrentContext } from "../../versions/context-token.js";
+import { followsRead, isCurrentContext } from "../../versions/context-token.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import { isJsonOrText } from "../../versions/reading/conflict.js";
 import type { PutCommand } from "../../wire/messages.js";
@@ -30,6 +30,8 @@ export interface WritePlan {
   readonly path: "fast" | "quorum";
   /** Whether the write replaces all that its read finds. */
   readonly replacesFound: boolean;
+  /** Whether its context is from a read or an answer that the writer has got. Otherwise it sets its counters (I628). */
+  readonly followsRead: boolean;
   readonly w: QuorumArg;
   readonly mode: ConflictMode;
   /** The TTL from which the value's expiry follows, the bucket's if the write has none; undefined if it has no use for one. */
@@ -73,18 +75,23 @@ export function planWrite(
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
   if (isOfRegister) return { path: "register", ttlSeconds };
   const mode = bucket.conflicts;
-  const changes = mode === "lww" || bucket.changes === "off" ? undefined : changesOf(command);
+  const changes = keepsRecord(bucket, command) ? changesOf(command) : undefined;
   switch (mode) {
     case "siblings":
     case "lww": {
       const replacesFound = ifAbsent || isBlindDelete(command) || isCurrentContext(context);
       // A retry looks for its first attempt.
       const path = replacesFound || operation?.maybeRetry === true ? "quorum" : "fast";
-      return { path, replacesFound, w, mode, ttlSeconds, changes };
+      return { path, replacesFound, followsRead: followsRead(command), w, mode, ttlSeconds, changes };
     }
     default:
       return unreachable(mode);
   }
+}
+
+/** With `changes: "off"`, only a key's first update may have a record, which tells its counters from those of a put. */
+export function keepsRecord({ conflicts, changes }: BucketConfig, { context }: PutCommand): boolean {
+  return conflicts !== "lww" && (changes !== "off" || context.length === 0);
 }
 
 export const NO_VERSIONS =

@@ -308,7 +308,7 @@ export class Writes {
       expiresAtMs,
       changes: extension?.changes,
       touch: extension?.touch,
-      origin: originOf(self, command, !this.node.placements.isOwner(order.request.key.partition)),
+      origin: originOf(self, order, !this.node.placements.isOwner(order.request.key.partition)),
       operation: command.operation && { id: command.operation.id, check: command.operation.check },
       missing: operationsMissing(order.found ?? [], context.vector, state.vector),
       isCurrentInstance: (instance) =>
@@ -388,8 +388,8 @@ function doneOf(
   return { kind: "put-done", context, siblings, needed, received, fallbacks };
 }
 
-function originOf(node: string, { context, writer }: PutCommand, fallback: boolean): Origin {
-  const hasContext = context.length > 0;
+function originOf(node: string, { command: { writer }, plan }: WriteOrder, fallback: boolean): Origin {
+  const hasContext = plan.followsRead;
   return writer === undefined
     ? { node, fallback, context: hasContext }
     : { node, fallback, context: hasContext, writer };

@@ -13,7 +13,7 @@ import type { VersionVector } from "../../../versions/version-vector.js";
 import { isKnown } from "../../../versions/write.js";
 import type { PutCommand } from "../../../wire/messages.js";
 import type { FunctionParts } from "../collaborators.js";
-import { planWrite } from "../write-plan.js";
+import { keepsRecord, planWrite } from "../write-plan.js";
 import type { WriteOrder } from "../writes.js";
 import type { Call } from "./call.js";
 
@@ -52,9 +52,9 @@ export function orderOf(
   const plan = planWrite(command, bucket, settings.valueBytesMax);
   if (plan.path === "refuse") return { ok: false, failure: plan.failure };
   assert(plan.path !== "register", "a register has no siblings");
-  const isRecorded = value !== undefined && plan.mode !== "lww" && bucket.changes !== "off";
+  const isRecorded = value !== undefined && keepsRecord(bucket, command);
   const changes = isRecorded && version.changes?.length !== 0 ? version.changes : undefined;
-  return ok({ request, command, context, plan: { ...plan, changes }, copies });
+  return ok({ request, command, context, plan: { ...plan, changes, followsRead: !context.vector.isEmpty }, copies });
 }
 
 /** Attempts that have replaced different versions are different writes: removing one of them would lose what it has replaced. */
