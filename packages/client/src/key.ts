@@ -34,6 +34,14 @@ export function nameOf(bucket: string, named: Key): string {
   return sort === "" ? `${bucket}/${key}` : `${bucket} ${JSON.stringify(String(key))}${sort}`;
 }
 
+/** The same for maps that all clients of a process share. */
+export function clusterKeyOf(
+  bucket: { readonly name: string; readonly transport: { readonly cluster: string } },
+  named: Key,
+): string {
+  return `${bucket.transport.cluster}/${nameOf(bucket.name, named)}`;
+}
+
 /** A key alone and its empty sort key have one name, but a bucket that is not ordered refuses the second. So they share no request. */
 export function hasSort(key: Key): boolean {
   return typeof key !== "string" && itemKeyOf(key).sort !== undefined;

@@ -19,10 +19,12 @@ export * from "./base/rng.js";
 export * from "./base/trace.js";
 export * from "./base/transaction.js";
 export * from "./base/ttl.js";
+export { applyAnswers, valueAt } from "./merging/answers.js";
 export * from "./merging/document.js";
 export * from "./merging/json.js";
 export { mergeVersions } from "./merging/merge.js";
 export * from "./merging/patch.js";
+export { PATCH_VALUE } from "./merging/patching.js";
 export { recordChanges } from "./merging/recording.js";
 export {
   RulesAt,

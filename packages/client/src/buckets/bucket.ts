@@ -213,7 +213,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   /**
    * Changes a JSON value in one request, and returns the new one. An owner of the key merges its siblings by the bucket's rules, and applies the patch once,
    * also if it is sent again. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or else the fields to set.
-   * A schema checks the new value only when it has been written.
+   * With a schema, the client first reads the value and checks what the patch would make of it.
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
    */
   async patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Resolved<T>> {

@@ -1,5 +1,5 @@
 /** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
-import { MERGE_PATCH_TYPE, patchTypeFor } from "@kvorum/core/client";
+import { MERGE_PATCH_TYPE, mergeVersions, patchTypeFor } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
 import { withOwnBytes } from "../codecs/own-bytes.js";
@@ -7,12 +7,16 @@ import { strictText } from "../codecs/utf8.js";
 import { contextText } from "../context-text.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import type { Key } from "../key.js";
+import { MERGING } from "../merging/conflicted.js";
+import { NO_RULES } from "../merging/rules.js";
 import { threeWayResolver } from "../resolvers/three-way.js";
 import type { Deadline } from "../waits/deadline.js";
 import { readingOf, writingOf } from "./asked.js";
+import { checkPatch, type PatchBody } from "./checked-patch.js";
 import { foundValue, tell, type Resolved } from "./found.js";
 import { ownTypeOf } from "./kept.js";
 import type { PatchOptions } from "./options.js";
+import { rememberSource } from "./sources.js";
 import { decoded, encoded } from "./values.js";
 import type { Versions } from "./versions.js";
 
@@ -44,6 +48,16 @@ export async function patched<T>(
   const { bytes, type } = patchBody(codec, patch, options.mergePatch);
   const { r = versions.options.r, w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires } = options;
   const each = { w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires };
+  if (versions.hasSchema) {
+    const read = await versions.read(key, { r, sloppy, signal, timeout: deadline.left("read") });
+    const merge =
+      read.versions.length === 0 ? undefined : mergeVersions(read.versions, read.merging.merge ?? NO_RULES, MERGING);
+    const old = merge?.bytes && { bytes: merge.bytes, contentType: merge.contentType };
+    // The owner refuses siblings that do not merge.
+    if (merge === undefined || old !== undefined)
+      await checkPatch(versions, key, { patch: { bytes, type }, old, idempotencyKey }, deadline);
+    each.timeout = deadline.left("codec");
+  }
   const writing = { ...writingOf(each, versions.options, type), patch: { r } };
   const written = await transport.put(name, key, bytes, writing).catch(async (error: unknown) => {
     // The node only names the open paths. A read finds the same ones, and throws a ConflictError with all that a program needs to decide.
@@ -63,15 +77,12 @@ export async function patched<T>(
     const given = decoded(codec, version, context);
     return given instanceof Promise ? deadline.within("codec", given) : given;
   });
+  rememberSource(codec, context, stored, value);
   return foundValue({ value, context, siblings: written.siblings }, written.expires, written.trace);
 }
 
 /** The patch as it is sent, with its media type. @throws ValidationError if the bucket's codec does not write JSON. */
-export function patchBody<T>(
-  codec: Codec<T>,
-  patch: unknown,
-  isMergePatch = false,
-): { bytes: Uint8Array; type: string } {
+export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = false): PatchBody {
   const codecOfPatch = withOwnBytes(jsonCodec(true, true));
   if (codecOfPatch.writes?.(ownTypeOf(codec)) !== true && codec.writes?.(JSON_TYPE) !== true) {
     throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${ownTypeOf(codec)}`);

@@ -1,7 +1,8 @@
 /** The calls that read a key and write it again. Those of one key take turns (turns.ts). */
+import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
-import { hasSort, nameOf, type Key } from "../key.js";
+import { clusterKeyOf, hasSort, type Key } from "../key.js";
 import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
 import type { Deadline } from "../waits/deadline.js";
@@ -18,6 +19,7 @@ import type { Current, Versions } from "./versions.js";
 /** What an update goes on from: a read, or the value of the update before it. */
 interface Base<T> extends Omit<Draft, "bytes"> {
   readonly value: T | undefined;
+  readonly source: Source | undefined;
   readonly siblings: number;
   readonly guessed?: readonly string[] | undefined;
 }
@@ -42,15 +44,13 @@ export class Updates<T> {
     deadline: Deadline,
   ): Promise<Resolved<T>> {
     const update = (turn: Turn): Promise<Resolved<T>> => this.#updateNow(key, change, options, deadline, turn);
-    return turns.take(this.#lineOf(key), deadline, this.#sharing(key, options), update);
+    return turns.take(clusterKeyOf(this.#versions, key), deadline, this.#sharing(key, options), update);
   }
 
   touch(key: Key, ttl: number, options: UpdateOptions<T>, deadline: Deadline): Promise<Written | undefined> {
-    return turns.take(this.#lineOf(key), deadline, undefined, () => this.#touchNow(key, ttl, options, deadline));
-  }
-
-  #lineOf(key: Key): string {
-    return `${this.#versions.transport.cluster}/${nameOf(this.#versions.name, key)}`;
+    return turns.take(clusterKeyOf(this.#versions, key), deadline, undefined, () =>
+      this.#touchNow(key, ttl, options, deadline),
+    );
   }
 
   async #updateNow(
@@ -70,7 +70,7 @@ export class Updates<T> {
     deadline.left("change");
     const { w, sloppy, ttl, explain } = options;
     const { basis, context, contentType, guessed } = base;
-    const given = encoded(this.#versions.codec, value, context);
+    const given = encoded(this.#versions.codec, value, context, base.source);
     const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
     this.#versions.transport.checkSize(bytes);
     const expiry = ttl === undefined ? base.expiry : { ttl };
@@ -105,6 +105,7 @@ export class Updates<T> {
     const { read } = basis;
     return {
       value: current?.found.value,
+      source: current && this.#versions.sourceOf(read, current),
       siblings: Math.max(1, read.siblings.length),
       contentType: contentTypeOf(this.#versions.codec, current?.sources ?? []),
       guessed: current?.found.guessed,
@@ -120,7 +121,15 @@ export class Updates<T> {
     const version = { value: copy, received: copy, contentType, dot: "of the update before" };
     const given = decoded(this.#versions.codec, version, context ?? "");
     const value = given instanceof Promise ? await deadline.within("codec", given) : given;
-    return { value, siblings: 1, contentType: contentTypeOf(this.#versions.codec, [version]), basis, context, expiry };
+    return {
+      value,
+      source: { bytes, value },
+      siblings: 1,
+      contentType: contentTypeOf(this.#versions.codec, [version]),
+      basis,
+      context,
+      expiry,
+    };
   }
 
   /** A traced update shows its own requests, so it shares none. */

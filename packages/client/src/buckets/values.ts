@@ -3,6 +3,8 @@
  * them.
  */
 import type { Codec } from "../codecs/codec.js";
+import type { Source } from "../codecs/edits/source.js";
+import { schemaOf } from "../codecs/merge-aids.js";
 import { givesOwnBytes } from "../codecs/own-bytes.js";
 import { encodeWith, readWith } from "../codecs/rounded.js";
 import { copyOf } from "../codecs/utf8.js";
@@ -12,22 +14,28 @@ import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import type { RawSibling, Sibling } from "../read-result.js";
 import { after } from "../waits/after.js";
 
-/** @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written. */
+/**
+ * `source`: what the program has made the value from. With a schema, all that it left alone stays as it is stored there.
+ * @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written.
+ */
 export function encoded<T>(
   codec: Codec<T>,
   value: T,
   context: string | null | undefined,
+  source?: Source,
 ): Uint8Array | Promise<Uint8Array> {
-  const refuse = (cause: unknown): never => {
-    throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}`, { cause });
-  };
   try {
-    const given = encodeWith(codec, value, readWith(context));
-    if (givesOwnBytes(codec)) return given instanceof Promise ? given.catch(refuse) : given;
-    return isThenable(given) ? Promise.resolve(given).then(copiedBytes).catch(refuse) : copiedBytes(given);
+    const read = readWith(context);
+    const given = (source && schemaOf(codec)?.edit(value, source, read)) ?? encodeWith(codec, value, read);
+    if (givesOwnBytes(codec)) return given instanceof Promise ? given.catch(refuseValue) : given;
+    return isThenable(given) ? Promise.resolve(given).then(copiedBytes).catch(refuseValue) : copiedBytes(given);
   } catch (error) {
-    return refuse(error);
+    return refuseValue(error);
   }
+}
+
+export function refuseValue(cause: unknown): never {
+  throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}`, { cause });
 }
 
 /** A codec in plain JavaScript may give anything. Unchecked, a string is stored as zeros, undefined deletes the key, and an ArrayBuffer ends an embedded node. */

@@ -2,7 +2,10 @@
 import { isJsonOrText, touchOf, valueStamp } from "@kvorum/core/client";
 import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
-import { itemKeyOf, type Key } from "../key.js";
+import type { Source } from "../codecs/edits/source.js";
+import { schemaOf } from "../codecs/merge-aids.js";
+import { contextText } from "../context-text.js";
+import { clusterKeyOf, itemKeyOf, type Key } from "../key.js";
 import { Conflicted } from "../merging/conflicted.js";
 import { recentRead, recordOf, rememberRead, type Basis } from "../merging/recent-reads.js";
 import { NO_RULES, resolverRules } from "../merging/rules.js";
@@ -17,6 +20,7 @@ import { NO_OPTIONS, readingOf, writingOf } from "./asked.js";
 import { foundSiblings, foundValue, withGuesses, type Resolved, type Siblings } from "./found.js";
 import { contentTypeOf, isStoredForm, ownTypeOf, sourcesOf, type Stored } from "./kept.js";
 import type { BucketOptions, PutOptions, ReadOptions } from "./options.js";
+import { encodedAfter, rememberSiblings, rememberSource, sourceOf } from "./sources.js";
 import { decoded, decodedSiblings, encoded, resolved } from "./values.js";
 
 /** A read after its resolver. */
@@ -34,6 +38,7 @@ export class Versions<T> {
   readonly #readingDefault: RawGetOptions;
   /** Only JSON and text have change records. Other values must not pay for them. */
   readonly #isRecorded: boolean;
+  readonly hasSchema: boolean;
 
   constructor(
     readonly name: string,
@@ -42,6 +47,7 @@ export class Versions<T> {
     readonly lwwAdvice: LwwAdvice,
   ) {
     this.codec = options.codec;
+    this.hasSchema = schemaOf(this.codec) !== undefined;
     this.#readingDefault = readingOf(NO_OPTIONS, options);
     this.#isRecorded = isJsonOrText(ownTypeOf(this.codec));
   }
@@ -100,11 +106,11 @@ export class Versions<T> {
 
   /** Not `async`, because that would create one more promise for each write. */
   write(key: Key, value: T, options: PutOptions, deadline: Deadline): Promise<WriteResult> {
-    const given = encoded(this.codec, value, options.context);
     const basis = this.#isRecorded ? recentRead(options.context) : undefined;
     const writing = this.writing(options);
+    const given = this.#encoded(key, value, options, deadline);
     if (!(given instanceof Promise)) return this.send(key, given, writing, basis);
-    return deadline.within("codec", given).then((bytes) => {
+    return given.then((bytes) => {
       return this.send(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, basis);
     });
   }
@@ -127,7 +133,10 @@ export class Versions<T> {
       (found.siblings === 1 || (await deadline.within("codec", isStoredForm(this.codec, found, stored))));
     const bytes = isKept
       ? stored.value
-      : await deadline.within("codec", Promise.resolve(encoded(this.codec, found.value, context)));
+      : await deadline.within(
+          "codec",
+          Promise.resolve(encoded(this.codec, found.value, context, this.sourceOf(basis.read, current))),
+        );
     const contentType = isKept ? stored.contentType : contentTypeOf(this.codec, sources);
     const writing = writingOf({ ...options, context, timeout: deadline.left("codec") }, this.options, contentType);
     return this.send(key, bytes, { ...writing, isNextStep: true, touch: touchOf(basis.read.versions) }, basis);
@@ -138,20 +147,42 @@ export class Versions<T> {
     const { contentType = "" } = writing;
     const changes =
       basis !== undefined && isJsonOrText(contentType) ? recordOf(basis, { value, contentType }) : undefined;
-    return this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
+    const sent = this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
+    return this.hasSchema
+      ? sent.then((done) => (rememberSource(this.codec, contextText(done.context), value), done))
+      : sent;
   }
 
   writing(each: PutOptions): RawPutOptions {
     return writingOf(each, this.options, ownTypeOf(this.codec));
   }
 
+  sourceOf(read: ReadResult, { stored, found }: Current<T>): Source | undefined {
+    return this.hasSchema ? sourceOf(read, stored?.value, found.value) : undefined;
+  }
+
+  #encoded(
+    key: Key,
+    value: T,
+    { context, signal, sloppy }: PutOptions,
+    deadline: Deadline,
+  ): Uint8Array | Promise<Uint8Array> {
+    if (!this.hasSchema || !context) {
+      const given = encoded(this.codec, value, context);
+      return given instanceof Promise ? deadline.within("codec", given) : given;
+    }
+    const read = (r?: number): Promise<ReadResult> =>
+      this.read(key, { r, signal, sloppy, timeout: deadline.left("read") });
+    return encodedAfter(this.codec, value, { context, key: clusterKeyOf(this, key), read }, deadline);
+  }
+
   #chosen(read: ReadResult, chosen: RawSibling): Current<T> | Promise<Current<T>> {
     const context = read.contextText;
-    return after(decoded(this.codec, chosen, context), (value) => ({
-      found: foundValue({ value, context, siblings: read.siblings.length }, chosen.expires, read.trace),
-      sources: [chosen],
-      stored: chosen.stored,
-    }));
+    return after(decoded(this.codec, chosen, context), (value) => {
+      if (this.hasSchema) rememberSource(this.codec, context, chosen.received, value);
+      const found = foundValue({ value, context, siblings: read.siblings.length }, chosen.expires, read.trace);
+      return { found, sources: [chosen], stored: chosen.stored };
+    });
   }
 
   #merged(key: Key, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> {
@@ -163,6 +194,7 @@ export class Versions<T> {
           const sources = sourcesOf(value, siblings).map((place) => read.siblings[place] as RawSibling);
           const found = foundValue({ value, context, siblings: siblings.length }, lastExpiry(sources), read.trace);
           const stored = sources.length === 1 ? sources[0]?.stored : conflicted.merged;
+          rememberSiblings(this.codec, read, stored?.value, value);
           return { found: withGuesses(found, conflicted), sources, stored };
         },
       ),
@@ -174,6 +206,7 @@ export class Versions<T> {
     const given = decodedSiblings(this.codec, read.siblings, context);
     const { merge = NO_RULES } = read.merging;
     return after(given, (siblings) => {
+      rememberSiblings(this.codec, read, undefined, siblings[0]?.value);
       return new Conflicted(
         { bucket: this.name, ...itemKeyOf(key), siblings, context },
         read.versions,

@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
 import type { Codec } from "./codec.js";
-import { withAids } from "./merge-aids.js";
+import { Digits, withoutDigits } from "./edits/trees.js";
+import { withAids, type ExactFormat } from "./merge-aids.js";
 import { digitsFor, remember, type ReadNumbers } from "./rounded.js";
 import { strictText, utf8 } from "./utf8.js";
 import { jsonFormat, refuseChange } from "./value-check.js";
@@ -11,6 +12,7 @@ export const JSON_TYPE = "application/json";
 
 /** `JSON` knows no bigints, so they pass through it as strings that begin with this mark. No stored text can guess it. */
 const MARK = randomUUID();
+const MARKED = new RegExp(`"${MARK}([^"]+)"`, "g");
 
 /** `takesToJson`: whether a schema can read what `toJSON` has written, such as a date as text. */
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
@@ -23,28 +25,48 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
     const numbers = tokens.filter((token) => !isBig(token));
     if (!numbers.every(isExact)) remember(numbers, context);
     if (numbers.length === tokens.length) return value;
-    const marked = text.replace(STRING_OR_NUMBER, (token) =>
-      !token.startsWith('"') && isBig(token) ? `"${MARK}${token}"` : token,
-    );
-    return JSON.parse(marked, (_name, part: unknown) =>
-      typeof part === "string" && part.startsWith(MARK) ? BigInt(part.slice(MARK.length)) : part,
-    ) as unknown;
+    return parseMarked(text, isBig, BigInt);
+  };
+  const encode = (value: unknown, read: ReadNumbers | undefined, isMarked: boolean): Uint8Array => {
+    let text = JSON.stringify(value, bigint ? markBigint : undefined) as string | undefined;
+    if (text === undefined) throw new TypeError(`${typeof value} has no JSON`);
+    refuseChange(format, value, read);
+    if (read instanceof Map) text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
+    return utf8(isMarked ? text.replace(MARKED, "$1") : text);
+  };
+  const exact: ExactFormat = {
+    decode: (bytes) =>
+      parseMarked(
+        strictText.decode(bytes),
+        (token) => isBig(token) || String(Number(token)) !== token,
+        (token) => (isBig(token) ? BigInt(token) : new Digits(token)),
+      ),
+    encode: (value, read) =>
+      encode(
+        withoutDigits(value, (text) => MARK + text),
+        read,
+        true,
+      ),
   };
   const codec: Codec<unknown> = {
     contentType: JSON_TYPE,
     readsInPlace: true,
     writes: (contentType) => /^[^;]*[/+]json\b/i.test(contentType),
-    encode(value, read?: ReadNumbers) {
-      let text = JSON.stringify(value, bigint ? markBigint : undefined) as string | undefined;
-      if (text === undefined) throw new TypeError(`${typeof value} has no JSON`);
-      refuseChange(format, value, read);
-      if (read instanceof Map)
-        text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
-      return utf8(bigint ? text.replace(new RegExp(`"${MARK}(-?\\d+)"`, "g"), "$1") : text);
-    },
+    encode: (value, read?: ReadNumbers) => encode(value, read, bigint),
     decode: (bytes, form) => parse(strictText.decode(bytes), form?.context),
   };
-  return withAids({ parse }, codec);
+  return withAids({ parse, exact }, codec);
+}
+
+/** Parses JSON, and makes the numbers that `isSpecial` picks from their text. */
+function parseMarked(text: string, isSpecial: (token: string) => boolean, make: (token: string) => unknown): unknown {
+  const marked = text.replace(STRING_OR_NUMBER, (token) =>
+    !token.startsWith('"') && isSpecial(token) ? `"${MARK}${token}"` : token,
+  );
+  if (marked.length === text.length) return JSON.parse(text);
+  return JSON.parse(marked, (_name, part: unknown) =>
+    typeof part === "string" && part.startsWith(MARK) ? make(part.slice(MARK.length)) : part,
+  );
 }
 
 /** Looks at the field itself, because `part` is already a string in a program that gave `BigInt` a `toJSON`. */

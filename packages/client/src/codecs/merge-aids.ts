@@ -1,23 +1,44 @@
-/** What a merge needs from the codecs of this client. It is no part of {@link Codec}, where a program's own methods may have the same names. */
+/** What merges and edits need from the codecs of this client. It is no part of {@link Codec}, where a program's own methods may have the same names. */
 import type { Codec } from "./codec.js";
+import type { Part } from "./edits/rebuild.js";
+import type { Source } from "./edits/source.js";
+import { givesOwnBytes } from "./own-bytes.js";
+import type { ReadNumbers } from "./rounded.js";
 
-interface MergeAids<T> {
+/** A format whose numbers keep their digits: those that JavaScript would change are `Digits`. */
+export interface ExactFormat {
+  decode(bytes: Uint8Array): unknown;
+  encode(value: unknown, read: ReadNumbers | undefined): Uint8Array;
+}
+
+interface SchemaAids {
+  /** Encodes a value that the program has made from `source`. */
+  edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
+  partOf(bytes: Uint8Array): Part | Promise<Part>;
+}
+
+interface MergeAids {
   /** Reads a part of a JSON value, which no schema checks. */
   readonly parse?: ((json: string) => unknown) | undefined;
-  /** Applies the schema to a value that was put together from decoded ones. */
-  readonly check?: ((value: unknown) => T | Promise<T>) | undefined;
+  readonly exact?: ExactFormat;
+  readonly schema?: SchemaAids;
 }
 
 type Decoding = { readonly decode: object };
 
 /** By `decode`, so that a copy of a codec has them as long as it gives the same values. */
-const aids = new WeakMap<object, MergeAids<unknown>>();
+const aids = new WeakMap<object, MergeAids>();
 
-export function withAids<T>(own: MergeAids<T>, codec: Codec<T>): Codec<T> {
+export function withAids<T>(own: MergeAids, codec: Codec<T>): Codec<T> {
   aids.set((codec as Decoding).decode, own);
   return codec;
 }
 
-export function aidsOf<T>(codec: Codec<T>): MergeAids<T> {
-  return (aids.get((codec as Decoding).decode) ?? {}) as MergeAids<T>;
+export function aidsOf<T>(codec: Codec<T>): MergeAids {
+  return aids.get((codec as Decoding).decode) ?? {};
+}
+
+/** Undefined without a schema, and for a copy of a codec with an `encode` of the program's own, which must not be passed by. */
+export function schemaOf<T>(codec: Codec<T>): SchemaAids | undefined {
+  return givesOwnBytes(codec) ? aids.get((codec as Decoding).decode)?.schema : undefined;
 }

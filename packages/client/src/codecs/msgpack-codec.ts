@@ -1,7 +1,9 @@
 /** Values as MessagePack, whose integers of 64 bits do not all fit a JavaScript number. */
 import { decode, encode, ExtData } from "@msgpack/msgpack";
 import type { Codec } from "./codec.js";
-import { remember, type ReadNumbers } from "./rounded.js";
+import { Digits, withoutDigits } from "./edits/trees.js";
+import { withAids, type ExactFormat } from "./merge-aids.js";
+import { encodeWith, remember, type ReadNumbers } from "./rounded.js";
 import { msgpackFormat, refuseChange } from "./value-check.js";
 
 /** The first bytes of uint 64 and int 64. */
@@ -9,7 +11,7 @@ const [UINT64, INT64] = [0xcf, 0xd3];
 
 export function msgpackCodec(bigint: boolean): Codec<unknown> {
   const format = { ...msgpackFormat, keepsBigint: bigint };
-  return {
+  const codec: Codec<unknown> = {
     contentType: "application/msgpack",
     writes: (contentType) => /^[^;]*[/+](x-|vnd\.)?msgpack\b/i.test(contentType),
     encode(value, read?: ReadNumbers) {
@@ -31,6 +33,18 @@ export function msgpackCodec(bigint: boolean): Codec<unknown> {
       return value;
     },
   };
+  const wide = bigint ? codec : msgpackCodec(true);
+  const exact: ExactFormat = {
+    decode: (bytes) =>
+      mapNumbers(wide.decode(bytes, codec), (each) =>
+        bigint || typeof each === "number" ? each : new Digits(String(each)),
+      ),
+    encode(value, read) {
+      const plain = withoutDigits(value, BigInt);
+      return encodeWith(plain === value ? codec : wide, plain, read) as Uint8Array;
+    },
+  };
+  return withAids({ exact }, codec);
 }
 
 function keyOf(key: unknown): string {

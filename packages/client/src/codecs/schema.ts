@@ -4,9 +4,18 @@
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { after } from "../waits/after.js";
+import { warn } from "../warnings.js";
 import type { Codec, StoredForm } from "./codec.js";
-import { aidsOf, withAids } from "./merge-aids.js";
+import { edited } from "./edits/edit.js";
+import { normalForm, type Form } from "./edits/normal-form.js";
+import { noteOrigins } from "./edits/origins.js";
+import { Part } from "./edits/rebuild.js";
+import { basisOf, type Source } from "./edits/source.js";
+import { run, tried, waited, type Steps } from "./edits/steps.js";
+import { isObject, same, valueAt, withoutDigits, type Path } from "./edits/trees.js";
+import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
 import { encodeWith, type ReadNumbers } from "./rounded.js";
+import { copyOf } from "./utf8.js";
 
 export interface SchemaOptions {
   /**
@@ -25,39 +34,135 @@ export class SchemaIssues extends Error {
   }
 }
 
-/** The codec `inner` with validation in both directions. The stored value is the schema's output. */
-export function withSchema<T>(
-  inner: Codec<unknown>,
-  schema: StandardSchemaV1<unknown, T>,
-  { migrate, bigint }: SchemaOptions & { readonly bigint?: boolean | undefined },
-): Codec<T> {
-  const check = (value: unknown): StandardSchemaV1.Result<T> | Promise<StandardSchemaV1.Result<T>> =>
-    schema["~standard"].validate(value);
-  const checkAgain = (old: unknown, result: StandardSchemaV1.Result<T>): T | Promise<T> => {
-    if (result.issues === undefined) return result.value;
-    if (migrate === undefined) throw new SchemaIssues(result.issues);
-    return after(migrate(old, result.issues), (migrated) => after(check(migrated), valueOf));
-  };
-  // The bytes do not say whether 5 was a bigint. The schema does, by refusing the number.
-  const checkStored = (stored: unknown): T | Promise<T> =>
-    after(check(stored), (result) => {
-      const widened =
-        bigint === true
-          ? (result.issues ?? []).reduce((value, { path = [] }) => withBigint(value, path), stored)
-          : stored;
-      if (widened === stored) return checkAgain(stored, result);
-      return after(check(widened), (second) =>
-        second.issues === undefined ? second.value : checkAgain(stored, result),
-      );
-    });
+type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
+type Result<T> = StandardSchemaV1.Result<T>;
+
+/** The codec `inner` with validation in both directions. `edits/` decides what is stored. */
+export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<unknown, T>, options: Options): Codec<T> {
+  const checked = new CheckedFormat(inner, schema, options);
   const codec: Codec<T> = {
     contentType: inner.contentType,
     readsInPlace: inner.readsInPlace,
     writes: inner.writes,
-    encode: (value, read?: ReadNumbers) => after(check(value), (result) => encodeWith(inner, valueOf(result), read)),
-    decode: (bytes: Uint8Array, form: StoredForm) => after(inner.decode(bytes, form), checkStored),
+    encode: (value, read?: ReadNumbers) => run(checked.encode(value, read)),
+    decode: (bytes, form) => checked.decode(bytes, form),
   };
-  return withAids({ parse: aidsOf(inner).parse, check: (value) => after(check(value), valueOf) }, codec);
+  return withAids({ parse: aidsOf(inner).parse, schema: checked }, codec);
+}
+
+/** The schemas about whose transforms the program has been warned. */
+const warned = new WeakSet<object>();
+
+class CheckedFormat<T> {
+  readonly #exact: ExactFormat;
+
+  constructor(
+    private readonly inner: Codec<unknown>,
+    private readonly schema: StandardSchemaV1<unknown, T>,
+    private readonly options: Options,
+  ) {
+    this.#exact = aidsOf(inner).exact as ExactFormat;
+  }
+
+  decode(bytes: Uint8Array, form: StoredForm): T | Promise<T> {
+    const copy = copyOf(bytes);
+    return after(this.#read(bytes, form), ({ value }) => (noteOrigins(value, this.schema, copy), value));
+  }
+
+  *encode(next: unknown, read: ReadNumbers | undefined): Steps<Uint8Array> {
+    const form = this.#formFor(next, read);
+    const output = yield* waited(form.check(next));
+    return form.encode(yield* normalForm(form, { next, input: next, output }));
+  }
+
+  edit(next: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array> {
+    return run(this.#edit(next, source, read));
+  }
+
+  /** What `migrate` returns counts as stored, so that the next write stores the new shape. */
+  partOf(bytes: Uint8Array): Part | Promise<Part> {
+    const stored = this.#exact.decode(bytes);
+    return after(this.#read(bytes), ({ value, migrated = stored }) => new Part(migrated, value));
+  }
+
+  *#edit(next: unknown, source: Source, read: ReadNumbers | undefined): Steps<Uint8Array> {
+    const basis = yield* basisOf(source, this.schema, (bytes) => this.partOf(bytes));
+    if (basis === undefined) return yield* this.encode(next, read);
+    // Refuses a rounded number that the program has seen: `n + 1` would look as if it were left alone.
+    if (read !== undefined) void encodeWith(this.inner, next, read);
+    const form = this.#formFor(next, read, true);
+    const edit = yield* edited(form, basis, next);
+    const stored = yield* normalForm(form, edit);
+    for (const { path, old } of warned.has(this.schema) && source.isLater !== true ? [] : edit.changes) {
+      const [set, shown] = [valueAt(next, path), valueAt(edit.output, path)];
+      const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
+      if (!isConverted || !same(set, valueAt(stored, path))) continue;
+      // The program may have left it alone, while another writer has changed it.
+      if (source.isLater === true)
+        throw new TypeError(
+          `the key was written after that read, and the schema converts ${path.join(".")}: read it again`,
+        );
+      warned.add(this.schema);
+      const advice =
+        "a value that a program sets is the schema's input, so do not compute it from the one that was read";
+      warn("KVORUM_TRANSFORM", `the schema converts ${path.join(".") || "the value"} at each read: ${advice}`);
+      break;
+    }
+    return form.encode(stored);
+  }
+
+  #formFor(next: unknown, read: ReadNumbers | undefined, isExact = false): Form {
+    const encode = (value: unknown): Uint8Array =>
+      isExact ? this.#exact.encode(value, read) : (encodeWith(this.inner, value, read) as Uint8Array);
+    return {
+      encode,
+      reread: (stored) => after(this.#read(encode(stored)), ({ value }) => value),
+      check: (input) =>
+        after(this.#check(isExact ? withoutDigits(input, Number) : input), (result) =>
+          result.issues === undefined
+            ? result.value
+            : run(this.#checkEncoded(() => encode(input), next, result.issues)),
+        ),
+    };
+  }
+
+  /** A schema that makes dates of texts refuses a date, but takes its JSON. That counts if it gives the program's values back. */
+  *#checkEncoded(encode: () => Uint8Array, next: unknown, issues: readonly StandardSchemaV1.Issue[]): Steps<T> {
+    const result = yield* tried(() => this.#checkStored(this.inner.decode(encode(), this.inner)));
+    if (result === undefined) throw new SchemaIssues(issues);
+    const value = valueOf(result);
+    if (issues.map(pathOf).every((path) => same(valueAt(value, path), valueAt(next, path)))) return value;
+    throw new SchemaIssues(issues);
+  }
+
+  #check(value: unknown): Result<T> | Promise<Result<T>> {
+    return this.schema["~standard"].validate(value);
+  }
+
+  /** The bytes do not say whether 5 was a bigint. The schema does, by refusing the number. */
+  #checkStored(stored: unknown): Result<T> | Promise<Result<T>> {
+    return after(this.#check(stored), (result) => {
+      if (this.options.bigint !== true || result.issues === undefined) return result;
+      const widened = result.issues.reduce((value, { path = [] }) => withBigint(value, path), stored);
+      return widened === stored ? result : after(this.#check(widened), (second) => (second.issues ? result : second));
+    });
+  }
+
+  #read(bytes: Uint8Array, form: StoredForm = this.inner): Read<T> | Promise<Read<T>> {
+    const { migrate } = this.options;
+    const stored = this.inner.decode(bytes, form);
+    return after(this.#checkStored(stored), (result): Read<T> | Promise<Read<T>> => {
+      if (result.issues === undefined || migrate === undefined) return { value: valueOf(result) };
+      return after(migrate(stored, result.issues), (migrated) =>
+        after(this.#check(migrated), (second) => ({ value: valueOf(second), migrated })),
+      );
+    });
+  }
+}
+
+interface Read<T> {
+  readonly value: T;
+  readonly migrated?: unknown;
 }
 
 /** A copy in which the integer at `path` is a bigint; the value itself if there is no integer. */
@@ -81,7 +186,11 @@ function valueOf<T>(result: StandardSchemaV1.Result<T>): T {
   throw new SchemaIssues(result.issues);
 }
 
-function issueText({ message, path = [] }: StandardSchemaV1.Issue): string {
-  const place = path.map((step) => String(typeof step === "object" ? step.key : step)).join(".");
+function pathOf({ path = [] }: StandardSchemaV1.Issue): Path {
+  return Array.from(path, (step) => String(typeof step === "object" ? step.key : step));
+}
+
+function issueText(issue: StandardSchemaV1.Issue): string {
+  const [{ message }, place] = [issue, pathOf(issue).join(".")];
   return place === "" ? message : `${place}: ${message}`;
 }

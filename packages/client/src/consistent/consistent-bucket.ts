@@ -1,5 +1,7 @@
 /** A typed bucket whose keys are registers: reads and writes are linearizable, and a write can have a condition. */
+import { versionOfTag } from "@kvorum/core/client";
 import { NO_OPTIONS } from "../buckets/asked.js";
+import { checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { ownTypeOf } from "../buckets/kept.js";
@@ -30,7 +32,7 @@ import type {
   Versioned,
   VersionWritten,
 } from "./options.js";
-import { Registers, versioned, versionWritten } from "./registers.js";
+import { heldIn, Registers, versioned, versionWritten } from "./registers.js";
 import { RegisterRequests } from "./update-requests.js";
 import { Update } from "../updating/update.js";
 import type { UpdateLines } from "../updating/update-line.js";
@@ -59,7 +61,7 @@ export class ConsistentBucket<T> {
     return this.#call("get", key, options, async (key, each, deadline) => {
       const read = await this.registers.read(key, each, deadline);
       tell(each, read?.trace);
-      return read && this.registers.foundOf(read, deadline);
+      return read && this.registers.foundOf(read, deadline, key);
     });
   }
 
@@ -80,7 +82,7 @@ export class ConsistentBucket<T> {
   put(key: Key, value: T, options: ConsistentPutOptions = NO_OPTIONS): Promise<VersionWritten> {
     const { registers } = this;
     return this.#call("put", key, options, async (key, each, deadline) => {
-      const given = registers.encoded(value, each.ifVersion, deadline);
+      const given = registers.encodedForPut(key, value, each, deadline);
       if (given instanceof Promise) each = copyOfOptions("consistent put", each);
       const bytes = given instanceof Promise ? await given : given;
       return versionWritten(each, await registers.write(key, bytes, ownTypeOf(registers.codec), each, deadline));
@@ -150,7 +152,7 @@ export class ConsistentBucket<T> {
 
   /**
    * Changes a JSON value in one request, atomically, and returns the new one. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or
-   * else the fields to set. Patches never lose against each other, so this is the fastest way to count. A schema checks the new value only when it has been written.
+   * else the fields to set. Patches never lose against each other, so this is the fastest way to count. With a schema it runs like `update`, so that the new value is checked first.
    * @throws ConditionFailedError if `ifVersion` does not hold, ValidationError if the patch does not fit the value.
    */
   patch(
@@ -161,6 +163,20 @@ export class ConsistentBucket<T> {
     const { registers } = this;
     return this.#call("patch", key, options, async (key, each, deadline) => {
       const { bytes, type } = patchBody(registers.codec, patch, each.mergePatch);
+      if (registers.hasSchema) {
+        each = copyOfOptions("consistent patch", each);
+        const { ifVersion, idempotencyKey, signal } = each;
+        const call = { key, patch: { bytes, type }, options: each };
+        if (ifVersion === undefined && fitsUpdate(each))
+          return this.#lines.update(
+            patchAsUpdate<T, Versioned<T>>(registers, new RegisterRequests(registers), call, deadline),
+          );
+        const read = await registers.read(key, { signal }, deadline);
+        const old = read && heldIn(read);
+        const mayApply =
+          ifVersion === undefined || (old !== undefined && ["*", old.version].includes(versionOfTag(ifVersion)));
+        if (mayApply) await checkPatch(registers, key, { patch: call.patch, old, idempotencyKey }, deadline);
+      }
       const written = await registers.write(key, bytes, type, { ...each, patch: { r: undefined } }, deadline);
       const { version, trace } = versionWritten(each, written);
       const held = { bytes: written.value as Uint8Array, contentType: JSON_TYPE, version, expires: written.expires };

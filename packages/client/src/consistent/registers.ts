@@ -1,16 +1,19 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
-import { sharedLimits, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
+import { sharedLimits, versionOfTag, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf, type Urgency } from "../buckets/asked.js";
 import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { copyOfOptions, taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions } from "../buckets/options.js";
+import { encodedAfter, rememberSource } from "../buckets/sources.js";
 import type { ValueSource } from "../buckets/value-lists.js";
 import { decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
+import type { Source } from "../codecs/edits/source.js";
+import { schemaOf } from "../codecs/merge-aids.js";
 import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
-import { hasSort, type ItemKey, type Key } from "../key.js";
+import { clusterKeyOf, hasSort, type ItemKey, type Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -30,6 +33,7 @@ export type { Expiry, Held };
 
 export class Registers<T> {
   readonly codec: Codec<T>;
+  readonly hasSchema: boolean;
 
   constructor(
     readonly name: string,
@@ -38,6 +42,7 @@ export class Registers<T> {
     readonly kinds: ConsistentKinds,
   ) {
     this.codec = options.codec;
+    this.hasSchema = schemaOf(this.codec) !== undefined;
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
@@ -71,14 +76,21 @@ export class Registers<T> {
       transport,
       consistent: true,
       reading: (key, send) => this.kinds.reading(bucket, key, true, this.deadline(options), send),
-      foundOf: (_, read) => this.foundOf(read, this.deadline(options)),
+      foundOf: (key, read) => this.foundOf(read, this.deadline(options), key),
     };
   }
 
   /** What `get` gives for a read. */
-  foundOf(read: ReadResult, deadline: Deadline): Versioned<T> | Promise<Versioned<T>> | undefined {
+  foundOf(read: ReadResult, deadline: Deadline, key?: Key): Versioned<T> | Promise<Versioned<T>> | undefined {
     const held = heldIn(read);
-    return held && after(this.decoded(held, deadline), (value) => versioned(value, held, read.trace));
+    return (
+      held &&
+      after(this.decoded(held, deadline), (value) => {
+        if (this.hasSchema && key !== undefined)
+          rememberSource(this.codec, `${held.version} ${clusterKeyOf(this, key)}`, held.bytes, value);
+        return versioned(value, held, read.trace);
+      })
+    );
   }
 
   /** Undefined if the bucket was deleted. `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
@@ -130,9 +142,31 @@ export class Registers<T> {
   }
 
   /** `version`: that of the value which this one was made from. */
-  encoded(value: T, version: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array> {
-    const given = encoded(this.codec, value, version);
+  encoded(
+    value: T,
+    version: string | undefined,
+    deadline: Deadline,
+    source?: Source,
+  ): Uint8Array | Promise<Uint8Array> {
+    const given = encoded(this.codec, value, version, source);
     return given instanceof Promise ? deadline.within("codec", given) : given;
+  }
+
+  /** A put that names a version is an edit of it. */
+  encodedForPut(
+    key: Key,
+    value: T,
+    { ifVersion, signal }: ConsistentPutOptions,
+    deadline: Deadline,
+  ): Uint8Array | Promise<Uint8Array> {
+    if (!this.hasSchema || !ifVersion || ifVersion === "*") return this.encoded(value, ifVersion, deadline);
+    const read = (): Promise<ReadResult | undefined> => this.read(key, { signal }, deadline);
+    return encodedAfter(
+      this.codec,
+      value,
+      { context: versionOfTag(ifVersion), key: clusterKeyOf(this, key), read },
+      deadline,
+    );
   }
 
   /** The codec gets a copy if it may keep the bytes. */

@@ -1,20 +1,30 @@
 /** The writes of a document that need no turn, because its owner merges them. */
+import { parsePatch, patchRulesProblem } from "@kvorum/core/client";
 import { writingOf } from "../buckets/asked.js";
+import { accepted, checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
 import { tell, writtenOf, type Written } from "../buckets/found.js";
 import { keeping } from "../buckets/kept.js";
 import type { PatchOptions, PutOptions } from "../buckets/options.js";
 import { afterPatch, patchBody } from "../buckets/patch.js";
+import { encodedAfter } from "../buckets/sources.js";
 import { encoded } from "../buckets/values.js";
+import { copyWithOrigins } from "../codecs/edits/origins.js";
 import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
-import { aidsOf } from "../codecs/merge-aids.js";
+import { aidsOf, type ExactFormat } from "../codecs/merge-aids.js";
+import { readWith } from "../codecs/rounded.js";
+import { strictText } from "../codecs/utf8.js";
 import { KvorumError, ValidationError } from "../errors.js";
-import type { Key } from "../key.js";
+import { clusterKeyOf, type Key } from "../key.js";
 import { recentRead } from "../merging/recent-reads.js";
+import { NO_RULES } from "../merging/rules.js";
+import type { ReadResult } from "../read-result.js";
+import type { UpdateLines } from "../updating/update-line.js";
 import type { Deadline } from "../waits/deadline.js";
+import { checkDecision, storedAnswers, type Answered } from "./checked-answers.js";
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
 import type { DecideOptions, Document } from "./options.js";
 import type { DocumentSteps, Edit } from "./steps.js";
-import type { View } from "./view.js";
+import { DocumentRequests } from "./update-requests.js";
 
 /** One call on one key. */
 export class Editing<T> {
@@ -28,7 +38,10 @@ export class Editing<T> {
     const { steps, key, deadline } = this;
     const draft = draftOf(options.context);
     const context = writtenContext(options.context);
-    const given = steps.encoded(value, context ?? undefined, deadline);
+    const given =
+      context && !draft
+        ? this.#encodedAfter(value, context, options)
+        : steps.encoded(value, context ?? undefined, deadline, draft && { bytes: draft.seen });
     const seen = given instanceof Promise ? await given : given;
     // This writer has found nothing, so it replaces nothing.
     if (context === null || context === "")
@@ -42,14 +55,27 @@ export class Editing<T> {
     return draft ? { ...done, context: draftContext(done.context, { ...draft, seen, written: bytes }) } : done;
   }
 
-  async patch(patch: unknown, options: PatchOptions): Promise<Document<T>> {
-    const { bytes, type } = patchBody(this.steps.codec, patch, options.mergePatch);
-    const view = this.#hasSchema ? await this.#view(options) : undefined;
-    return standing(await this.#write({ action: "patch", bytes, contentType: type, only: view?.only }, options));
+  async patch(given: unknown, options: PatchOptions, lines: UpdateLines): Promise<Document<T>> {
+    const { steps, key, deadline } = this;
+    const patch = patchBody(steps.codec, given, options.mergePatch);
+    const edit = { action: "patch", bytes: patch.bytes, contentType: patch.type } as const;
+    if (!this.#hasSchema) return standing(await this.#write(edit, options));
+    const read = await this.#read(options);
+    const parsed = parsePatch(patch.type, strictText.decode(patch.bytes));
+    const problem = parsed.ok
+      ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
+      : parsed.reason;
+    const old = await steps.viewOf(read, deadline);
+    if (problem === undefined && old?.only === undefined && fitsUpdate(options))
+      return lines.update(
+        patchAsUpdate<T, Document<T>>(steps, new DocumentRequests(steps, options), { key, patch, options }, deadline),
+      );
+    await checkPatch(steps, key, { patch, old, idempotencyKey: options.idempotencyKey }, deadline);
+    return standing(await this.#write({ ...edit, only: old?.only }, options));
   }
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {
-    const view = this.#hasSchema ? await this.#view(options) : undefined;
+    const view = this.#hasSchema ? await this.steps.viewOf(await this.#read(options), this.deadline) : undefined;
     // The result is decoded, and a call that the schema refuses must write nothing.
     if (view !== undefined) await this.steps.decoded(view, this.deadline);
     return this.#write({ action: "touch", bytes: new Uint8Array(), contentType: JSON_TYPE, only: view?.only }, options);
@@ -64,29 +90,53 @@ export class Editing<T> {
         'decide takes the paths of questions with their values, such as { "/title": "Rome" }',
       );
     const context = writtenContext(options.context);
+    const { steps, deadline } = this;
+    const format = jsonCodec(this.#hasSchema, true);
+    const listOf = (all: Answered): unknown =>
+      all.map(([path, value]) => (value === undefined ? [path] : [path, value]));
+    const send = async (bytes: Uint8Array): Promise<Document<T>> =>
+      standing(await this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context }));
+    const asGiven = encoded(format, listOf(entries), context) as Uint8Array;
+    if (!this.#hasSchema) return send(asGiven);
+
+    const [given, current] = [copyWithOrigins(entries), await this.#read(options)];
+    const seen = recentRead(context)?.read ?? current;
+    const view = await steps.viewOf(seen, deadline);
+    if (view === undefined) return send(asGiven);
+    const stored = await deadline.within("codec", storedAnswers(steps.codec, seen, view, given));
     const bytesOf = (value: unknown): Uint8Array =>
-      encoded(jsonCodec(this.#hasSchema, true), value, context) as Uint8Array;
-    const bytes = bytesOf(entries.map(([path, value]) => (value === undefined ? [path] : [path, value])));
-    const view = this.#hasSchema ? await this.#view(options, context) : undefined;
-    if (view?.only === undefined)
-      return standing(await this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context }));
+      (aidsOf(format).exact as ExactFormat).encode(value, readWith(context));
+    if (view.only === undefined) {
+      const bytes = bytesOf(listOf(stored));
+      for (const read of new Set([seen, current])) await checkDecision(steps.codec, read, bytes, deadline);
+      return send(bytes);
+    }
     // The cluster knows no schema, and so not this question. Its answer is an edit that replaces all versions.
-    if (entries.some(([path]) => path !== ""))
-      throw new ValidationError("bad-parameter", 'the schema refuses the merged value, so the only question is at ""');
-    const whole = { ...view, only: undefined, bytes: bytesOf(entries[0]?.[1]) };
-    await this.steps.decoded(whole, this.deadline);
+    if (entries.some(([path, value]) => path !== "" || value === undefined))
+      throw new ValidationError(
+        "bad-parameter",
+        'the schema refuses the merged value, so the only question is at "", and it needs a value',
+      );
+    const whole = { ...view, only: undefined, bytes: bytesOf(stored[0]?.[1]) };
+    await accepted(steps.codec, whole, deadline);
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
   }
 
   get #hasSchema(): boolean {
-    return aidsOf(this.steps.codec).check !== undefined;
+    return aidsOf(this.steps.codec).schema !== undefined;
   }
 
-  /** What the read of `context` has shown, if that is remembered; otherwise the document as it is now. */
-  async #view({ r, sloppy }: PatchOptions, context?: string): Promise<View | undefined> {
+  #read({ r, sloppy }: PatchOptions): Promise<ReadResult> {
+    return this.steps.read(this.key, { r, sloppy }, this.deadline);
+  }
+
+  #encodedAfter(value: T, context: string, { sloppy }: PutOptions): Uint8Array | Promise<Uint8Array> {
     const { steps, key, deadline } = this;
-    return steps.viewOf(recentRead(context)?.read ?? (await steps.read(key, { r, sloppy }, deadline)), deadline);
+    const read = (r?: number): Promise<ReadResult> => this.#read({ r, sloppy });
+    const shown = async (now: ReadResult): Promise<Uint8Array | undefined> =>
+      now.versions.length > 1 ? (await steps.viewOf(now, deadline))?.bytes : undefined;
+    return encodedAfter(steps.codec, value, { context, key: clusterKeyOf(steps, key), read, shown }, deadline);
   }
 
   /** Returns the whole document, so the caller has seen all that the context covers. */

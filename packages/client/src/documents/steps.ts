@@ -2,8 +2,10 @@
 import { sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
 import type { BucketOptions, CallOptions, PutOptions, ReadOptions } from "../buckets/options.js";
+import { rememberSource } from "../buckets/sources.js";
 import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
+import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../context-text.js";
 import type { Key } from "../key.js";
 import { recentRead, rememberRead } from "../merging/recent-reads.js";
@@ -63,6 +65,7 @@ export class DocumentSteps<T> implements Target<T> {
     })) as Edited;
     // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
     rememberRead({ read: done.after, rules: undefined }, contextText(done.context));
+    if (action === "put" || action === "update") rememberSource(this.codec, contextText(done.context), bytes);
     return done;
   }
 
@@ -75,7 +78,12 @@ export class DocumentSteps<T> implements Target<T> {
     rememberRead({ read, rules: undefined });
     return after(
       this.viewOf(read, deadline),
-      (view) => view && after(this.decoded(view, deadline), (value) => documentOf(value, view, trace)),
+      (view) =>
+        view &&
+        after(this.decoded(view, deadline), (value) => {
+          rememberSource(this.codec, view.version, view.bytes, value);
+          return documentOf(value, view, trace);
+        }),
     );
   }
 
@@ -87,8 +95,13 @@ export class DocumentSteps<T> implements Target<T> {
     return inTime(valueIn(this.codec, held), deadline);
   }
 
-  encoded(value: T, context: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array> {
-    return inTime(encoded(this.codec, value, context), deadline);
+  encoded(
+    value: T,
+    context: string | undefined,
+    deadline: Deadline,
+    source?: Source,
+  ): Uint8Array | Promise<Uint8Array> {
+    return inTime(encoded(this.codec, value, context, source), deadline);
   }
 }
 

@@ -42,7 +42,7 @@ export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<Vie
     expires: lastExpiry(siblings),
     questions,
   };
-  return siblings.length > 1 && aidsOf(codec).check !== undefined ? acceptedView(codec, read, view) : view;
+  return siblings.length > 1 && aidsOf(codec).schema !== undefined ? acceptedView(codec, read, view) : view;
 }
 
 /** Changes that are valid each may be invalid together. The newest valid version then stands in for their merge. */

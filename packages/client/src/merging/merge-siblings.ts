@@ -1,5 +1,6 @@
 /** Applies core's merge to the siblings that a resolver has got, and gives its result back in the program's values. */
 import {
+  compareAge,
   mergeVersions,
   plainJson,
   printJson,
@@ -14,6 +15,7 @@ import {
 import { aidsOf } from "../codecs/merge-aids.js";
 import { ConflictError, reasonOf, type KeyTrouble, type Unmerged, type UnmergedPath } from "../errors.js";
 import type { Sibling } from "../sibling.js";
+import { after } from "../waits/after.js";
 import { Conflicted, MERGING } from "./conflicted.js";
 import { joinedRules, NO_RULES } from "./rules.js";
 import { StandIns } from "./stand-ins.js";
@@ -74,8 +76,17 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
   const partOf = (json: Json): unknown => standIns.valueOf(json);
   return resultOf(merge, partOf, () => {
     const value = partOf(merge.value as Json) as T;
-    const check = read && aidsOf(read.codec).check;
-    return read === undefined || check === undefined ? value : read.now(merge.bytes as Uint8Array, () => check(value));
+    const schema = read && aidsOf(read.codec).schema;
+    if (read === undefined || schema === undefined) return value;
+    // The parts have passed the schema already. It must check their stored forms, or it would convert them twice.
+    const source = {
+      bytes: undefined,
+      siblings: versions?.toSorted((a, b) => compareAge(b, a)).map((each) => each.value),
+    };
+    const { codec } = read;
+    return read.now(merge.bytes as Uint8Array, () =>
+      after(schema.edit(value, source, undefined), (bytes) => codec.decode(bytes, codec)),
+    );
   });
 }
 

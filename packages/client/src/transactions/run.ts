@@ -8,6 +8,7 @@ import type { Operation, OperationResult, Transacted } from "@kvorum/core/client
 import { errorAt } from "../buckets/error-at.js";
 import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
+import type { Source } from "../codecs/edits/source.js";
 import { expiryOf } from "../commands.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
@@ -61,6 +62,8 @@ export class Run implements Transaction {
   readonly #writes = new Map<string, Promise<Operation>>();
   /** What the last write of each key has given it; undefined after a delete. */
   readonly #given = new Map<string, Kept | undefined>();
+  /** What the function has last got of each key. A put is an edit of that. */
+  readonly #sources = new Map<string, Source>();
   /** Read at the same moment as `#reads`, but not asked for yet. */
   readonly #spare = new Map<string, Found>();
   /** Each key that the function has tried to read. */
@@ -111,7 +114,10 @@ export class Run implements Transaction {
     taken("tx.get", options);
     const { registers, names } = this.#name(place, key);
     const held = heldFrom(await (this.#writes.get(nameOf(names)) ?? this.#read(names)));
-    return held && coded(names, () => registers.decoded(held, this.#options.deadline));
+    if (held === undefined) return undefined;
+    const value = await coded(names, () => registers.decoded(held, this.#options.deadline));
+    this.#sources.set(nameOf(names), { bytes: held.bytes, value });
+    return value;
   }
 
   put<T>(place: Place<T>, key: Key, value: T, options: TransactionPutOptions = {}): void {
@@ -125,7 +131,9 @@ export class Run implements Transaction {
     const kept = this.#given.has(name) ? this.#given.get(name) : held && { ...held, expiry: keeping(held.expires) };
     const contentType = contentTypeOf(registers.codec, kept === undefined ? [] : [kept]);
     const expiry = (ttl ?? expires) === undefined && kept !== undefined ? kept.expiry : { ttl, expires };
-    const bytes = coded(names, () => registers.encoded(value, held?.version, this.#options.deadline));
+    const bytes = coded(names, () =>
+      registers.encoded(value, held?.version, this.#options.deadline, this.#sources.get(name)),
+    );
     const write = Promise.resolve(bytes).then((each) => registers.putOperation(names, each, contentType, expiry));
     // An error of the codec is thrown by `operations`.
     write.catch(() => {});
@@ -138,6 +146,7 @@ export class Run implements Transaction {
     const { names } = this.#name(place, key);
     this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
     this.#given.set(nameOf(names), undefined);
+    this.#sources.delete(nameOf(names));
   }
 
   /** A function that waits for the cluster is not to blame for a timeout. */

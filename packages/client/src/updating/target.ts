@@ -1,6 +1,7 @@
 /** What the queue of updates needs from registers and from documents. */
 import type { PutOptions } from "../buckets/options.js";
 import type { Codec } from "../codecs/codec.js";
+import type { Source } from "../codecs/edits/source.js";
 import type { Key } from "../key.js";
 import type { WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -25,7 +26,7 @@ export interface Target<T> {
   readonly codec: Codec<T>;
   readonly options: Pick<Expiry, "ttl">;
   decoded(held: Held, deadline: Deadline): T | Promise<T>;
-  encoded(value: T, version: string | undefined, deadline: Deadline): Uint8Array | Promise<Uint8Array>;
+  encoded(value: T, version: string | undefined, deadline: Deadline, source?: Source): Uint8Array | Promise<Uint8Array>;
 }
 
 /** The oldest update of a round. */

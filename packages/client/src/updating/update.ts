@@ -3,6 +3,7 @@ import { tell } from "../buckets/found.js";
 import { contentTypeOf } from "../buckets/kept.js";
 import type { PutOptions } from "../buckets/options.js";
 import { isThenable } from "../buckets/values.js";
+import type { Source } from "../codecs/edits/source.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
 import type { Key } from "../key.js";
 import { after } from "../waits/after.js";
@@ -50,11 +51,12 @@ export class Update<T, Result = unknown> {
   /** Runs the change on a value of its own, so that one which modifies its argument spoils no other. Never throws or rejects. */
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
     const { target, change, deadline } = this;
+    let source: Source | undefined;
     const draftOf = (value: T): Draft<T> | Promise<Draft<T>> => {
       if (value === undefined)
         throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
       const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
-      return after(target.encoded(value, held?.version, deadline), (bytes) => {
+      return after(target.encoded(value, held?.version, deadline, source), (bytes) => {
         target.transport.checkSize(bytes);
         return { value, bytes, contentType };
       });
@@ -62,6 +64,7 @@ export class Update<T, Result = unknown> {
     this.waitsFor = "change";
     try {
       const given = after(held && target.decoded(held, deadline), (current) => {
+        source = held && { bytes: held.bytes, value: current };
         const changed = change(current);
         return isThenable(changed) ? deadline.within("change", changed).then(draftOf) : draftOf(changed);
       });

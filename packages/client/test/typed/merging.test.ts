@@ -315,7 +315,7 @@ describe("patch", () => {
     await expect(bucket.patch("new", { total: Number.NaN })).rejects.toThrow("NaN at total");
     await expect(kv.bucket("m", { codec: msgpack() }).patch("k", {})).rejects.toThrow("only JSON can be patched");
     const checked = kv.bucket("c", { codec: json(z.object({ name: z.string() })) });
-    expect(await rejection(checked.patch("k", { name: null }))).toMatchObject({ code: "bad-value", effect: "unknown" });
+    expect(await rejection(checked.patch("k", { name: null }))).toMatchObject({ code: "bad-value", effect: "none" });
   });
 });
 

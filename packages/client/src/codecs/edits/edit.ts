@@ -1,0 +1,94 @@
+/**
+ * Finds an input for which a schema shows a program's changes. A schema cannot be run backwards, so each guess is checked by running it.
+ * The first is right unless the schema changes the shape of the value.
+ */
+import type { Checked, Form } from "./normal-form.js";
+import { Rebuilt, type Basis, type Reshaping } from "./rebuild.js";
+import { tried, waited, type Steps } from "./steps.js";
+import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, valueAt } from "./trees.js";
+
+type Changes = Rebuilt["changes"];
+type Edited = Checked & { readonly changes: Changes };
+
+/** Each costs one run of the schema. */
+const PROBES_MAX = 64;
+
+/** @throws if the schema refuses the changes, or if it would not show them. */
+export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> {
+  const resultOf = ({ value: input, hidden, changes }: Rebuilt, output: unknown): Edited => ({
+    next,
+    input,
+    output,
+    hidden,
+    changes,
+  });
+  const plain = new Rebuilt(basis, next);
+  const output = yield* tried(() => form.check(plain.value));
+  if (output !== undefined && lost(plain.changes, next, output).length === 0) return resultOf(plain, output);
+
+  // A change may also vanish because the schema undoes it, as `trim` does. Then it vanishes from the program's own value too.
+  const alone = yield* tried(() => form.check(next));
+  const lostIn = (read: unknown): Changes => lost(lost(plain.changes, next, read), alone ?? next, read);
+  const missing = output === undefined ? plain.changes : lostIn(output);
+  if (output !== undefined && missing.length === 0) return resultOf(plain, output);
+
+  const isStable = alone !== undefined && same(alone, yield* tried(() => form.check(alone)));
+  const consumed = yield* consumedFields(form, basis, plain);
+  for (const how of reshapings(consumed, alone === undefined && output === undefined ? [] : missing)) {
+    const rebuilt = new Rebuilt(basis, next, how);
+    const read = yield* tried(() => form.check(rebuilt.value));
+    if (read === undefined || lostIn(read).length > 0) continue;
+    const isRight = isStable ? same(read, alone) : keepsRest(basis.roots[0]?.shown, next, read);
+    if (isRight) return resultOf(rebuilt, read);
+  }
+  const checked = yield* waited(form.check(plain.value));
+  const [derived] = missing.filter(({ path, old }) => old.stored === undefined && valueAt(next, path) !== undefined);
+  if (derived === undefined) return resultOf(plain, checked);
+  throw new TypeError(
+    `the schema would not read the change of ${derived.path.join(".")}: let it accept its own output there`,
+  );
+}
+
+/** The changes that `read` does not show, although `wanted` does. */
+function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
+  return changes.filter(({ path, old }) => {
+    const [now, value] = [valueAt(read, path), valueAt(wanted, path)];
+    if (isList(now) && isList(value) && now.length > value.length) return true;
+    return same(now, old.shown) && !same(now, value);
+  });
+}
+
+/** From the one that keeps most of what is stored to the one that keeps nothing. */
+function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator<Reshaping> {
+  if (consumed.size > 0) yield* [{ consumed, rename: 0 }, { consumed, rename: 1 }, { consumed }];
+  for (let depth = missing.reduce((most, { path }) => Math.max(most, path.length), -1); depth >= 0; depth--) {
+    yield { whole: new Set(missing.map(({ path }) => printOf(path.slice(0, depth)))) };
+  }
+}
+
+/** The hidden fields of changed objects without which the stored value would read differently. */
+function* consumedFields(form: Form, { roots: [root] }: Basis, { hidden }: Rebuilt): Steps<Set<string>> {
+  const names = [...new Set([...hidden.values()].flatMap((each) => [...each.keys()]))];
+  const consumed = new Set<string>();
+  for (const name of names.slice(0, PROBES_MAX)) {
+    const read = yield* tried(() => form.check(without(name, root?.stored, root?.shown)));
+    if (same(read, root?.shown)) continue;
+    // Random defaults differ in any case.
+    if (!keepsRest(root?.shown, yield* tried(() => form.check(root?.stored)), read)) consumed.add(name);
+  }
+  return consumed;
+}
+
+function without(hidden: string, stored: unknown, shown: unknown): unknown {
+  if (isList(stored)) return stored.map((each, at) => without(hidden, each, member(shown, at)));
+  if (!hasFields(stored)) return stored;
+  const names = namesIn(stored).filter((name) => name !== hidden || member(shown, name) !== undefined);
+  return fieldsFrom(names, (name) => without(hidden, stored[name], member(shown, name)));
+}
+
+/** Whether `read` has all that is equal in `old` and `next`. */
+function keepsRest(old: unknown, next: unknown, read: unknown): boolean {
+  if (same(old, next)) return same(next, read);
+  const steps = isList(next) ? [...next.keys()] : namesIn(next);
+  return steps.every((step) => keepsRest(member(old, step), member(next, step), member(read, step)));
+}

@@ -1,0 +1,143 @@
+/** Finds for each element of a list the element of an earlier list from which it was made. */
+import { hasFields, member, namesIn, printOf } from "./trees.js";
+
+type List = readonly unknown[];
+/** For each element its place in the earlier list; undefined if it is new. */
+export type Places = (number | undefined)[];
+
+const IDENTITIES = ["id", "_id", "uuid", "sku", "key"];
+/** A value that more elements share tells little, and following it would take quadratic time. */
+const SHARERS_MAX = 16;
+
+export function identityOf(element: unknown): string | undefined {
+  const name = IDENTITIES.find((each) => (member(element, each) ?? undefined) !== undefined);
+  return name && name + printOf(member(element, name));
+}
+
+/** For a schema's output. A schema may sort and filter, so elements are recognised by the fields that it has not converted. */
+export function placesInInput(input: List, output: List): Places {
+  type Column = (element: unknown) => unknown;
+  const columns: Column[] = hasFields(output[0])
+    ? namesIn(output[0])
+        .slice(0, 64)
+        .map((name) => (element) => member(element, name))
+    : [(element) => element];
+  const kept = columns.filter((column) => {
+    const places = groups(input.keys(), (at) => [printOf(column(input[at]))]);
+    return output.every((element) => places.get(printOf(column(element)))?.pop() !== undefined);
+  });
+  const keyOf = (element: unknown): string => printOf(kept.map((column) => column(element)));
+  const free = groups([...input.keys()].reverse(), (at) => [keyOf(input[at])]);
+  const places = output.map((element) => free.get(keyOf(element))?.pop());
+  if (input.length === output.length) return places.includes(undefined) ? [...input.keys()] : places;
+  return kept.length > 0 ? places : output.map(() => undefined);
+}
+
+/** For a program's edit. `places` has those that are known already, with -1 for an element from elsewhere, and is filled in. */
+export function placesBeforeEdit(olds: List, news: List, places: Places): Places {
+  if (!places.includes(undefined)) return places;
+  const edit = new ListEdit(olds, news, places);
+  const identities = new Set(olds.map(identityOf));
+  if (identities.has(undefined) || identities.size < olds.length) edit.pairEqual(printOf);
+  edit.pairEqual(identityOf);
+  edit.pairSimilar(edit.freeOlds(), edit.freeNews(), 0.5);
+  edit.pairInGaps();
+  return places;
+}
+
+class ListEdit {
+  readonly #taken: Set<number | undefined>;
+
+  constructor(
+    readonly olds: List,
+    readonly news: List,
+    readonly places: Places,
+  ) {
+    this.#taken = new Set(places);
+  }
+
+  freeOlds(): number[] {
+    return [...this.olds.keys()].filter((old) => !this.#taken.has(old));
+  }
+
+  freeNews(): number[] {
+    return [...this.news.keys()].filter((at) => this.places[at] === undefined);
+  }
+
+  pairEqual(keyOf: (element: unknown) => string | undefined): void {
+    const { olds, news } = this;
+    // Of twins, the one that has stayed in its place goes first.
+    for (const at of olds.length === news.length ? this.freeNews() : []) {
+      if (keyOf(olds[at]) === (keyOf(news[at]) ?? null)) this.#pair(at, at);
+    }
+    const free = groups(this.freeOlds().reverse(), (old) => [keyOf(olds[old]) ?? ""]);
+    free.delete("");
+    for (const at of this.freeNews()) this.#pair(free.get(keyOf(news[at]) ?? "")?.pop(), at);
+  }
+
+  /** Pairs the most similar first. `least`: the share of an element's traits that must be left, where rare ones count more. */
+  pairSimilar(olds: readonly number[], news: readonly number[], least: number): void {
+    const traits = new Map(olds.map((old) => [old, traitsOf(this.olds[old])]));
+    const sharers = groups(olds, (old) => traits.get(old)?.keys() ?? []);
+    const totals = new Map<number, number>();
+    for (const [old, own] of traits) {
+      totals.set(
+        old,
+        [...own].reduce((sum, [trait, weight]) => sum + weight / (sharers.get(trait)?.length ?? 1), 0),
+      );
+    }
+    const pairs = news.flatMap((at) => {
+      const shares = new Map<number, number>();
+      for (const [trait, weight] of traitsOf(this.news[at])) {
+        const all = sharers.get(trait) ?? [];
+        if (all.length > SHARERS_MAX || (all.length > 1 && all.length === olds.length)) continue;
+        for (const old of all) shares.set(old, (shares.get(old) ?? 0) + weight / all.length / (totals.get(old) ?? 1));
+      }
+      return [...shares].map(([old, share]) => ({ old, at, share })).filter(({ share }) => share >= least);
+    });
+    pairs.sort((a, b) => b.share - a.share || Math.abs(a.old - a.at) - Math.abs(b.old - b.at));
+    for (const { old, at } of pairs) this.#pair(old, at);
+  }
+
+  /** What stands behind the same neighbour as before was edited in its place. */
+  pairInGaps(): void {
+    const { places } = this;
+    for (let at = 0; at < places.length; at++) {
+      if (places[at] !== undefined) continue;
+      const [olds, news]: [number[], number[]] = [[], []];
+      const first = places[at - 1] === -1 ? Infinity : (places[at - 1] ?? -1) + 1;
+      for (let old = first; old < this.olds.length && !this.#taken.has(old); old++) olds.push(old);
+      while (at < places.length && places[at] === undefined) news.push(at++);
+      // An equal flag or count is too weak a sign to move an element out of its place; an equal text is not.
+      this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
+      const [left, open] = [
+        olds.filter((old) => !this.#taken.has(old)),
+        news.filter((each) => places[each] === undefined),
+      ];
+      if (left.length === open.length) open.forEach((each, place) => this.#pair(left[place], each));
+    }
+  }
+
+  #pair(old: number | undefined, at: number): void {
+    if (old === undefined || this.#taken.has(old) || this.places[at] !== undefined) return;
+    const identity = identityOf(this.olds[old]);
+    if (identity !== undefined && identity !== identityOf(this.news[at])) return;
+    this.#taken.add((this.places[at] = old));
+  }
+}
+
+/** The fields of an element, each with how much it says about which element this is. */
+function traitsOf(element: unknown): Map<string, number> {
+  const weightOf = (value: unknown): number =>
+    typeof value === "number" ? 2 : typeof value === "boolean" || !value ? 0.5 : 8;
+  const fields = hasFields(element) || Array.isArray(element) ? Object.entries(element) : [];
+  return new Map(fields.map((field) => [printOf(field), weightOf(field[1])]));
+}
+
+function groups(places: Iterable<number>, keysOf: (place: number) => Iterable<string>): Map<string, number[]> {
+  const all = new Map<string, number[]>();
+  for (const place of places) {
+    for (const key of keysOf(place)) if (all.get(key)?.push(place) === undefined) all.set(key, [place]);
+  }
+  return all;
+}

@@ -1,0 +1,194 @@
+/** Applies the difference between what a program was shown and what it writes to the value as it is stored (SPEC, I631). */
+import { identityOf, placesBeforeEdit, placesInInput, type Places } from "./elements.js";
+import { originOf, type Origin, type Reading } from "./origins.js";
+import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, type Fields, type Path } from "./trees.js";
+
+/** A part of a value before and after the schema. */
+export class Part {
+  #places: Places | undefined;
+  #children: Map<string | number, Part> | undefined;
+
+  constructor(
+    readonly stored: unknown,
+    readonly shown: unknown,
+  ) {}
+
+  /** Where the shown elements of a list are stored. */
+  get places(): Places {
+    const { stored, shown } = this;
+    return (this.#places ??= isList(stored) && isList(shown) ? placesInInput(stored, shown) : []);
+  }
+
+  /** The stored fields that the program does not see. */
+  get hidden(): string[] {
+    return namesIn(this.stored).filter((name) => member(this.shown, name) === undefined);
+  }
+
+  below(step: string | number): Part {
+    let child = (this.#children ??= new Map()).get(step) as Part | undefined;
+    if (child === undefined) {
+      const place = typeof step === "number" ? (this.places[step] ?? -1) : step;
+      this.#children.set(step, (child = new Part(member(this.stored, place), member(this.shown, step))));
+    }
+    return child;
+  }
+}
+
+export interface Basis {
+  /** The first is edited. The others are siblings, from which a resolver may have taken parts. */
+  readonly roots: readonly Part[];
+  /** The first root is no merge of the others, so their hidden fields are added to its own. */
+  readonly isUnmerged: boolean;
+  /** Undefined for a reading of another value, whose hidden fields must not get into this one. */
+  rootOf(reading: Reading): Part | undefined;
+}
+
+/** For schemas that change the shape of a value. */
+export interface Reshaping {
+  /** Hidden fields that the schema reads, such as the old name of a field. */
+  readonly consumed?: ReadonlySet<string>;
+  /** A change goes to the consumed field that fits best (0), or second best. Without it, changed objects lose these fields. */
+  readonly rename?: number;
+  /** Paths, as {@link printOf} gives them, that are written as the program has them. */
+  readonly whole?: ReadonlySet<string>;
+}
+
+export class Rebuilt {
+  readonly value: unknown;
+  /** The changed values and lists, by their paths in the program's value. */
+  readonly changes: { readonly path: Path; readonly old: Part }[] = [];
+  /** For each changed object of `value`, its hidden fields with the values that the versions have there. */
+  readonly hidden = new Map<unknown, ReadonlyMap<string, unknown[]>>();
+  #identified: Map<string, Part | undefined> | undefined;
+
+  constructor(
+    private readonly basis: Basis,
+    private readonly next: unknown,
+    private readonly how: Reshaping = {},
+  ) {
+    this.value = this.#rebuild(basis.roots, next, []);
+  }
+
+  #rebuild(here: readonly Part[], next: unknown, path: Path): unknown {
+    if (this.how.whole?.has(printOf(path)) === true) return next;
+    const own = this.#partOf(originOf(next)) ?? this.#movedTo(here, next);
+    const parts = own?.stored === undefined ? here : [own, ...here.slice(1)];
+    const [first] = parts;
+    const isPooled = this.basis.isUnmerged && parts.length > 1;
+    const isBranch = hasFields(next) || isList(next);
+    const unchanged = (isBranch ? parts.slice(0, 1) : parts).find(({ shown }) => same(shown, next));
+    if (unchanged !== undefined && !(isPooled && isBranch && unchanged.stored !== undefined)) return unchanged.stored;
+    const fits = isList(next) ? isList : hasFields;
+    const alike = parts.filter(({ stored, shown }) => fits(stored) && fits(shown));
+    if (first !== undefined && !(hasFields(next) && alike.length > 0)) this.changes.push({ path, old: first });
+    if (isList(next)) return this.#list(alike, next, path);
+    if (!hasFields(next) || (alike.length === 0 && next.constructor !== Object)) return next;
+    return this.#object(alike, next, path);
+  }
+
+  #object(parts: readonly Part[], next: Fields, path: Path): Fields {
+    const { consumed, rename } = this.how;
+    const [first] = parts;
+    const keeping = this.basis.isUnmerged ? parts : parts.slice(0, 1);
+    const fields = new Map<string, unknown>();
+    for (const name of namesIn(...keeping.map(({ stored }) => stored), first?.shown, next)) {
+      const value = member(next, name);
+      if (parts.length === 1 && typeof value !== "object" && value === member(first?.shown, name)) {
+        fields.set(name, member(first?.stored, name));
+        continue;
+      }
+      const below = (value === undefined ? keeping : parts).map((part) => part.below(name));
+      const hidden =
+        value === undefined && below.find(({ stored, shown }) => shown === undefined && stored !== undefined);
+      fields.set(name, hidden ? hidden.stored : this.#rebuild(below, value, [...path, name]));
+    }
+    const read = (consumed && first?.hidden.filter((name) => consumed.has(name))) ?? [];
+    if (first !== undefined && read.length > 0) {
+      if (rename === undefined) for (const name of read) fields.delete(name);
+      for (const name of namesIn(first.shown)) {
+        const [{ stored, shown }, value] = [first.below(name), member(next, name)];
+        if (stored !== undefined) continue;
+        if (rename === undefined) fields.set(name, value);
+        else if (!same(shown, value)) {
+          const names = formerNames(first, name, read);
+          const former = names[rename] ?? names[0];
+          if (former === undefined) continue;
+          fields.delete(name);
+          fields.set(former, this.#rebuild([new Part(member(first.stored, former), shown)], value, [...path, name]));
+        }
+      }
+    }
+    const object = fieldsFrom([...fields.keys()], (name) => fields.get(name));
+    const valuesOf = (name: string): unknown[] => parts.map(({ stored }) => member(stored, name));
+    const hidden = parts.flatMap((part) => part.hidden).filter((name) => !read.includes(name));
+    this.hidden.set(object, new Map(hidden.map((name) => [name, valuesOf(name)])));
+    return object;
+  }
+
+  #list(parts: readonly Part[], next: readonly unknown[], path: Path): unknown[] {
+    const matches = parts.map((part) => {
+      const known = Array.from(next, (element) => {
+        const origin = originOf(element);
+        const own = this.#partOf(origin);
+        if (origin === undefined || own === undefined) return undefined;
+        return same(own.shown, member(part.shown, origin.step)) ? Number(origin.step) : -1;
+      });
+      const places = placesBeforeEdit(part.shown as unknown[], next, known);
+      return places.map((place = -1) => (place < 0 ? undefined : part.below(place)));
+    });
+    const list = Array.from(next, (element, at) => {
+      const olds = matches.flatMap((each) => (each[at]?.stored === undefined ? [] : [each[at]]));
+      return this.#rebuild(olds, element, [...path, at]);
+    });
+    const [first] = parts;
+    if (first === undefined || first.places.includes(undefined)) return list;
+    // Elements that the schema filters out keep their places.
+    const shown = new Set(first.places);
+    let used = 0;
+    const start = (first.stored as unknown[]).flatMap((each, at) =>
+      shown.has(at) ? list.slice(used, ++used) : [each],
+    );
+    return [...start, ...list.slice(used)];
+  }
+
+  #partOf(origin: Origin | undefined): Part | undefined {
+    if (origin === undefined) return undefined;
+    return origin.parent ? this.#partOf(origin.parent)?.below(origin.step) : this.basis.rootOf(origin.reading);
+  }
+
+  /** A copy of an object, such as a card in another column, is recognised by its identity and the names of its fields. */
+  #movedTo(here: readonly Part[], next: unknown): Part | undefined {
+    const keyOf = (value: unknown): string => printOf([identityOf(value), namesIn(value).sort()]);
+    if (identityOf(next) === undefined || here.some(({ shown }) => hasFields(shown))) return undefined;
+    if (this.#identified === undefined) {
+      const all = (this.#identified = new Map());
+      const visit = (part: Part): void => {
+        const { shown } = part;
+        if (identityOf(shown) !== undefined) all.set(keyOf(shown), all.has(keyOf(shown)) ? undefined : part);
+        for (const step of isList(shown) ? shown.keys() : namesIn(shown)) {
+          if (typeof member(shown, step) === "object") visit(part.below(step));
+        }
+      };
+      this.basis.roots.slice(0, 1).forEach(visit);
+      // Identities need only be unique in their list. One that is there twice now belongs to a new object.
+      const seen = new Set<string>();
+      const count = (value: unknown): void => {
+        if (identityOf(value) !== undefined && seen.size === seen.add(keyOf(value)).size) all.delete(keyOf(value));
+        if (isList(value) || hasFields(value)) Object.values(value).forEach(count);
+      };
+      count(this.next);
+    }
+    return this.#identified.get(keyOf(next));
+  }
+}
+
+/** Those of `names` under which the shown field may be stored, the likeliest first. */
+function formerNames({ stored, shown }: Part, name: string, names: readonly string[]): string[] {
+  const bare = (text: string): string => text.replace(/[-_]/g, "").toLowerCase();
+  const value = member(shown, name);
+  const scoreOf = (former: string): number =>
+    4 * Number(bare(former) === bare(name)) +
+    2 * Number(printOf(member(stored, former)) === printOf(value)) +
+    Number(typeof value === "object" && typeof member(stored, former) === "object");
+  return names.filter((each) => scoreOf(each) > 0).sort((a, b) => scoreOf(b) - scoreOf(a));
+}

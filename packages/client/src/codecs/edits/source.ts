@@ -1,0 +1,42 @@
+/** What a write through a schema was made from. */
+import { originOf, type Reading } from "./origins.js";
+import { Part, type Basis } from "./rebuild.js";
+import { tried, type Steps } from "./steps.js";
+
+export interface Source {
+  /** The stored value that the program has edited. Undefined for siblings that have no merge. */
+  readonly bytes: Uint8Array | undefined;
+  /** What `decode` gave for it, even if the program has modified that since. A second call would draw random defaults anew. */
+  readonly value?: unknown;
+  /** The versions from which a resolver or a person may have taken parts, the newest first. */
+  readonly siblings?: readonly Uint8Array[] | undefined;
+  /** This is a later value than the one that the program has read. */
+  readonly isLater?: boolean;
+}
+
+/** Undefined if the schema can read nothing of the source. The program has then not seen it, and replaces it. */
+export function* basisOf(
+  { bytes, value, siblings = [] }: Source,
+  schema: object,
+  partOf: (bytes: Uint8Array) => Part | Promise<Part>,
+): Steps<Basis | undefined> {
+  const parts = new Map<Uint8Array | undefined, Part>();
+  for (const each of bytes === undefined ? siblings : [bytes, ...siblings]) {
+    const part = yield* tried(() => partOf(each));
+    if (part !== undefined) parts.set(each, part);
+  }
+  if (parts.size === 0) return undefined;
+  const isOf = (reading: Reading, stored: Uint8Array | undefined): boolean =>
+    reading.schema === schema && stored !== undefined && Buffer.compare(reading.bytes, stored) === 0;
+  const known = new Map<Reading, Part | undefined>();
+  const rootOf = (reading: Reading): Part | undefined => {
+    if (!known.has(reading)) {
+      const [, part] = [...parts].find(([stored]) => isOf(reading, stored)) ?? [];
+      known.set(reading, part && new Part(part.stored, reading.shown));
+    }
+    return known.get(reading);
+  };
+  const given = originOf(value)?.reading;
+  const roots = [...parts].map(([stored, part]) => (given && isOf(given, stored) && rootOf(given)) || part);
+  return { roots, isUnmerged: !parts.has(bytes), rootOf };
+}

@@ -1,0 +1,25 @@
+/** Lets code that calls a schema several times be synchronous if the schema is. A put then encodes before it returns. */
+
+export type Steps<T> = Generator<Promise<unknown>, T, unknown>;
+
+/** `yield* waited(x)` stands for `await x`. */
+export function* waited<T>(value: T | Promise<T>): Steps<T> {
+  return value instanceof Promise ? ((yield value) as T) : value;
+}
+
+export function run<T>(steps: Steps<T>, step = steps.next()): T | Promise<T> {
+  if (step.done === true) return step.value;
+  return step.value.then(
+    (value) => run(steps, steps.next(value)),
+    (error: unknown) => run(steps, steps.throw(error)),
+  );
+}
+
+/** Undefined if it throws or rejects. */
+export function* tried<T>(call: () => T | Promise<T>): Steps<T | undefined> {
+  try {
+    return yield* waited(call());
+  } catch {
+    return undefined;
+  }
+}
