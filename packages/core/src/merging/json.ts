@@ -33,7 +33,7 @@ export function parseJson(text: string): ParsedJson {
 }
 
 /** `JSON.parse` hides the digits of numbers. So it gets the place of each number in a list, instead of the number. */
-function withDigits(json: string): Json {
+export function withDigits(json: string): Json {
   const numbers: Json[] = [];
   const places = json.replace(STRING_OR_NUMBER, (token) =>
     token.startsWith('"') ? token : String(numbers.push(numberOf(token)) - 1),

@@ -27,7 +27,7 @@ import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
 import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
 import { downloadSnapshot } from "./snapshot-download.js";
-import { envelopeType, isEnvelope, envelopeOf, type Envelope, type Entry } from "./http/envelope.js";
+import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type Entry } from "./http/envelope.js";
 import { bucketSegment, keyPath, namesPath, itemOf, query, type Parameters } from "./http/paths.js";
 import {
   readQuery,
@@ -137,7 +137,7 @@ export class KvorumApi {
   }
 
   entries(bucket: string, page: Parameters): Promise<{ entries: readonly Entry[]; cursor: string | null }> {
-    return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ values: true, ...page })}`);
+    return this.#items(`/v1/kv/${bucketSegment(bucket)}${query({ values: true, ...page })}`);
   }
 
   range(
@@ -145,7 +145,7 @@ export class KvorumApi {
     key: string,
     page: Parameters,
   ): Promise<{ items: readonly Omit<Entry, "key">[]; cursor: string | null }> {
-    return this.json(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
+    return this.#items(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
   }
 
   conflicts(page: {
@@ -293,6 +293,10 @@ export class KvorumApi {
     const headers = { "content-type": "application/json", ...writeHeaders({}, this.writer) };
     const body = Buffer.from(JSON.stringify(document));
     return jsonOf(expect(await this.http.send({ method, path, headers, body, patienceMs }), status)) as T;
+  }
+
+  async #items<T>(path: string): Promise<T> {
+    return itemsOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
   }
 
   /** Sends a request that may have a timeout. A node that hangs cannot enforce it, so the command does too. */

@@ -8,6 +8,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   config: ["KVORUM_ZONE=eu-1 kvorum config --config kvorum.toml"],
   put: [
     "kvorum put carts alice '{\"book\":1}'",
+    "kvorum put lists home --document < list.json",
     "kvorum put sessions s17 token --ttl 30m",
     "kvorum put names ada u17 --if-absent",
     'kvorum put names ada u18 --if-version "$version"',
@@ -19,6 +20,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   get: [
     "kvorum get carts alice",
+    "kvorum get carts alice --document",
     "kvorum get carts alice --merge",
     "kvorum get names ada --only-version",
     "kvorum get carts alice --json --r all",

@@ -27,6 +27,7 @@ const access = {
   denied: (about: Readonly<Record<string, unknown>>) => void denied.push(about),
   identify({ token = "" }) {
     if (token === "observer" && !revoked.has(token)) return admin;
+    if (token === "writer") return { ...ofBucket("mine"), may: (right: Right) => right === "write" };
     if (token === "revoked") return { ...ofBucket("mine"), isValid: false };
     return token === "admin" ? admin : ["mine", "other", "carts"].includes(token) ? ofBucket(token) : undefined;
   },
@@ -99,6 +100,14 @@ test("a refusal names the rights that the request needs", async () => {
   expect(await detailOf("GET", "/v1/cluster")).toMatch(/it needs the right observe$/);
   const batch = await ask("POST", "/v1/batch", "other", '{"operations":[{"op":"delete","bucket":"mine","key":"k"}]}');
   expect(batch.json()).toMatchObject({ results: [{ detail: expect.stringMatching(/it needs the right write$/) }] });
+});
+
+test("a write of a document needs the right to read, because its answer may show the document", async () => {
+  expect((await ask("PUT", "/v1/kv/mine/k?siblings=document", "writer", "{}")).status).toBe(403);
+  const put = '{"operations":[{"op":"put","bucket":"mine","key":"k","value":"{}"}]}';
+  expect((await ask("POST", "/v1/batch?siblings=document", "writer", put)).json()).toMatchObject({
+    results: [{ status: 403 }],
+  });
 });
 
 test("a refused transaction names the bucket and the right that is missing", async () => {

@@ -194,7 +194,10 @@ export class FakeNode implements NodeApi {
 
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
     this.puts.push({ command, timeoutMs: request.deadlineAtMs });
-    this.#answer(reply, () => this.put_);
+    const { put_: done } = this;
+    this.#answer(reply, () =>
+      command.document !== undefined && done.ok ? ok({ ...done.value, after: nothing }) : this.put_,
+    );
   }
 
   putMany({ entries }: ClientPuts, _timeoutMs: number, reply: Reply<ClientPutsSaid>): void {

@@ -135,7 +135,7 @@ test("described parameters are accepted, and others are refused", async () => {
       const required = { "/v1/ring": "bucket=1&key=1", "/v1/cluster/plan": "change=join&name=n9&zone=z&weight=1" }[
         path
       ];
-      const pair = required ?? `${name}=${value}`;
+      const pair = required ?? `${name}=${value}${name === "rebase" ? "&siblings=document" : ""}`;
       const headers = method === "patch" ? { "content-type": "application/merge-patch+json" } : {};
       const { status } = await door.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}", headers });
       expect(status).toBeLessThan(405);

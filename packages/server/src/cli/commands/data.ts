@@ -17,7 +17,8 @@ import {
   type ClientOptions,
   type KeyOptions,
 } from "../cli.js";
-import { CliError, usageError } from "../exit.js";
+import { tellQuestions } from "../documents.js";
+import { CliError, exitCodes, usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import { plural } from "../output.js";
 import { hintingAtTable, type Outcome } from "../table-names.js";
@@ -39,6 +40,11 @@ const patchTypes = { merge: MERGE_PATCH_TYPE, kvorum: KVORUM_PATCH_TYPE };
 function ifVersionOption(): Option {
   const help = "in a consistent bucket: only if the value has this version, which get and put print; otherwise exit 1";
   return new Option("--if-version <version>", help).conflicts(["context", "blind", "ifAbsent"]);
+}
+
+function documentOption(): Option {
+  const help = "write a JSON document: its open questions stay, unless this changes their paths";
+  return new Option("--document", help).conflicts(["blind", "ifVersion"]);
 }
 
 function idempotencyKeyOption(what: string): Option {
@@ -71,6 +77,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(
       new Option("--blind", "replace nothing: existing values remain as siblings").conflicts(["context", "ifAbsent"]),
     )
+    .addOption(documentOption())
     .option("--content-type <type>", "stored with the value (default: JSON, text or bytes, whichever it is)")
     .option(
       "--ttl <duration>",
@@ -89,12 +96,13 @@ export function addDataCommands(program: Command, cli: Cli): void {
   const patch = addClientCommand(
     program,
     "patch",
-    "change a part of a JSON value, and print the new one; exits 4 when its siblings cannot be merged",
+    "change a part of a JSON value, and print the new one; exits 4 when its siblings cannot be merged, except with --document",
   )
     .argument("<bucket>")
     .argument("<key>")
     .addOption(sortOption())
     .argument("[patch]", "a JSON Merge Patch, or increment, add and remove by path; stdin when none is given")
+    .addOption(documentOption())
     .addOption(
       new Option("--type <type>", "which of the two it is (default: what it looks like)").choices(
         Object.keys(patchTypes),
@@ -114,6 +122,12 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(sortOption())
     .option("--local", "what this node alone holds: no quorum, no repair")
     .option("--merge", "merge siblings three ways, without writing; exits 4 only when paths stay open")
+    .addOption(
+      new Option(
+        "--document",
+        "what kv.documents reads: the merge, with the newest candidate at each question; names them, and exits 0",
+      ).conflicts(["merge", "sibling"]),
+    )
     .addOption(
       new Option(
         "--sibling <version>",
@@ -169,7 +183,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
 
 /** `needsKey`: the same command could not simply run again, because it would increment twice, or fail for its own first attempt. */
 function written<T>(options: DataOptions, needsKey: boolean, send: (each: WriteOptions) => Promise<T>): Promise<T> {
-  const each = { ...quorumOf(options), ifVersion: options.ifVersion, ttl: options.ttl };
+  const each = { ...quorumOf(options), ifVersion: options.ifVersion, ttl: options.ttl, document: options.document };
   if (!needsKey && options.idempotencyKey === undefined) return send(each);
   return withOwnKey(options, (named) => send({ ...each, ...named }));
 }
@@ -201,11 +215,11 @@ export async function told(
   cli: Cli,
   { json }: ClientOptions,
   what: string,
-  { context, version, siblings }: Stored,
+  { context, version, siblings, questions }: Stored,
   own = 1,
 ): Promise<void> {
-  if (json === true) return await cli.printJson({ context, version, siblings });
-  const others = siblings - own;
+  if (json === true) return await cli.printJson({ context, version, siblings, questions });
+  const others = questions === undefined ? siblings - own : 0;
   const verb = others === 1 ? "remains" : "remain";
   const beside = others > 0 ? `\n${plural(others, "other version")} ${verb}: ${cli.command("get")} shows all` : "";
   const next = version === undefined ? context && `\ncontext ${context}` : `\nversion ${version}`;
@@ -221,17 +235,19 @@ async function putValue(
   options: DataOptions,
 ): Promise<void> {
   const body = await givenOrRead(cli, value, "value");
-  const { ifAbsent = false, blind = false, contentType = guessedType(body) } = options;
+  const { ifAbsent = false, blind = false, document = false } = options;
+  const { contentType = document ? "application/json" : guessedType(body) } = options;
   if (blind && (await api.isConsistent(bucket)))
     throw usageError(
       `the bucket ${bucket} is consistent, so a write cannot leave a value as its sibling: use --if-absent`,
     );
   const isConditional = ifAbsent || options.ifVersion !== undefined;
-  const { context = blind || isConditional ? undefined : "current" } = options;
+  const { context = blind || document || isConditional ? undefined : "current" } = options;
   const stored = await written(options, isConditional, (each) =>
     api.put(bucket, key, body, { ...each, context, ifAbsent, contentType }),
   );
   await told(cli, options, "stored", stored);
+  if (options.json !== true) await tellQuestions(cli, api, { bucket, ...key }, stored.questions ?? 0, options);
 }
 
 export async function givenOrRead(cli: Cli, given: string | undefined, what: string): Promise<Buffer> {
@@ -250,9 +266,20 @@ async function patchValue(
 ): Promise<void> {
   const body = await givenOrRead(cli, text, "patch");
   const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
-  const { value, version } = await written(options, true, (each) =>
-    api.patch(bucket, key, body, { ...each, contentType }),
+  const {
+    value,
+    version,
+    questions = 0,
+  } = await written(options, true, (each) => api.patch(bucket, key, body, { ...each, contentType })).catch(
+    (error: unknown) => {
+      if (!(error instanceof CliError) || error.exit !== exitCodes.siblings) throw error;
+      throw new CliError(error.exit, {
+        ...error.problem,
+        detail: `${error.message}; --document patches JSON beside its questions`,
+      });
+    },
   );
   await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
   if (version !== undefined) cli.say(cli.colours.dim(`version ${version}`));
+  await tellQuestions(cli, api, { bucket, ...key }, questions, options);
 }

@@ -3,11 +3,20 @@ import { limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { Entry } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
-import { addClientCommand, addTimeoutOption, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, addTimeoutOption, wholeNumber, type Cli } from "../cli.js";
+import {
+  documentText,
+  LIST_HELP,
+  printItems,
+  questionsInLine,
+  shortened,
+  withDocuments,
+  type DocumentOptions,
+} from "../documents.js";
 import { keyLine, plural, printable } from "../output.js";
 import { refuseTable } from "../table-names.js";
 
-interface ListOptions extends ClientOptions {
+interface ListOptions extends DocumentOptions {
   readonly prefix?: string;
   readonly limit?: number;
   readonly cursor?: string;
@@ -21,7 +30,11 @@ interface RangeOptions extends ListOptions {
 }
 
 type Row = Omit<Entry, "key"> & { readonly key?: string };
-type AskPage = (limit: number, cursor: string | undefined) => Promise<readonly [readonly Row[], cursor: string | null]>;
+type AskPage = (
+  limit: number,
+  cursor: string | undefined,
+  siblings: "document" | undefined,
+) => Promise<readonly [readonly Row[], cursor: string | null]>;
 
 const READS_AT_ONCE = 16;
 const VALUE_WIDTH_MIN = 20;
@@ -32,12 +45,13 @@ export function addEntryCommands(program: Command, cli: Cli): void {
     .argument("<bucket>")
     .option("--prefix <prefix>", "only keys that begin with it")
     .option("--limit <count>", "at most so many", count)
+    .option("--document", LIST_HELP)
     .action((bucket: string, options: ListOptions) =>
       cli.client(options, async (api) => {
         await refuseTable(api, bucket);
         const ask = (await api.isOrdered(bucket)) ? itemPages : envelopePages;
         const { rows, cursor } = await list(cli, ask(api, bucket, options.prefix), options);
-        if (options.json === true) await cli.printJson({ entries: rows });
+        if (options.json === true) await printItems(cli, options, { entries: rows });
         else if (cursor !== null) cli.say("there are more: raise --limit");
       }),
     );
@@ -51,17 +65,18 @@ export function addEntryCommands(program: Command, cli: Cli): void {
     .option("--reverse", "the greatest sort key comes first")
     .option("--limit <count>", "at most so many, and a cursor for the rest", count)
     .option("--cursor <cursor>", "go on where a range with --limit ended")
+    .option("--document", LIST_HELP)
     .option("--r <replies>", "read from this many replicas: 1…n, one, quorum or all");
   addTimeoutOption(range).action((bucket: string, key: string, options: RangeOptions) =>
     cli.client(options, async (api) => {
       await refuseTable(api, bucket);
       const { prefix, start, end, reverse, r, timeout } = options;
-      const ask: AskPage = async (limit, cursor) => {
-        const page = await api.range(bucket, key, { prefix, start, end, reverse, r, timeout, limit, cursor });
+      const ask: AskPage = async (limit, cursor, siblings) => {
+        const page = await api.range(bucket, key, { prefix, start, end, reverse, r, timeout, limit, cursor, siblings });
         return [page.items, page.cursor];
       };
       const { rows, cursor } = await list(cli, ask, options);
-      if (options.json === true) await cli.printJson({ items: rows, cursor });
+      if (options.json === true) await printItems(cli, options, { items: rows, cursor });
       else if (cursor !== null) cli.say(`there may be more: go on with --cursor ${cursor}`);
     }),
   );
@@ -73,7 +88,9 @@ async function list(cli: Cli, ask: AskPage, options: ListOptions): Promise<{ row
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let cursor = options.cursor ?? null;
   do {
-    const [page, next] = await ask(Math.min(left, limits.listLimitDefault), cursor ?? undefined);
+    const [page, next] = await withDocuments(cli, options, (siblings) =>
+      ask(Math.min(left, limits.listLimitDefault), cursor ?? undefined, siblings),
+    );
     if (options.json === true) rows.push(...page);
     else await cli.print(page.map((row) => lineOf(cli, row)).join(""));
     left -= page.length;
@@ -83,36 +100,40 @@ async function list(cli: Cli, ask: AskPage, options: ListOptions): Promise<{ row
 }
 
 function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
-  return async (limit, cursor) => {
-    const page = await api.entries(bucket, { prefix, limit, cursor });
+  return async (limit, cursor, siblings) => {
+    const page = await api.entries(bucket, { prefix, limit, cursor, siblings });
     return [page.entries, page.cursor];
   };
 }
 
-/** Whole envelopes, which also a node of release 0.1 gives. Keys that were deleted in the meantime are left out. */
+/** Without documents, whole envelopes, which also a node of release 0.1 gives. Keys that were deleted in the meantime are left out. */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
-  return async (limit, cursor) => {
+  return async (limit, cursor, siblings) => {
+    if (siblings !== undefined) return await itemPages(api, bucket, prefix)(limit, cursor, siblings);
     const page = await api.keys(bucket, { prefix, limit, cursor });
     const rows: Row[] = [];
     for (let at = 0; at < page.keys.length; at += READS_AT_ONCE) {
       const keys = page.keys.slice(at, at + READS_AT_ONCE);
       const read = await Promise.all(keys.map(async (key) => (await api.envelope(bucket, key)).envelope));
-      rows.push(...read.filter(({ siblings }) => siblings.length > 0));
+      rows.push(...read.filter((row) => row.siblings.length > 0));
     }
     return [rows, page.cursor];
   };
 }
 
 /** A row without siblings has only its names. */
-export function lineOf(cli: Cli, { key, sort, siblings }: Row): string {
+export function lineOf(cli: Cli, row: Row): string {
+  const { key, sort, siblings, paths = [] } = row;
   const name = [key, sort].flatMap((part) => (part === undefined ? [] : keyLine(part))).join("\t");
   const [only] = siblings;
   if (only === undefined) return `${name}\n`;
-  if (siblings.length > 1) return `${name}\t(${plural(siblings.length, "sibling")})\n`;
+  const document = documentText(row);
+  if (document === undefined && siblings.length > 1) return `${name}\t(${plural(siblings.length, "sibling")})\n`;
   const text =
     only.encoding === "base64" ? `(${plural(Buffer.from(only.value, "base64").length, "byte")})` : only.value;
-  const shown = printable(text);
-  const width = Math.max(VALUE_WIDTH_MIN, cli.width - name.length - 8);
+  const shown = printable(document ?? text);
+  const questions = paths.length === 0 ? "" : `\t(${questionsInLine(row)})`;
+  const width = Math.max(VALUE_WIDTH_MIN, cli.width - name.length - 8 - (questions === "" ? 0 : questions.length + 8));
   // In a pipe nothing is cut.
-  return `${name}\t${cli.io.stdout.isTTY === true && shown.length > width ? `${shown.slice(0, width - 1)}…` : shown}\n`;
+  return `${name}\t${cli.io.stdout.isTTY === true ? shortened(shown, width) : shown}${questions}\n`;
 }

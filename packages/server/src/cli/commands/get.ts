@@ -2,11 +2,12 @@
 import type { ItemKey } from "@kvorum/client";
 import { shownNames } from "@kvorum/core/checks";
 import { isUtf8 } from "node:buffer";
-import { contextHeader, versionOf } from "../http/replies.js";
+import { contextHeader, questionsOf, versionOf } from "../http/replies.js";
 import { envelopeOf, type Envelope } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import type { QuorumOptions, ReadOptions } from "../http/request-options.js";
 import type { Cli, ClientOptions, KeyOptions } from "../cli.js";
+import { documentText, pathName, peekDocument, questionLines, shortened, tellQuestions } from "../documents.js";
 import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import type { HttpReply } from "../http/messages.js";
 import { formatBytes, plural, printable, printableLines } from "../output.js";
@@ -20,6 +21,7 @@ export interface GetOptions extends KeyOptions {
   readonly sibling?: string;
   readonly raw?: boolean;
   readonly merge?: boolean;
+  readonly document?: boolean;
   readonly onlyContext?: boolean;
   readonly onlyVersion?: boolean;
 }
@@ -40,15 +42,25 @@ export async function getValue(
   key: ItemKey,
   options: GetOptions,
 ): Promise<ExitCode> {
-  const read = { ...quorumOf(options), local: options.local ?? false, merge: options.merge ?? false };
+  const read = {
+    ...quorumOf(options),
+    local: options.local ?? false,
+    merge: options.merge ?? false,
+    document: options.document,
+  };
   if (options.onlyContext === true) return await getContext(cli, api, bucket, key, read);
   if (options.onlyVersion === true) return await getVersion(cli, api, bucket, key, read);
   if (options.json === true) return await getEnvelope(cli, api, bucket, key, read);
   if (options.sibling !== undefined) return await getSibling(cli, api, { bucket, key }, options.sibling, options);
   const reply = await api.get(bucket, key, read);
-  if (reply.status === 300) return await showSiblings(cli, envelopeOf(reply), options);
+  const name = { bucket, ...key };
+  if (reply.status === 300) {
+    const document = read.merge || read.document === true ? undefined : await peekDocument(api, name, read);
+    return await showSiblings(cli, envelopeOf(reply), document, options);
+  }
   await printValue(cli, reply.body, options);
   tellOfValue(cli, reply);
+  await tellQuestions(cli, api, name, questionsOf(reply) ?? 0, options);
   return exitCodes.done;
 }
 
@@ -129,7 +141,8 @@ async function getEnvelope(
   if (envelope.siblings.length > 0) {
     await cli.print(`${reply.body.toString("utf8")}\n`);
     const isOpen = envelope.paths === undefined ? envelope.siblings.length > 1 : envelope.paths.length > 0;
-    return isOpen ? exitCodes.siblings : exitCodes.done;
+    const isDocument = read.document === true && envelope.unmerged === undefined;
+    return isOpen && !isDocument ? exitCodes.siblings : exitCodes.done;
   }
   // A 404 answer contains either an empty envelope with a context, or a problem document. `--json` prints the same
   // document for both.
@@ -144,12 +157,21 @@ const openWords = {
   unknown: "unknown, the versions differ and do not tell which changed it",
 };
 
-async function showSiblings(cli: Cli, envelope: Envelope, options: ClientOptions): Promise<ExitCode> {
+async function showSiblings(
+  cli: Cli,
+  envelope: Envelope,
+  document: Envelope | undefined,
+  options: ClientOptions,
+): Promise<ExitCode> {
   const { siblings, context, paths = [] } = envelope;
   const { siblingTables } = await import("../sibling-view.js");
   await cli.print(siblingTables(siblings, cli.width, cli.colours));
-  for (const { path, kind } of paths)
-    cli.say(`${path === "" ? "the whole value" : printable(path)}: ${openWords[kind]}`);
+  for (const open of paths) cli.say(`${pathName(open)}: ${openWords[open.kind]}`);
+  const text = document && documentText(document);
+  if (text !== undefined) {
+    cli.say(`Programs that read documents, and --document, get:\n  ${shortened(printable(text), 3 * cli.width)}`);
+    for (const line of questionLines(document)) cli.say(line);
+  }
   cli.say(
     `${plural(siblings.length, "sibling")}, whose writers had not seen each other's value. Choose one of these; later writes stay ` +
       `(--pick N, --value V or --merge):\n${resolveCommand(cli, envelope, "--pick 1", options)}\ncontext ${context ?? "none"}`,

@@ -1,12 +1,13 @@
 /** `watch`: prints changes as they happen, one a line, and resumes after a lost connection. */
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { bucketProblem } from "@kvorum/core/checks";
+import { bucketProblem, withDigits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { expect } from "../http/replies.js";
 import type { Entry } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
-import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, wholeNumber, type Cli } from "../cli.js";
+import { LIST_HELP, printItems, withDocuments, type DocumentOptions } from "../documents.js";
 import { CliError, usageError } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import { query, segment } from "../http/paths.js";
@@ -15,7 +16,7 @@ import { StopRequest } from "../stop-request.js";
 import { lineOf } from "./entries.js";
 import { refuseTable } from "../table-names.js";
 
-interface WatchOptions extends ClientOptions {
+interface WatchOptions extends DocumentOptions {
   readonly key?: string;
   readonly prefix?: string;
   readonly cursor?: string;
@@ -35,12 +36,13 @@ export function addWatchCommand(program: Command, cli: Cli): void {
     .option("--prefix <prefix>", "only keys that begin with it; with a key, only sort keys")
     .option("--limit <count>", "end after so many changes", wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option("--cursor <id>", "go on after the event with this id, which --json prints in one document a line")
+    .option("--document", LIST_HELP)
     .action(async (bucket: string, key: string | undefined, options: WatchOptions) => {
       const problem = bucketProblem(bucket);
       if (problem !== undefined) throw usageError(problem);
       if (key !== undefined && options.key !== undefined) throw usageError("name the key once");
-      const pathAt = (cursor: string | undefined): string =>
-        `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix, cursor })}`;
+      const pathAt = (cursor: string | undefined, siblings: string | undefined): string =>
+        `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix, cursor, siblings })}`;
       await cli.client(options, (api) => refuseTable(api, bucket));
       const stop = new StopRequest(cli.io);
       const ended = new AbortController();
@@ -54,7 +56,7 @@ export function addWatchCommand(program: Command, cli: Cli): void {
 /** Only the first attempt fails at once: a wrong address should not look like a quiet bucket. */
 async function follow(
   cli: Cli,
-  pathAt: (cursor: string | undefined) => string,
+  pathAt: (cursor: string | undefined, siblings: string | undefined) => string,
   options: WatchOptions,
   signal: AbortSignal,
 ): Promise<void> {
@@ -72,7 +74,8 @@ async function follow(
       // At each connection, because a watch may outlive all the members that it began with.
       if (await cli.keepToCluster(api)) knowsMembers = true;
       findOther = http.findOther;
-      for await (const { event, id, data = "{}" } of blocksOf(await open(http, pathAt(cursor)))) {
+      const body = await withDocuments(cli, options, (siblings) => open(http, pathAt(cursor, siblings)));
+      for await (const { event, id, data = "{}" } of blocksOf(body)) {
         cursor = id ?? cursor;
         if (event === "ready" && connections++ > 0) cli.say("connected again");
         else if (event !== undefined) await show(cli, options, event, id, data);
@@ -126,13 +129,13 @@ async function* blocksOf(body: Readable): AsyncGenerator<Block> {
 
 async function show(
   cli: Cli,
-  { json }: WatchOptions,
+  options: WatchOptions,
   event: string,
   id: string | undefined,
   data: string,
 ): Promise<void> {
-  const change = JSON.parse(data) as Entry & { readonly deleted: boolean };
-  if (json === true) return await cli.printJson({ event, id, ...change });
+  const change = withDigits(data) as unknown as Entry & { readonly deleted: boolean };
+  if (options.json === true) return await printItems(cli, options, { event, id, ...change });
   if (event === "ready") return cli.say("watching; Ctrl-C ends it");
   if (event === "reset") return await cli.print("reset\n");
   await cli.print(`${change.deleted ? "delete" : "put"}\t${lineOf(cli, change)}`);

@@ -1,5 +1,6 @@
 /** The envelope as the commands read it: a key with all its siblings. */
 import type { Origin } from "@kvorum/core";
+import { withDigits, type Json } from "@kvorum/core/checks";
 import type { SiblingDocument } from "../../doors/rest/keys/envelope.js";
 import { failedError } from "../exit.js";
 import type { HttpReply } from "./messages.js";
@@ -22,18 +23,35 @@ export interface Envelope {
   readonly version?: string;
   readonly siblings: readonly SiblingView[];
   /** If a merge was asked for: what it could not decide. */
-  readonly paths?: readonly { readonly path: string; readonly kind: "conflict" | "unknown" }[];
+  readonly paths?: readonly Question[];
+  readonly merged?: Json;
+  /** Why `merged` is not the value. */
+  readonly unmerged?: string;
+}
+
+export interface Question {
+  readonly path: string;
+  readonly kind: "conflict" | "unknown";
+  readonly ancestor?: { readonly value?: Json };
+  /** The oldest first. */
+  readonly candidates: readonly { readonly value?: Json }[];
 }
 
 /** A key, or an item of an ordered bucket, in a list with values. */
-export type Entry = Pick<Envelope, "key" | "sort" | "siblings">;
+export type Entry = Pick<Envelope, "key" | "sort" | "siblings" | "merged" | "paths" | "unmerged">;
+
+/** As {@link jsonOf}, but merged numbers keep their digits. */
+export function itemsOf(reply: HttpReply): Record<string, unknown> {
+  const found = jsonOf(reply);
+  return reply.body.includes('"paths":') ? (withDigits(reply.body.toString()) as typeof found) : found;
+}
 
 export function isEnvelope(reply: HttpReply): boolean {
   return reply.headers["content-type"]?.startsWith(envelopeType) ?? false;
 }
 
 export function envelopeOf(reply: HttpReply): Envelope {
-  const found = jsonOf(reply);
+  const found = itemsOf(reply);
   if (Array.isArray(found["siblings"])) return found as unknown as Envelope;
   throw failedError("not-kvorum", "Not a Kvorum node", "the answer is no envelope of siblings");
 }

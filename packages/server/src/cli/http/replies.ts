@@ -30,6 +30,8 @@ export interface Stored {
   readonly version?: string | undefined;
   /** The number of values that the key has now. */
   readonly siblings: number;
+  /** After a write of a document. */
+  readonly questions?: number | undefined;
 }
 
 export function storedOf(reply: HttpReply): Stored {
@@ -37,7 +39,16 @@ export function storedOf(reply: HttpReply): Stored {
   if ((context ?? siblings) === undefined)
     throw failedError("not-kvorum", "Not a Kvorum node", "the answer carries no context");
   const version = versionOf(reply);
-  return { context, ...(version !== undefined && { version }), siblings: Number(siblings ?? 1) };
+  return {
+    context,
+    ...(version !== undefined && { version }),
+    siblings: Number(siblings ?? 1),
+    questions: questionsOf(reply),
+  };
+}
+
+export function questionsOf({ headers: { "kvorum-questions": count } }: HttpReply): number | undefined {
+  return count === undefined ? undefined : Number(count);
 }
 
 /** Undefined unless the key is in a consistent bucket and has a value. */

@@ -19,12 +19,14 @@ export interface ReadOptions extends QuorumOptions {
   readonly local?: boolean;
   /** The node merges the siblings. */
   readonly merge?: boolean;
+  readonly document?: boolean | undefined;
 }
 
 export interface WriteOptions extends QuorumOptions {
   /** `current`: the write replaces the versions that a quorum has now. */
   readonly context?: string | undefined;
   readonly contentType?: string | undefined;
+  readonly document?: boolean | undefined;
   readonly ifAbsent?: boolean | undefined;
   /** With or without the quotes of its ETag. */
   readonly ifVersion?: string | undefined;
@@ -52,13 +54,17 @@ export function silenceAfter(timeoutMs: number): number {
   return timeoutMs + ANSWER_MARGIN_MS;
 }
 
-export function readQuery({ r, strict, timeoutMs, local, merge }: ReadOptions): Parameters {
-  const asked = { local: local || undefined, siblings: merge === true ? "merge" : undefined };
+export function readQuery({ r, strict, timeoutMs, local, merge, document }: ReadOptions): Parameters {
+  const asked = {
+    local: local || undefined,
+    siblings: document === true ? "document" : merge === true ? "merge" : undefined,
+  };
   return { r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked };
 }
 
-export function writeQuery({ r, w, strict, timeoutMs }: QuorumOptions): Parameters {
-  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs };
+export function writeQuery({ r, w, strict, timeoutMs, document }: WriteOptions): Parameters {
+  const siblings = document === true ? "document" : undefined;
+  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs, siblings };
 }
 
 export function writeHeaders(

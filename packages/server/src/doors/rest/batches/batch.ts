@@ -129,7 +129,10 @@ export class Batch {
     const resultOf = (got: Got): object | Promise<object> => {
       const { length } = got.body;
       const isLeftOut = this.#readBytes >= limits.batchBytesMax && length > 0;
-      if (!this.#reads.got(length, isLeftOut ? 0 : length)) return problemDocument(NO_ROOM_TO_READ, "POST");
+      const answerBytes = isLeftOut ? 0 : length;
+      // The merge repeats the values of the siblings.
+      const keptBytes = this.#merges === undefined ? answerBytes : 2 * answerBytes;
+      if (!this.#reads.got(length, keptBytes, answerBytes)) return problemDocument(NO_ROOM_TO_READ, "POST");
       if (isLeftOut) return full();
       this.#readBytes += length;
       const item = itemDocument(primitives, got);
