@@ -87,11 +87,11 @@ class Editor {
     const { argument, versions, seen, rules } = this.input;
     const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = argument;
     const content = contentOf(argument, this.#options.text);
-    if (content.kind !== "json")
-      return fail(
-        "bad-parameter",
-        `a document is JSON, and this value ${"reason" in content ? content.reason : "is text"}`,
-      );
+    if (content.kind !== "json") {
+      const why = "reason" in content ? content.reason : "is text";
+      const where = why === "is not JSON" ? syntaxErrorIn(value, this.#options.text) : "";
+      return fail("bad-parameter", `a document is JSON, and this value ${why}${where}`);
+    }
     if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
 
     const [written, expiry] = [
@@ -241,6 +241,16 @@ function exactly(versions: readonly Sibling[]): Base {
 
 function valuesOf(versions: readonly Sibling[]): Sibling[] {
   return versions.filter(({ deleted }) => !deleted);
+}
+
+/** The parser's words, which tell a person where a file is wrong. */
+function syntaxErrorIn(value: Uint8Array, text: TextCodec): string {
+  try {
+    JSON.parse(text.decode(value, 0, value.length).replace(/^\ufeff/, " "));
+    return "";
+  } catch (error) {
+    return `: ${(error as Error).message}`;
+  }
 }
 
 function answersIn(written: Written, text: TextCodec): Map<string, Json | undefined> | undefined {

@@ -31,6 +31,27 @@ test("over HTTP, a table and the items in its conflicts have their own names, an
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
 });
 
+test("as a document, an item is what SDKs see, also behind a delete, and takes no write", async () => {
+  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  const Key = { pk: S("ada"), sk: S("1") };
+  const decide = async (order: object) =>
+    (await (await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, order)).json()) as {
+      context: string;
+    };
+  const { context } = await decide({ context: null, value: JSON.stringify({ ...Key, a: N(1), b: N(1) }) });
+  await decide({ context: null, value: JSON.stringify({ ...Key, a: N(2) }) });
+  const { Item } = await doors.client().getItem({ TableName, Key });
+  const path = `/v1/kv/${bucket}/ada?sort=1&siblings=document`;
+  const list = async () => (await doors.rest("GET", `/v1/ranges/${bucket}/ada?siblings=document`)).json();
+  expect(await (await doors.rest("GET", path)).json()).toEqual(Item);
+  expect(await list()).toMatchObject({ items: [{ merged: Item, paths: [{ kind: "conflict" }] }] });
+  expect((await doors.rest("PUT", path, Key)).ok).toBe(false);
+  await decide({ context, delete: true });
+  expect((await doors.rest("GET", path)).status).toBe(404);
+  expect(await list()).toMatchObject({ items: [{ merged: null, paths: [] }] });
+});
+
 test("a decision that removes the value of an attribute removes the attribute", async () => {
   const { TableName, Key, decide } = await inboxOf(doors);
   for (const state of [5, [], ""]) expect((await decide({ state })).status).toBe(400);

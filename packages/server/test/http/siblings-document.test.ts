@@ -95,7 +95,7 @@ describe("one key", () => {
   });
 
   test.each([
-    ["PUT", at("x"), "{oops", {}, "is not JSON"],
+    ["PUT", at("x"), "{oops", {}, "position 1"],
     ["PUT", at("x"), "{}", { "kvorum-changes": "unknown" }, "leave out Kvorum-Changes"],
     ["PUT", "kv/d/x?rebase=true", "{}", {}, "needs siblings=document"],
     ["PUT", "kv/d/x?siblings=merge", "{}", {}, "only siblings=document"],
