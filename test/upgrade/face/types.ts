@@ -16,6 +16,8 @@ const entryPoints = {
 /** Who makes a value: the program, Kvorum, or either of them, as with an exported interface. */
 type Maker = "program" | "kvorum" | "either";
 const other = { program: "kvorum", kvorum: "program", either: "either" } as const;
+/** Their members are computed from type arguments. So they are also walked as a program gets them that gives none. */
+const ALSO_BARE = ["ConflictError", "UnmergedPath"];
 const DEPTH_MAX = 6;
 const HIDDEN = ts.ModifierFlags.Private | ts.ModifierFlags.Protected;
 
@@ -27,7 +29,12 @@ export function typesOf(root: string, recorded: readonly string[] = []): Set<str
   const parents = new Set(recorded.map((line) => /^type (.+)(\.\w+ exists| takes \d+ arguments)$/.exec(line)?.[1]));
   const isSpelledOut = (path: string): boolean => parents.has(path);
   const files = Object.values(entryPoints).map((file) => join(root, "packages", file));
-  const program = ts.createProgram(files, { strict: true, module: ts.ModuleKind.NodeNext, types: [] });
+  const options = { strict: true, module: ts.ModuleKind.NodeNext, types: [] };
+  const bareFile = join(root, "packages/client/dist/bare.d.ts");
+  const bareText = ALSO_BARE.map((name) => `export declare const ${name}: import("./index.js").${name};`).join("\n");
+  const host = ts.createCompilerHost(options);
+  host.readFile = (file) => (file === bareFile ? bareText : ts.sys.readFile(file));
+  const program = ts.createProgram([...files, bareFile], options, host);
   const checker = program.getTypeChecker();
   const lines = new Set<string>();
   const exported = new Map<ts.Symbol, string>();
@@ -120,11 +127,14 @@ export function typesOf(root: string, recorded: readonly string[] = []): Set<str
     walk(`${path}()`, signature.getReturnType(), maker, depth + 1);
   }
 
+  const bare = checker.getSymbolAtLocation(program.getSourceFile(bareFile) as ts.SourceFile) as ts.Symbol;
   for (const [symbol, name] of exported) {
     if (symbol.flags & ts.SymbolFlags.Value) walk(name, checker.getTypeOfSymbol(symbol), "kvorum", 0);
     if (symbol.flags & ts.SymbolFlags.Type) {
       const maker = symbol.flags & ts.SymbolFlags.Class ? "kvorum" : "either";
       walk(name, checker.getDeclaredTypeOfSymbol(symbol), maker, 0);
+      const plain = checker.tryGetMemberInModuleExports(name, bare);
+      if (plain !== undefined) walk(name, checker.getTypeOfSymbol(plain), maker, 0);
     }
   }
   return lines;
