@@ -25,6 +25,8 @@ export * from "./merging/json.js";
 export { mergeVersions } from "./merging/merge.js";
 export * from "./merging/patch.js";
 export { PATCH_VALUE } from "./merging/patching.js";
+export { continuesSave } from "./merging/successive.js";
+export { contentOf } from "./merging/values.js";
 export { recordChanges } from "./merging/recording.js";
 export {
   RulesAt,

@@ -91,10 +91,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
       if (resolve === undefined) return await this.#versions.siblingsOf(key, read, deadline);
       const given = this.#versions.resolvedOf(key, read, resolve);
       const current = given instanceof Promise ? await deadline.within("codec", given) : given;
-      if (current === undefined || writeBack !== true || read.siblings.length === 1) return current?.found;
+      if (current === undefined || writeBack !== true || read.siblings.length === 1)
+        return this.#versions.handOut(current?.found);
       const writing = { signal: options.signal, sloppy: options.sloppy, ...keeping(current.found.expires) };
       const { context } = await this.#versions.writeBack(key, basis, current, writing, deadline);
-      return { ...current.found, context: contextText(context) };
+      return this.#versions.handOut({ ...current.found, context: contextText(context) });
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
@@ -134,7 +135,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("put", options, key);
-      return writtenOf(options, await this.#versions.write(key, value, options, deadline));
+      return this.#versions.handOut(writtenOf(options, await this.#versions.write(key, value, options, deadline)));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
@@ -204,7 +205,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       if (options !== NO_OPTIONS) options = taken("update", copyOfOptions("update", options));
       checkOptions(options);
-      return await this.#updates.update(key, change, options, deadline);
+      return this.#versions.handOut(await this.#updates.update(key, change, options, deadline));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
@@ -222,7 +223,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       if (options !== NO_OPTIONS) options = taken("patch", options);
       checkOptions(options);
-      return await patched(this.#versions, key, patch, options, deadline);
+      return this.#versions.handOut(await patched(this.#versions, key, patch, options, deadline));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }

@@ -72,6 +72,7 @@ export async function patched<T>(
   tell(options, written.trace);
   const context = contextText(written.context);
   const stored = written.value as Uint8Array;
+  versions.saves?.noteWritten(context, stored.slice());
   const version = { value: stored, received: stored, contentType: JSON_TYPE, dot: "after the patch" };
   const value = await afterPatch(() => {
     const given = decoded(codec, version, context);

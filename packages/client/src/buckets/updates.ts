@@ -88,13 +88,16 @@ export class Updates<T> {
       };
       const writing = { ...writingOf(each, this.#versions.options, draft.contentType), isNextStep: true };
       // A change record tells what differs from a read, so it does not fit the context of an earlier update's write.
-      return this.#versions.send(key, draft.bytes, writing, typeof replaced === "string" ? draft.basis : undefined);
+      return this.#versions.send(key, draft.bytes, writing, replaced instanceof Uint8Array ? undefined : draft.basis);
     };
     const { written, isLast } = await turn.write({ bytes, contentType, basis, context, expiry }, deadline, send);
     tell(options, written.trace);
     // The write's context would let a later put of this caller replace updates that it has not seen.
     const seen = isLast || context === null ? contextText(written.context) : context;
-    if (!isLast) this.#versions.remember(basis);
+    if (!isLast) {
+      this.#versions.remember(basis);
+      this.#versions.saves?.share(seen);
+    }
     const expires = ttl === undefined ? base.expiry.expires : undefined;
     const found = foundValue({ value, context: seen, siblings: base.siblings }, expires, written.trace);
     return guessed === undefined ? found : { ...found, guessed };

@@ -4,11 +4,12 @@ import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { contextText } from "../context-text.js";
+import { contextBytes, contextText } from "../context-text.js";
 import { clusterKeyOf, itemKeyOf, type Key } from "../key.js";
 import { Conflicted } from "../merging/conflicted.js";
 import { recentRead, recordOf, rememberRead, type Basis } from "../merging/recent-reads.js";
-import { NO_RULES, resolverRules } from "../merging/rules.js";
+import { mergingResolvers, NO_RULES, resolverRules } from "../merging/rules.js";
+import { Saves, type Save } from "../merging/saves.js";
 import type { RawSibling, ReadResult } from "../read-result.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
 import { lastWriteWins, placeOfNewest, type LwwAdvice } from "../resolvers/lww.js";
@@ -34,6 +35,8 @@ export interface Current<T> {
 
 export class Versions<T> {
   readonly codec: Codec<T>;
+  /** Only if the bucket is read through the merge. */
+  readonly saves: Saves | undefined;
   /** Used by all reads without options of their own. */
   readonly #readingDefault: RawGetOptions;
   /** Only JSON and text have change records. Other values must not pay for them. */
@@ -50,6 +53,7 @@ export class Versions<T> {
     this.hasSchema = schemaOf(this.codec) !== undefined;
     this.#readingDefault = readingOf(NO_OPTIONS, options);
     this.#isRecorded = isJsonOrText(ownTypeOf(this.codec));
+    this.saves = this.#isRecorded && mergingResolvers.has(options.resolve as object) ? Saves.of(transport) : undefined;
   }
 
   read(key: Key, each: ReadOptions): Promise<ReadResult> {
@@ -69,6 +73,11 @@ export class Versions<T> {
     if (this.#isRecorded) rememberRead(basis);
   }
 
+  /** For each result with one value that the program gets. */
+  handOut<R extends { readonly context: string } | undefined>(result: R): R {
+    return this.saves === undefined ? result : this.saves.handOut(result);
+  }
+
   /** What `get` gives for a read that a list or a watch has brought. */
   foundOf(
     key: Key,
@@ -80,8 +89,8 @@ export class Versions<T> {
     if (resolve === undefined) return this.siblingsOf(key, read, deadline);
     const given = this.resolvedOf(key, read, resolve);
     return given instanceof Promise
-      ? Promise.resolve(deadline.within("codec", given)).then(({ found }) => found)
-      : given?.found;
+      ? Promise.resolve(deadline.within("codec", given)).then(({ found }) => this.handOut(found))
+      : this.handOut(given?.found);
   }
 
   /** Undefined if the key has no value. Synchronous if the codec decodes synchronously, as nearly all do. */
@@ -101,6 +110,7 @@ export class Versions<T> {
     if (read.siblings.length === 0) return undefined;
     const given = this.#conflicted(key, read);
     const { siblings, context } = (given instanceof Promise ? await deadline.within("codec", given) : given).trouble;
+    this.saves?.share(context);
     return foundSiblings(siblings, context, read.trace);
   }
 
@@ -109,9 +119,10 @@ export class Versions<T> {
     const basis = this.#isRecorded ? recentRead(options.context) : undefined;
     const writing = this.writing(options);
     const given = this.#encoded(key, value, options, deadline);
-    if (!(given instanceof Promise)) return this.send(key, given, writing, basis);
+    const form = this.saves?.isOfOneForm(options) ? { context: options.context as string, deadline } : undefined;
+    if (!(given instanceof Promise)) return this.#save(key, given, writing, basis, form);
     return given.then((bytes) => {
-      return this.send(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, basis);
+      return this.#save(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, basis, form);
     });
   }
 
@@ -148,9 +159,13 @@ export class Versions<T> {
     const changes =
       basis !== undefined && isJsonOrText(contentType) ? recordOf(basis, { value, contentType }) : undefined;
     const sent = this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
-    return this.hasSchema
-      ? sent.then((done) => (rememberSource(this.codec, contextText(done.context), value), done))
-      : sent;
+    if (!this.hasSchema && this.saves === undefined) return sent;
+    return sent.then((done) => {
+      const context = contextText(done.context);
+      rememberSource(this.codec, context, value);
+      this.saves?.noteWritten(context, value);
+      return done;
+    });
   }
 
   writing(each: PutOptions): RawPutOptions {
@@ -174,6 +189,27 @@ export class Versions<T> {
     const read = (r?: number): Promise<ReadResult> =>
       this.read(key, { r, signal, sloppy, timeout: deadline.left("read") });
     return encodedAfter(this.codec, value, { context, key: clusterKeyOf(this, key), read }, deadline);
+  }
+
+  #save(
+    key: Key,
+    bytes: Uint8Array,
+    writing: RawPutOptions,
+    basis: Basis | undefined,
+    form: Pick<Save, "context" | "deadline"> | undefined,
+  ): Promise<WriteResult> {
+    if (form === undefined || this.saves === undefined) return this.send(key, bytes, writing, basis);
+    const { context, deadline } = form;
+    const [contentType, rules] = [ownTypeOf(this.codec), resolverRules.get(this.options.resolve as object)];
+    return this.saves.send(
+      { target: this, context, bytes, contentType, rules, isOfDocument: false, deadline },
+      (instead) => {
+        const timeoutMs = deadline.left("write");
+        return instead === undefined
+          ? this.send(key, bytes, { ...writing, timeoutMs }, basis)
+          : this.send(key, bytes, { ...writing, timeoutMs, context: contextBytes(instead) }, recentRead(instead));
+      },
+    );
   }
 
   #chosen(read: ReadResult, chosen: RawSibling): Current<T> | Promise<Current<T>> {

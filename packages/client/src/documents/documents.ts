@@ -19,6 +19,7 @@ import type { Answers } from "../question.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { UpdateLines } from "../updating/update-line.js";
 import { Update } from "../updating/update.js";
+import { after } from "../waits/after.js";
 import { collectionOf, type DocumentCollection } from "./collection.js";
 import { isOfDraft, refuseDraft } from "./drafts.js";
 import { Editing } from "./edits.js";
@@ -186,7 +187,12 @@ export class Documents<T> {
   #sourceFor(options: CallOptions): ValueSource<Document<T>> {
     const steps = this.#steps;
     const { name: bucket, transport } = steps;
-    return { bucket, transport, consistent: false, foundOf: (_, read) => steps.foundOf(read, steps.deadline(options)) };
+    return {
+      bucket,
+      transport,
+      consistent: false,
+      foundOf: (_, read) => after(steps.foundOf(read, steps.deadline(options)), (found) => steps.saves.handOut(found)),
+    };
   }
 
   #paced(): Documents<T> {
@@ -195,7 +201,7 @@ export class Documents<T> {
   }
 
   /** Copies the key, checks the options, starts the call's time, and names the key in errors. */
-  async #call<O extends CallOptions, R>(
+  async #call<O extends CallOptions, R extends { readonly context: string } | undefined>(
     call: "get" | "update" | "put" | "patch" | "decide" | "delete" | "touch",
     key: Key,
     options: O,
@@ -208,7 +214,7 @@ export class Documents<T> {
         options = taken(`documents.${call}`, copyOfOptions(`documents.${call}`, options), key);
         checkOptions(options);
       }
-      return await work(new Editing(this.#steps, key, deadline), options);
+      return this.#steps.saves.handOut(await work(new Editing(this.#steps, key, deadline), options));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }

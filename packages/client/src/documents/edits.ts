@@ -23,7 +23,7 @@ import type { Deadline } from "../waits/deadline.js";
 import { checkDecision, storedAnswers, type Answered } from "./checked-answers.js";
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
 import type { DecideOptions, Document } from "./options.js";
-import type { DocumentSteps, Edit } from "./steps.js";
+import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
 /** One call on one key. */
@@ -50,8 +50,8 @@ export class Editing<T> {
         await steps.transport.put(steps.name, key, seen, writingOf(options, steps.options, JSON_TYPE)),
       );
     const bytes = draft ? rebased(draft, seen) : seen;
-    const edit = { action: "put", bytes, contentType: JSON_TYPE } as const;
-    const done = writtenOf(options, await steps.write(key, edit, { ...options, context }, deadline));
+    if (draft) steps.saves.noteWritten(options.context as string, draft.written);
+    const done = writtenOf(options, await this.#save(bytes, options));
     return draft ? { ...done, context: draftContext(done.context, { ...draft, seen, written: bytes }) } : done;
   }
 
@@ -121,6 +121,18 @@ export class Editing<T> {
     await accepted(steps.codec, whole, deadline);
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
+  }
+
+  #save(bytes: Uint8Array, options: PutOptions): Promise<Edited> {
+    const { steps, key, deadline } = this;
+    const send = (context = writtenContext(options.context)): Promise<Edited> =>
+      steps.write(key, { action: "put", bytes, contentType: JSON_TYPE }, { ...options, context }, deadline);
+    if (!steps.saves.isOfOneForm(options)) return send();
+    const context = options.context as string;
+    return steps.saves.send(
+      { target: steps, context, bytes, contentType: JSON_TYPE, isOfDocument: true, deadline },
+      send,
+    );
   }
 
   get #hasSchema(): boolean {

@@ -9,6 +9,7 @@ import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../context-text.js";
 import type { Key } from "../key.js";
 import { recentRead, rememberRead } from "../merging/recent-reads.js";
+import { Saves } from "../merging/saves.js";
 import type { ReadResult } from "../read-result.js";
 import type { WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -26,6 +27,7 @@ export type Edited = WriteResult & { readonly after: ReadResult };
 
 export class DocumentSteps<T> implements Target<T> {
   readonly codec: Codec<T>;
+  readonly saves: Saves;
 
   constructor(
     readonly name: string,
@@ -33,6 +35,7 @@ export class DocumentSteps<T> implements Target<T> {
     readonly options: Omit<BucketOptions<T>, "resolve">,
   ) {
     this.codec = options.codec;
+    this.saves = Saves.of(transport);
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
@@ -63,9 +66,13 @@ export class DocumentSteps<T> implements Target<T> {
       isNextStep: action === "update",
       document: { action, hasLost, only, r: options.r ?? this.options.r, read: fits ? read : undefined },
     })) as Edited;
+    const context = contextText(done.context);
     // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
-    rememberRead({ read: done.after, rules: undefined }, contextText(done.context));
-    if (action === "put" || action === "update") rememberSource(this.codec, contextText(done.context), bytes);
+    rememberRead({ read: done.after, rules: undefined }, context);
+    if (action === "put" || action === "update") {
+      rememberSource(this.codec, context, bytes);
+      this.saves.noteWritten(context, bytes);
+    }
     return done;
   }
 

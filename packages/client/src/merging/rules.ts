@@ -6,6 +6,9 @@ export const NO_RULES: MergeRules = {};
 /** Of the resolvers that `threeWay({ rules })` has made. */
 export const resolverRules = new WeakMap<object, MergeRules | undefined>();
 
+/** Those of `threeWay()` and `fields()`. */
+export const mergingResolvers = new WeakSet<object>();
+
 /** Core prepares each object of rules once, so a pair must give the same object again. */
 const joined = new WeakMap<MergeRules, { readonly bucket: MergeRules; readonly both: MergeRules }>();
 

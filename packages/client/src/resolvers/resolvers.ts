@@ -1,6 +1,6 @@
 /** The resolvers of this client: three-way, merge, last write wins, custom and manual, and ready-made merges for common types. */
 import { historyOf } from "../merging/conflicted.js";
-import { resolverRules } from "../merging/rules.js";
+import { mergingResolvers, resolverRules } from "../merging/rules.js";
 import { canonical, compareText } from "./canonical.js";
 import { counter, type Counter } from "./counter.js";
 import { fieldsResolver, type FieldsOptions } from "./fields.js";
@@ -56,7 +56,9 @@ export const resolvers = {
    * lists the paths in the result's `guessed`.
    */
   fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
-    return fieldsResolver(options);
+    const resolve = fieldsResolver(options);
+    mergingResolvers.add(resolve);
+    return resolve;
   },
 
   /**
@@ -75,6 +77,7 @@ export const resolvers = {
   custom<T>(resolve: Resolver<T>): Resolver<T> {
     const custom: Resolver<T> = (siblings, history = historyOf(siblings)) => resolve(siblings, history);
     resolverRules.set(custom, resolverRules.get(resolve));
+    if (mergingResolvers.has(resolve)) mergingResolvers.add(custom);
     return custom;
   },
 

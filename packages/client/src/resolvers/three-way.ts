@@ -4,7 +4,7 @@ import { warnOfUnknown } from "../buckets/known-options.js";
 import { ConflictError, ValidationError } from "../errors.js";
 import { listed } from "../merging/conflicted.js";
 import { mergeSiblings } from "../merging/merge-siblings.js";
-import { resolverRules } from "../merging/rules.js";
+import { mergingResolvers, resolverRules } from "../merging/rules.js";
 import type { AnyResolver } from "./resolver.js";
 
 export interface ThreeWayOptions {
@@ -26,6 +26,7 @@ export function threeWayResolver(options: ThreeWayOptions): AnyResolver {
     throw new ConflictError(sentenceOf(merge.open), merge.trouble, merge.unmerged());
   };
   resolverRules.set(resolve, rules);
+  mergingResolvers.add(resolve);
   return resolve;
 }
 
