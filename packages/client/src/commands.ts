@@ -50,6 +50,8 @@ export function kindOf(options: KindOptions | undefined): KeyKind {
   return options?.consistent === true ? "consistent" : "plain";
 }
 
+const NO_RECORD = new Uint8Array();
+
 /** `writer`: the client's name. @throws ValidationError for an invalid idempotency key. */
 export function putCommandOf(
   primitives: Primitives,
@@ -62,6 +64,8 @@ export function putCommandOf(
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const { document } = options;
   const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
+  // Without any record, the member would take this for the first update of a client of 0.2.
+  const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   return {
     kind: "put",
@@ -79,7 +83,7 @@ export function putCommandOf(
     keepsValue,
     operation: aged(operationOf(primitives, named, options), options),
     writer,
-    changes,
+    changes: changes ?? (isBlind ? NO_RECORD : undefined),
     touch,
     patch,
     document,

@@ -46,6 +46,7 @@ import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
 import { forProtocol1, fromProtocol1 } from "./requests/earlier-release.js";
+import { withFirstRecord } from "./requests/first-updates.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
@@ -300,7 +301,12 @@ export class Dispatcher {
       answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
     };
     if (command.kind === "get") api.get(request, command, reply);
-    else api.put(request, command, reply);
+    else
+      api.put(
+        request,
+        door === "client" ? withFirstRecord(command, buckets, environment.primitives.text) : command,
+        reply,
+      );
   }
 
   #runFunction(message: MessageOf<"run-function">, { hello }: Link, timeoutMs: number, answer: Answer): void {
