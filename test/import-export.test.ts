@@ -46,6 +46,27 @@ it("siblings, expiries, types and settings come back, also from a second import"
   });
 });
 
+it("I638: large siblings that merge are copied, and exported as their merge", async () => {
+  const { http } = cluster().node(1);
+  const padding = "x".repeat(60_000);
+  const put = (value: object, headers = {}) =>
+    http.put("/v1/kv/shop/pen", JSON.stringify({ ...value, padding }), {
+      "content-type": "application/json",
+      ...headers,
+    });
+  await run(["bucket", "shop", "--merge", "/stock=sum"]);
+  const context = (await put({ stock: 1000, old: true })).headers["kvorum-context"];
+  for (const old of [true, undefined, true]) await put({ stock: 1001, old }, { "kvorum-context": context });
+  const dump = (await run(["export", "shop", "--siblings", "all", "--settings"])).out;
+  for (const bucket of ["shop-copy", "shop"]) {
+    expect(await run(["import", bucket, "-"], dump)).toMatchObject({ code: 0 });
+    expect(await run(["export", bucket])).toMatchObject({
+      code: 0,
+      out: lines({ key: "pen", value: { stock: 1003, padding } }),
+    });
+  }
+});
+
 it("a line with only some settings is applied, or stops the import before a key is stored", async () => {
   const dump = (key: string) => lines({ settings: { consistency: "consistent" } }, { key, value: "1" });
   expect(await run(["import", "handles", "-"], dump("ada"))).toMatchObject({ code: 0 });

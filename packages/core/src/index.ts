@@ -24,6 +24,8 @@ export { decodeGossip, encodeGossip } from "./gossip/codec.js";
 export * from "./merging/answers.js";
 export * from "./merging/beside-conflicts.js";
 export * from "./merging/computations.js";
+export * from "./merging/copies/copies.js";
+export { historiesOf, withHistories } from "./merging/copies/history.js";
 export { JsonNumber, compareDecimals } from "./merging/decimal.js";
 export { RECORD_CHANGES } from "./merging/patching.js";
 export * from "./merging/paths.js";

@@ -3,6 +3,7 @@
  * undoes its changes outside it. So one record also serves the versions that have none.
  */
 import { VersionVector, orderVectors } from "../versions/version-vector.js";
+import { isBeforeAllWrites } from "./copies/clocks.js";
 import { earlierAt, type Old } from "./earlier.js";
 import { canonicalJson, isJsonList, sameJson, type Json } from "./json.js";
 import { coversAll } from "./record/marks.js";
@@ -66,7 +67,7 @@ class Cut {
 
   oldAt(site: Site): Old {
     if (this.isWitness === undefined) return undefined;
-    if (this.events.isEmpty) return { value: undefined };
+    if (isBeforeAllWrites(this.events)) return { value: undefined };
     if (this.#olds.has(site)) return this.#olds.get(site);
     // A list and its elements may ask for each other. The second question gets no answer.
     this.#olds.set(site, undefined);

@@ -1,6 +1,7 @@
 /** The rules: what becomes of a path that several versions have changed. */
 import type { VersionVector } from "../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
+import { hasUnseenCopy, isBeforeAllWrites, mayCountTwice } from "./copies/clocks.js";
 import { addDecimals, compareDecimals, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
@@ -75,17 +76,26 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
     // Equal decisions about one conflict are one decision.
     if (old === "open") return fromEqualStarts(a, b);
     // Both have created the key, and no record tells any more whether they added to 0.
-    if (a.clock.intersection(b.clock).isEmpty) return fromEqualStarts(a, b);
+    if (isBeforeAllWrites(a.clock.intersection(b.clock))) return fromEqualStarts(a, b);
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };
   const sum = folded(counters, (one, other) => {
+    if (mayCountTwice(one.clock, other.clock)) return undefined;
     const [a, b] = [aligned(one, other), aligned(other, one)];
-    const assignment = unseenAssignment(a.tally, b.clock) ?? unseenAssignment(b.tally, a.clock);
-    const value = assignment ? besideAssignment(a, b) : (addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b));
+    const value =
+      isSetBeside(a, b) || isSetBeside(b, a)
+        ? besideAssignment(a, b)
+        : (addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b));
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });
   return sum && countedOnce(sum);
+}
+
+/** A put in the history of a copy is no news to a writer that has read what the copy replaced. */
+function isSetBeside({ tally }: Counter, { clock }: Counter): boolean {
+  const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);
+  return actors !== undefined && !hasUnseenCopy(actors, clock);
 }
 
 /** Merges two at a time. One that can't be merged yet may become so when the result has seen more. */

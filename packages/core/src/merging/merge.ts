@@ -10,7 +10,7 @@ import { Trail } from "./record/trail.js";
 import { RulesAt, takesNewest, type MergeRules } from "./rules.js";
 import { Site } from "./site.js";
 import type { Hashing, Merge, MergeOptions, MergeVersion } from "./types.js";
-import { bytesOfText, contentOf, isFirst, recordOf } from "./values.js";
+import { bytesOfText, contentOf, isCopyOfFirst, isFirst, recordOf } from "./values.js";
 import { Walk, type Outcome } from "./walk.js";
 
 /** A version that has a value, and its place in the caller's list. */
@@ -32,7 +32,7 @@ interface Prepared {
 export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
   const placed = oldestFirst(versions);
   const prepared = prepare(placed, rules, options);
-  if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules);
+  if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules, options);
 
   const { kind, root, ancestors, like } = prepared;
   const { mergeText, decide } = options;
@@ -99,11 +99,17 @@ function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing)
 }
 
 /** Versions that can only be compared as bytes. Only the rule `newest` for the whole value can choose among them. */
-function unmerged(placed: readonly Placed[], count: number, reason: string, rules: MergeRules): Merge {
+function unmerged(
+  placed: readonly Placed[],
+  count: number,
+  reason: string,
+  rules: MergeRules,
+  { text }: Hashing,
+): Merge {
   const { value, contentType } = (placed.at(-1) as Placed).version;
   const isDecided =
     takesNewest(RulesAt.root(rules).rule) || placed.every(({ version }) => equalBytes(version.value, value));
-  const isCreated = placed.every(({ version }) => isFirst(version));
+  const isCreated = placed.every(({ version }) => isFirst(version) || isCopyOfFirst(version, text));
   const ancestor = isCreated ? { value: undefined } : undefined;
   const candidates = placed.map(({ version, index }) => ({
     value: undefined,

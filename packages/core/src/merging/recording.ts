@@ -97,7 +97,7 @@ function changedRecord(
 }
 
 /** Also those that earlier writes kept under another setting. */
-function forgetValues(node: ChangeNode): void {
+export function forgetValues(node: ChangeNode): void {
   if (node.entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open") === true) {
     node.entry = { ...node.entry, earlier: NO_EARLIER };
   }

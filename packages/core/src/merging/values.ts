@@ -1,6 +1,7 @@
 /** Reads the bytes of versions as JSON or as text, with their records. */
 import { isUtf8, type TextCodec } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
+import { isStartOfCopy } from "../versions/actor.js";
 import { kindOfValue } from "../versions/reading/conflict.js";
 import { vectorBytes } from "../versions/vector-codec.js";
 import type { VersionVector } from "../versions/version-vector.js";
@@ -42,6 +43,12 @@ export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
 
 export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
   return dot.n === 1 && origin?.context !== true && clock.before(dot).isEmpty;
+}
+
+export function isCopyOfFirst(version: MergeVersion, text: TextCodec): boolean {
+  const { entry, children } = recordOf(version, text);
+  const last = entry?.earlier[0]?.since.at(-1);
+  return children === undefined && entry?.isExact === true && last !== undefined && isStartOfCopy(last.actor);
 }
 
 /** Whether the clock may have lost events, because it had grown too large. */

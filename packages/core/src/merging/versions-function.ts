@@ -50,6 +50,8 @@ export interface NewVersion {
   readonly expiresAtMs?: number | undefined;
   readonly ttlSeconds?: number | undefined;
   readonly changes?: Uint8Array | undefined;
+  /** The record is stored even if the bucket makes none: it says what the clock of the original did. */
+  readonly isCopy?: boolean | undefined;
   readonly writer?: string | undefined;
   /** It only repeats the versions that it replaces, and is no newer than they are. Equal touches of several owners are one version. */
   readonly isTouch?: boolean | undefined;

@@ -32,6 +32,14 @@ export interface Dot {
 export const INSTANCE_MAX = 2 ** 48 - 1;
 export const COUNTER_MAX = INSTANCE_MAX;
 
+/** No member's instance. Its events stand for the history that copied versions had elsewhere (decision 63). */
+export const COPIED_INSTANCE = 0xc0c0c0c0c0c0;
+
+/** Whether the actor's only event is the one with which such a history begins. */
+export function isStartOfCopy({ instance, chain }: Actor): boolean {
+  return instance === COPIED_INSTANCE && chain === 0;
+}
+
 /** Differences of 48-bit numbers are exact. They are computed here, because every write compares many lifetimes. */
 export function compareLifetimes(a: Lifetime & { instance: number }, b: Lifetime & { instance: number }): number {
   return a.instance - b.instance || a.boot - b.boot || a.birth - b.birth;

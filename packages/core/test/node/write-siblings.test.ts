@@ -20,14 +20,14 @@ test("siblings are stored with their fields, all or none, and once", () => {
     const outcome = cluster.wait<Outcome<unknown>>((done) => node.functions.run(request, operation, ageMs, done));
     return outcome.ok ? "ok" : outcome.failure.code;
   };
-  const a = { value: cluster.bytes("a"), contentType: "text/plain", writer: "ada", changes: Uint8Array.of(1, 2) };
+  const a = { value: cluster.bytes("a"), contentType: "text/plain", writer: "ada", history: Uint8Array.of(1, 2) };
   const b = { value: cluster.bytes("b"), expiresAtMs: 4_000_000_000_000 };
   cluster.put(other, "k", "old");
   const first = { versions: [a, b, { value: undefined }], keepsOthers: false, expected: state().vector };
   expect(write(1n, first)).toBe("ok");
   const written = state();
   expect(written.siblings.toSorted(compareAge)).toMatchObject([
-    { contentType: "text/plain", origin: { writer: "ada" }, changes: { length: 2 } },
+    { contentType: "text/plain", origin: { writer: "ada" } },
     { expiresAtMs: b.expiresAtMs },
     { deleted: true },
   ]);

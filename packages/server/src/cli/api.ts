@@ -21,6 +21,7 @@ import type {
   RiskView,
   StayView,
 } from "@kvorum/core";
+import type { ExportedVersion } from "../exported-versions.js";
 import type { OwnResources } from "../observability/memory-report.js";
 import { problemError } from "./exit.js";
 import { readAll } from "./io.js";
@@ -98,10 +99,24 @@ export class KvorumApi {
   }
 
   /** `body`: the JSON of a `SiblingsOrder`. */
-  async putSiblings(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<void> {
+  async putSiblings(
+    bucket: string,
+    key: Key,
+    body: Uint8Array,
+    options: WriteOptions,
+  ): Promise<{ readonly historyIgnored?: boolean }> {
     const headers = { "content-type": "application/json", ...writeHeaders(options, this.writer) };
     const path = `/v1/conflicts/${namesPath(bucket, key)}${query({ sort: itemOf(key).sort })}`;
-    expect(await this.http.send({ method: "PUT", path, headers, body, offer: options.offer ?? false }), 200);
+    return jsonOf(
+      expect(await this.http.send({ method: "PUT", path, headers, body, offer: options.offer ?? false }), 200),
+    );
+  }
+
+  /** The oldest first. Undefined if the node is of a release without this route. */
+  async exportSiblings(bucket: string, key: Key): Promise<readonly ExportedVersion[] | undefined> {
+    const path = `/v1/conflicts/${namesPath(bucket, key)}/export${query({ sort: itemOf(key).sort })}`;
+    const reply = await this.http.send({ method: "GET", path });
+    return reply.status === 404 ? undefined : (jsonOf(expect(reply, 200))["siblings"] as ExportedVersion[]);
   }
 
   /** Returns the new value, too. */

@@ -1,8 +1,7 @@
 /** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
-import { limits, ok, RECORD_CHANGES, weightOfVersions } from "@kvorum/core";
+import { historiesOf, limits, ok, RECORD_CHANGES, weightOfVersions } from "@kvorum/core";
 import type { Computation, MergeRules, Sibling } from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
-import { valuesToRestore } from "../dynamodb/items/merging.js";
 import type { Table } from "../dynamodb/table.js";
 import { jsonBytes } from "../json-pieces.js";
 import { NodeFailure } from "../node-failure.js";
@@ -67,10 +66,10 @@ export const ITEM_WRITE: Computation<
   },
 };
 
-export const ITEMS_TO_RESTORE: Computation<Versions, readonly Uint8Array[]> = {
-  name: "restoring of the item",
-  weightOf: (input) => input.versions.length * weightOf(input),
-  run: ({ versions }, primitives) => ok(valuesToRestore(primitives, versions)),
+export const HISTORIES: Computation<Versions, readonly Uint8Array[]> = {
+  name: "history of the versions",
+  weightOf: (input) => input.versions.reduce((bytes, { changes }) => bytes + (changes?.length ?? 0), weightOf(input)),
+  run: ({ versions }, primitives) => ok(historiesOf(versions, primitives)),
 };
 
-export const inboxComputations = [VIEW, QUESTIONS, DECIDE, RECORD, ITEM_WRITE, ITEMS_TO_RESTORE];
+export const inboxComputations = [VIEW, QUESTIONS, DECIDE, RECORD, ITEM_WRITE, HISTORIES];

@@ -18,7 +18,7 @@ import { QUESTIONS, VIEW } from "./computations.js";
 import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
-import { asFirstWritten, restoredFrom } from "./undo.js";
+import { restoredFrom } from "./undo.js";
 
 /** `open`: without conflicts that were postponed. */
 export const inboxStates = ["all", "open", "postponed"] as const;
@@ -61,7 +61,7 @@ export async function withQuestions(
     const { versions } = conflictStory(name.bucket, (await keys.read(name)).state, keys.nowMs());
     if (versions.some(({ value }) => value.length > LISTED_BYTES_MAX)) return null;
     return keys.compute(QUESTIONS, {
-      versions: await asFirstWritten(keys, name, versions),
+      versions,
       rules: keys.rulesOf(name.bucket),
     });
   };
@@ -105,7 +105,7 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
   ]);
   const story = conflictStory(name.bucket, state, keys.nowMs());
   const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
-  // If an undo has restored all versions, they are shown with their original writers, times, reason and merge.
+  // If an undo has restored all versions, they are shown with their original writers, times and reason.
   const shown = originals === undefined ? story : storyOf(name.bucket, originals, keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
   return {
@@ -117,7 +117,7 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
     merge:
       kind === "image" || shown.versions.length < 2
         ? undefined
-        : await keys.computeIfPossible(VIEW, { versions: shown.versions, rules: keys.rulesOf(name.bucket) }),
+        : await keys.computeIfPossible(VIEW, { versions: story.versions, rules: keys.rulesOf(name.bucket) }),
     note: notes[nameOf(name)],
     resolutions: linesOf(record?.resolutions ?? [], keys.nowMs()),
   };

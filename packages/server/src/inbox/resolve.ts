@@ -22,7 +22,6 @@ import { type KeyWrite, type Name, type NodeKeys, type ReadKey } from "./node-ke
 import { NodeFailure } from "../node-failure.js";
 import { setNote } from "./notes.js";
 import type { Undecided, Way } from "./rules.js";
-import { asFirstWritten } from "./undo.js";
 
 export interface Decision {
   /** By default a new one. A caller that gives it can undo the decision also after a failure. */
@@ -146,7 +145,7 @@ export async function decideByRule(
 ): Promise<WriteBack | Undecided> {
   if (isHiddenByDelete(name.bucket, state)) return { why: "its newest version is a delete", open: [] };
   return keys.compute(DECIDE, {
-    versions: await asFirstWritten(keys, name, values),
+    versions: values,
     rules: keys.rulesOf(name.bucket),
     way,
   });

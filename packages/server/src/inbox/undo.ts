@@ -3,14 +3,14 @@
  * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
  * last write.
  */
-import { asRestoring, clockJson, compareAge, conflictStory, equalBytes, isRestoring, versionsOf } from "@kvorum/core";
+import { asRestoring, clockJson, compareAge, conflictStory, equalBytes, versionsOf } from "@kvorum/core";
 import type { GivenVersion, KeyState, Sibling } from "@kvorum/core";
 import { NodeFailure } from "../node-failure.js";
-import { ITEMS_TO_RESTORE } from "./computations.js";
+import { HISTORIES } from "./computations.js";
 import { decisionWrite, expiring, isWrittenBy, shownIn, undoWrite, unharmed, writeAmong } from "./decision-writes.js";
 import { remember } from "./history.js";
 import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
-import type { KeyWrite, Name, NodeKeys } from "./node-keys.js";
+import type { Name, NodeKeys } from "./node-keys.js";
 
 /** The key has changed since the decision, or another decision followed. */
 export class ChangedSince extends Error {
@@ -25,7 +25,7 @@ const RESOLVED_AGAIN = "it was resolved again since";
 const TRIES_MAX = 3;
 
 /**
- * Restores the versions that a decision replaced in one write, each with its own type and expiry, and returns the number
+ * Restores the versions that a decision replaced in one write, each with its type, expiry and history, and returns the number
  * of values. Repeating it has no further effect.
  */
 export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
@@ -48,8 +48,8 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   if (known.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
   const before = await stateBefore(keys, known);
   if (before === undefined) throw new UnknownResolution();
-  const writes = writesThatRestore(id, await asRestored(keys, name, replacedVersions(keys, name, known, before)));
-  const names = writes.map(({ operation }) => operation);
+  const writes = await writesThatRestore(keys, replacedVersions(keys, name, known, before));
+  const names = namesOfUndo(id, writes.length);
   const { state, context } = await keys.renewed().read(name);
   refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names]));
   const due = writes.filter(({ expiresAtMs = Infinity }) => expiresAtMs > keys.nowMs());
@@ -71,15 +71,23 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
     await unharmed(changeRecord(keys.renewed(), name, begin));
   }
   const placeOf = writeAmong(keys, name, names);
-  const standing = new Set(versionsOf(state).map(placeOf));
-  const missing = due.filter((write) => !standing.has(writes.indexOf(write)));
-  const versions = missing.map((write) => versionOf(keys, name, write, Buffer.from(undoneWith, "base64url")));
-  await keys.renewed().writeSiblings(
-    name,
-    // An earlier release may have restored some of them.
-    { versions, keepsOthers: missing.length < due.length, expected: state.vector },
-    { operation: `undo ${id}`, isRetry: known.undoneWith !== null, isOfTable: keys.tableOf(name.bucket) !== undefined },
+  const standing = new Set(versionsOf(state).flatMap((version) => placeOf(version) ?? []));
+  const isRestored = due.every(({ place }) => standing.has(place) || standing.has(writes.length + place));
+  const first = standing.size === 0 ? 0 : writes.length;
+  const versions = (isRestored ? [] : due).map(({ place, ...version }) =>
+    named(keys, name, version, undoWrite(id, first + place), Buffer.from(undoneWith, "base64url")),
   );
+  await keys
+    .renewed()
+    .writeSiblings(
+      name,
+      { versions, keepsOthers: false, expected: state.vector },
+      {
+        operation: `undo ${id}`,
+        isRetry: known.undoneWith !== null,
+        isOfTable: keys.tableOf(name.bucket) !== undefined,
+      },
+    );
 
   const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
   await keys.afterwards("an undo is not in the history", async (later) => {
@@ -89,26 +97,33 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   return values;
 }
 
-type Restoring = Omit<KeyWrite, "context"> & { readonly operation: string };
+/** An earlier release may have restored some of the versions. Then all are written again, under the second half of these names. */
+function namesOfUndo(id: string, versions: number): string[] {
+  return Array.from({ length: 2 * versions }, (_, at) => undoWrite(id, at));
+}
 
-/** It has no change record. Compared with the decision, an old value would look like a change, and a merge might prefer it (I297). */
-function versionOf(
-  keys: NodeKeys,
-  name: Name,
-  { operation, ...version }: Restoring,
-  context: Uint8Array,
-): GivenVersion {
+type Restoring = Omit<GivenVersion, "operation" | "contentType"> & { readonly contentType?: string };
+
+function named(keys: NodeKeys, name: Name, version: Restoring, operation: string, context: Uint8Array): GivenVersion {
   const put = { contentType: "", context, w: undefined, sloppy: true, ifAbsent: false, hops: 0, ...version };
   return { ...version, operation: asRestoring(keys.node.operationOf(operation, { ...put, id: keys.keyOf(name).id })) };
 }
 
 /** If the decision gave the key its first value, a delete takes it back. */
-function writesThatRestore(id: string, versions: readonly Sibling[]): readonly Restoring[] {
-  if (versions.length === 0) return [{ value: undefined, operation: undoWrite(id, 0) }];
-  return versions.map(({ deleted, value, contentType, expiresAtMs, origin: { writer } }, at) => ({
-    ...(deleted ? { value: undefined } : { value, contentType, ...expiring(expiresAtMs ?? null) }),
+async function writesThatRestore(
+  keys: NodeKeys,
+  versions: readonly Sibling[],
+): Promise<(Restoring & { readonly place: number })[]> {
+  if (versions.length === 0) return [{ value: undefined, place: 0 }];
+  const values = versions.filter(({ deleted }) => !deleted);
+  const histories =
+    values.length < 2 ? [] : [...((await keys.computeIfPossible(HISTORIES, { versions: values })) ?? [])];
+  return versions.map(({ deleted, value, contentType, expiresAtMs, origin: { writer } }, place) => ({
+    ...(deleted
+      ? { value: undefined }
+      : { value, contentType, history: histories.shift(), ...expiring(expiresAtMs ?? null) }),
     writer,
-    operation: undoWrite(id, at),
+    place,
   }));
 }
 
@@ -145,12 +160,6 @@ function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, be
   return shownIn(keys, bucket, before, Buffer.from(known.shown, "base64url"));
 }
 
-async function asRestored(keys: NodeKeys, { bucket }: Name, versions: readonly Sibling[]): Promise<readonly Sibling[]> {
-  if (keys.tableOf(bucket) === undefined) return versions;
-  const values = await keys.compute(ITEMS_TO_RESTORE, { versions });
-  return versions.map((version, at) => ({ ...version, value: values[at] as Uint8Array }));
-}
-
 /** If an undo has written all of `versions`, returns them as they were first written. */
 export async function restoredFrom(
   keys: NodeKeys,
@@ -162,23 +171,11 @@ export async function restoredFrom(
   if (known === undefined || last === undefined || known.undoneWith === null) return undefined;
   const before = await stateBefore(keys, known);
   const replaced = before === undefined ? [] : replacedVersions(keys, name, known, before);
-  const names = replaced.map((_, at) => undoWrite(last.id, at));
-  const placeOf = writeAmong(keys, name, names);
-  const restored = await asRestored(keys, name, replaced);
+  const placeOf = writeAmong(keys, name, namesOfUndo(last.id, replaced.length));
   const originals = versions.flatMap((version) => {
-    const at = placeOf(version) ?? -1;
-    const value = restored[at]?.value;
-    return value !== undefined && equalBytes(value, version.value) ? [replaced[at] as Sibling] : [];
+    const place = placeOf(version);
+    const original = place === undefined ? undefined : replaced[place % replaced.length];
+    return original !== undefined && equalBytes(original.value, version.value) ? [original] : [];
   });
   return originals.length > 0 && originals.length === versions.length ? originals : undefined;
-}
-
-/** The versions with the clocks and records that they had before a decision, if an undo has restored them. */
-export async function asFirstWritten(
-  keys: NodeKeys,
-  name: Name,
-  versions: readonly Sibling[],
-): Promise<readonly Sibling[]> {
-  if (!versions.every(({ operation }) => isRestoring(operation))) return versions;
-  return (await restoredFrom(keys, name, await readRecord(keys, name), versions)) ?? versions;
 }

@@ -1,5 +1,5 @@
 /** All that a worker process can compute. */
-import { patchComputations, type Computation } from "@kvorum/core";
+import { patchComputations, WRITE_SIBLINGS, type Computation } from "@kvorum/core";
 import { MERGE_READ } from "../doors/rest/keys/merge-document.js";
 import { SHOW_ITEM } from "../dynamodb/items/computations.js";
 import { MERGE_ITEM, STORE_MERGE } from "../dynamodb/items/merge-function.js";
@@ -13,11 +13,13 @@ export const writeComputations: readonly Computation<unknown, unknown>[] = [
   MERGE_ITEM,
   STORE_MERGE,
   APPLY_WRITE,
+  WRITE_SIBLINGS,
 ];
 
 export const computations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,
   rememberingRepeats(APPLY_WRITE),
+  WRITE_SIBLINGS,
   ...inboxComputations,
   MERGE_READ,
   SHOW_ITEM,

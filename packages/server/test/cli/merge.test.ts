@@ -153,12 +153,12 @@ test("I297: two people who decide a question differently have a conflict about i
   expect((await resolve("--merge")).json).toMatchObject({ paths: [{ path: "/n", kind: "conflict" }] });
 });
 
-test("I297: after an undo, a restored old value does not pass for a change", async () => {
+test("I638: after an undo, a restored old value does not pass for a change", async () => {
   await fork('{"status":"new"}', '{"status":"paid"}', '{"status":"new","note":"gift"}');
   await resolve("--merge");
   await resolve("--undo");
-  await expect(kv.bucket(bucket, { codec: json(), resolve: resolvers.threeWay() }).get("k")).rejects.toMatchObject({
-    paths: expect.arrayContaining([expect.objectContaining({ path: "/status", kind: "unknown" })]),
+  await expect(kv.bucket(bucket, { codec: json(), resolve: resolvers.threeWay() }).get("k")).resolves.toMatchObject({
+    value: { status: "paid", note: "gift" },
   });
   // The inbox still has the records of the versions as they were first written.
   await resolve("--merge");

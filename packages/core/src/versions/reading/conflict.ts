@@ -5,9 +5,10 @@
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { isItemsBucket } from "../../base/names.js";
+import { COPIED_INSTANCE } from "../actor.js";
 import { live, versionsOf, type KeyState } from "../key-state.js";
 import { compareAge, type Sibling } from "../sibling.js";
-import type { VersionVector } from "../version-vector.js";
+import { VersionVector } from "../version-vector.js";
 
 /** `mixed`: the versions are of different kinds. */
 export const contentKinds = ["json", "text", "image", "binary", "mixed"] as const;
@@ -74,9 +75,9 @@ export function conflictStory(bucket: string, state: KeyState, nowMs: number): C
   return { versions, bases, reason: reasonOf(versions, pasts, bases) };
 }
 
-/** Everything that the version's writer had seen. */
+/** Everything that the version's writer had seen of this key. */
 function pastOf({ clock, dot }: Sibling): VersionVector {
-  return clock.before(dot);
+  return VersionVector.ofLifetimes(clock.before(dot).lifetimes.filter(({ instance }) => instance !== COPIED_INSTANCE));
 }
 
 function basesOf(pasts: readonly VersionVector[]): readonly Base[] {

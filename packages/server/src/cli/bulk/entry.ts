@@ -11,6 +11,8 @@ export interface ImportEntry extends ItemKey {
   readonly expires?: number | null | undefined;
   /** The value, or a function that reads it when it is about to be sent, so that only the values of running requests are in memory. */
   readonly value: Uint8Array | (() => Promise<Uint8Array | LazyBody>);
+  /** Of a sibling: what a merge needs beside the value, in base64. */
+  readonly history?: string | undefined;
   /** Further versions of the key, which become siblings of this one. The last is the newest. */
   readonly later?: readonly ImportEntry[] | undefined;
 }

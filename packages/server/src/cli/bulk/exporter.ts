@@ -3,15 +3,16 @@
  * decides, and the summary lists them.
  */
 import type { ItemKey } from "@kvorum/client";
-import type { SiblingView } from "../http/envelope.js";
+import { lastExpiry } from "@kvorum/core/checks";
 import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
 
 /**
- * What `export` does with a key that has siblings. `refuse`: leaves it out and exits with 4. `newest`: exports the
- * newest sibling. `skip`: leaves it out. `all`: exports all of them.
+ * What `export` does with a key that has siblings. `merge`: exports their merge, or refuses if that leaves a question.
+ * `refuse`: leaves the key out and exits with 4. `newest`: exports the newest sibling. `skip`: leaves the key out.
+ * `all`: exports all of them, with their histories.
  */
-export type SiblingRule = "refuse" | "newest" | "skip" | "all";
+export type SiblingRule = "merge" | "refuse" | "newest" | "skip" | "all";
 
 export interface ExportOptions {
   readonly prefix: string | undefined;
@@ -24,7 +25,9 @@ export interface ExportOptions {
 
 export interface ExportSummary {
   exported: number;
-  /** All keys that had siblings, exported or not. */
+  /** How many of these were merged. */
+  merged: number;
+  /** All other keys that had siblings, exported or not. */
   readonly conflicts: ItemKey[];
 }
 
@@ -34,7 +37,7 @@ export interface ExportSummary {
  */
 export async function exportAll(store: BulkStore, options: ExportOptions): Promise<ExportSummary> {
   const { prefix, concurrency, siblings: rule, onEntry } = options;
-  const summary: ExportSummary = { exported: 0, conflicts: [] };
+  const summary: ExportSummary = { exported: 0, merged: 0, conflicts: [] };
   const toRead = async function* (): AsyncGenerator<ItemKey> {
     for await (const page of store.list(prefix)) {
       for (const key of page) {
@@ -49,9 +52,11 @@ export async function exportAll(store: BulkStore, options: ExportOptions): Promi
     }
   };
   await eachAtOnce(toRead(), concurrency ?? store.width, async (key) => {
-    const found = await store.read(key);
-    if (found.length > 1) summary.conflicts.push(key);
-    const chosen = choose(found, rule);
+    const found = await store.read(key, rule === "all");
+    const merged = found.length > 1 && rule === "merge" ? await store.merged(key) : undefined;
+    if (merged !== undefined) summary.merged++;
+    else if (found.length > 1) summary.conflicts.push(key);
+    const chosen = merged === undefined ? choose(found, rule) : [{ ...merged, expires: lastExpiry(found) }];
     if (chosen.length === 0) return;
     summary.exported++;
     await onEntry(key, chosen);
@@ -59,13 +64,6 @@ export async function exportAll(store: BulkStore, options: ExportOptions): Promi
   return summary;
 }
 
-function choose(siblings: readonly SiblingView[], rule: SiblingRule): readonly SiblingView[] {
-  if (siblings.length <= 1) return siblings;
-  const oldestFirst = siblings.toSorted(byAge);
-  return rule === "all" ? oldestFirst : rule === "newest" ? oldestFirst.slice(-1) : [];
-}
-
-/** Orders siblings by the time of their write, then by dot, so that the order is the same on every machine. */
-function byAge(a: SiblingView, b: SiblingView): number {
-  return a.timestamp - b.timestamp || (a.dot < b.dot ? -1 : a.dot > b.dot ? 1 : 0);
+function choose(siblings: readonly StoredValue[], rule: SiblingRule): readonly StoredValue[] {
+  return siblings.length <= 1 || rule === "all" ? siblings : rule === "newest" ? siblings.slice(-1) : [];
 }

@@ -2,15 +2,15 @@
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { valueDocument } from "../../value-document.js";
 import type { KvorumApi } from "../api.js";
-import type { SiblingView } from "../http/envelope.js";
 import { CliError } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, bytesOf, versionsOf, type ImportEntry } from "./entry.js";
 import { OneByOne } from "./release-0.2/one-by-one.js";
 import { refuseOtherCluster } from "./same-cluster.js";
-import type { BulkBucket, BulkStore, ListedKey } from "./store.js";
+import type { BulkBucket, BulkStore, ListedKey, StoredValue } from "./store.js";
 
 /** Together longer than a node needs to restart. */
 const RETRY_MS = [100, 200, 400, 800, 1600, 3200] as const;
@@ -19,6 +19,7 @@ const RETRY_AFTER_MAX_MS = 10_000;
 export class HttpStore implements BulkStore {
   readonly width = 32;
   retries = 0;
+  readonly withoutHistory: ItemKey[] = [];
   readonly #oneByOne = new OneByOne();
 
   constructor(
@@ -41,35 +42,41 @@ export class HttpStore implements BulkStore {
     const siblings = [];
     for (const version of versionsOf(entry)) {
       const value = Buffer.from(await bytesOf(version)).toString("base64");
-      siblings.push({ value, encoding: "base64", contentType: version.contentType, expires: version.expires });
+      const { contentType, expires, history } = version;
+      siblings.push({ value, encoding: "base64", contentType, expires, history });
     }
     const body = Buffer.from(JSON.stringify({ siblings, replace: !blind }));
     const idempotencyKey = randomUUID();
-    await this.#persist((attempt) =>
+    const { historyIgnored } = await this.#persist((attempt) =>
       this.api.putSiblings(this.bucket.name, entry, body, { idempotencyKey, attempt, offer: attempt > 1 }),
     );
+    if (historyIgnored === true) this.withoutHistory.push({ key: entry.key, sort: entry.sort });
   }
 
   async #putEach(entry: ImportEntry, blind: boolean): Promise<void> {
-    const context =
+    let context =
       blind || this.bucket.isConsistent
         ? undefined
         : await this.#persist(() => this.api.context(this.bucket.name, entry));
+    // Siblings without a common past would each count as created, and a merge would add up their counters.
+    if (entry.later !== undefined) context ??= await this.#put(entry, undefined);
     for (const version of versionsOf(entry)) await this.#put(version, context);
+    if (entry.later && entry.history !== undefined) this.withoutHistory.push({ key: entry.key, sort: entry.sort });
   }
 
   /** All attempts use the same context and idempotency key, so the cluster recognises them as one write. */
-  async #put(entry: ImportEntry, context: string | undefined): Promise<void> {
+  async #put(entry: ImportEntry, context: string | undefined): Promise<string | undefined> {
     const body = await bodyOf(entry);
     const idempotencyKey = randomUUID();
     const { contentType, expires } = entry;
     const ending = expires === null ? { ttl: "none" } : { expires };
     const kept = { context, contentType, ...ending, idempotencyKey, isUnrelated: true };
-    await this.#persist((attempt) =>
+    const stored = await this.#persist((attempt) =>
       // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
       // asks before it sends the body.
       this.api.put(this.bucket.name, entry, body, { ...kept, attempt, offer: attempt > 1 }),
     );
+    return stored.context ?? undefined;
   }
 
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
@@ -91,9 +98,25 @@ export class HttpStore implements BulkStore {
     } while (cursor !== undefined);
   }
 
-  async read(key: ItemKey): Promise<readonly SiblingView[]> {
-    const { envelope } = await this.api.envelope(this.bucket.name, key);
-    return envelope.siblings;
+  async read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]> {
+    const { siblings } = (await this.api.envelope(this.bucket.name, key)).envelope;
+    if (withHistory && siblings.length > 1) {
+      const exported = await this.#persist(() => this.api.exportSiblings(this.bucket.name, key));
+      if (exported !== undefined) return exported;
+      this.withoutHistory.push(key);
+    }
+    return siblings.toSorted((a, b) => a.timestamp - b.timestamp);
+  }
+
+  async merged(key: ItemKey): Promise<StoredValue | undefined> {
+    try {
+      const { status, body, headers } = await this.#persist(() => this.api.get(this.bucket.name, key, { merge: true }));
+      return status === 200 ? { ...valueDocument(body), contentType: headers["content-type"] ?? "" } : undefined;
+    } catch (error) {
+      // The node runs 0.1, the key was deleted just now, or its versions are too large to be merged.
+      if (error instanceof CliError && [400, 404, 413].includes(error.problem.status ?? 0)) return undefined;
+      throw error;
+    }
   }
 
   async close(): Promise<void> {}

@@ -1,6 +1,6 @@
 /**
  * Kvorum's own lines, which `export` writes and `import` reads: `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}`, `{"key","sort"?,"siblings":[…]}` with
- * such values, and `{"settings":{…}}`. A value is a text, or any other JSON value, which is stored as JSON.
+ * such values and their `"history"`, and `{"settings":{…}}`. A value is a text, or any other JSON value, which is stored as JSON.
  */
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange, BucketConfig } from "@kvorum/core";
@@ -30,9 +30,11 @@ export function lineEntry(fields: Fields, json: string): ImportEntry | string {
   if (!Array.isArray(siblings) || siblings.length === 0 || !siblings.every(isObject))
     return `has "siblings" that are no list of objects`;
   const texts = partsOf(fieldText(json, "siblings") as string);
-  const versions = siblings.map(
-    (each, at) => foreignField(each, VERSION_FIELDS) ?? versionOf(names, each, texts[at] as string),
-  );
+  const versions = siblings.map(({ history, ...each }, at) => {
+    if (history !== undefined && typeof history !== "string") return `has a "history" that is no string`;
+    const version = foreignField(each, VERSION_FIELDS) ?? versionOf(names, each, texts[at] as string);
+    return typeof version === "string" ? version : { ...version, history };
+  });
   const reason = versions.find((version) => typeof version === "string");
   if (reason !== undefined) return `has a sibling that ${reason}`;
   const [first, ...later] = versions as [ImportEntry, ...ImportEntry[]];
@@ -132,6 +134,7 @@ function versionFields(version: StoredValue, { bucketHasTtl = false, asText = fa
     encoding: encoding === "utf8" ? undefined : encoding,
     contentType: contentType === (isJson ? JSON_TYPE : DEFAULT_CONTENT_TYPE) ? undefined : contentType,
     expires,
+    history: version.history,
   }).slice(1, -1);
   return `"value":${isJson ? value : JSON.stringify(value)}${others && `,${others}`}`;
 }

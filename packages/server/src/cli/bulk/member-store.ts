@@ -6,16 +6,18 @@ import type { ItemKey, Key } from "@kvorum/client";
 import { isUtf8 } from "node:buffer";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
+  keyedHash,
   listValues,
+  nodeText,
   PutBatches,
   RawClient,
   type RawSibling,
   RetryingTransport,
   type ValuePage,
 } from "@kvorum/client/internal";
-import { NO_CHANGES, type ClusterView } from "@kvorum/core";
+import { compareAge, historiesOf, NO_CHANGES, type ClusterView } from "@kvorum/core";
+import { exportedVersions } from "../../exported-versions.js";
 import type { KvorumApi } from "../api.js";
-import type { SiblingView } from "../http/envelope.js";
 import { allKeys } from "./all-keys.js";
 import { bytesOf, type ImportEntry } from "./entry.js";
 import { HttpStore } from "./http-store.js";
@@ -79,6 +81,10 @@ export class MemberStore implements BulkStore {
 
   get retries(): number {
     return this.#counts.retries + this.http.retries;
+  }
+
+  get withoutHistory(): readonly ItemKey[] {
+    return this.http.withoutHistory;
   }
 
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering {
@@ -185,10 +191,15 @@ export class MemberStore implements BulkStore {
     return listValues(this.raw, this.bucket.name, { prefix, limit: VALUES_LISTED, cursor }, { timeoutMs: LIST_MS });
   }
 
-  async read(key: ItemKey): Promise<readonly SiblingView[]> {
+  async read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]> {
     const { name, isConsistent: consistent } = this.bucket;
     const { siblings } = await this.transport.get(name, key, { trace: this.#counts, consistent });
-    return siblings.map(viewOf);
+    const versions = siblings.map(({ stored }) => stored).sort(compareAge);
+    return exportedVersions(versions, withHistory ? historiesOf(versions, { text: nodeText, keyedHash }) : []);
+  }
+
+  merged(key: ItemKey): Promise<StoredValue | undefined> {
+    return this.http.merged(key);
   }
 
   close(): Promise<void> {
@@ -213,11 +224,6 @@ export class MemberStore implements BulkStore {
       // The import itself tells what is wrong with the cluster.
     }
   }
-}
-
-function viewOf(sibling: RawSibling): SiblingView {
-  const { dot, timestamp, clock, origin } = sibling;
-  return { ...storedValue(sibling), dot, timestamp, clock, origin };
 }
 
 function storedValue({ received, contentType, expires }: RawSibling): StoredValue {

@@ -1,6 +1,6 @@
 /** Where `import` stores keys and `export` reads them: the members themselves (member-store.ts), or one node over HTTP (http-store.ts). */
 import type { ItemKey } from "@kvorum/client";
-import type { SiblingView } from "../http/envelope.js";
+import type { ExportedVersion } from "../../exported-versions.js";
 import type { ImportEntry } from "./entry.js";
 
 /** An import may make its bucket consistent or ordered, so a store must look at each write. */
@@ -20,7 +20,7 @@ export interface Gathering {
 }
 
 /** What an export writes of a version. */
-export type StoredValue = Pick<SiblingView, "value" | "encoding" | "contentType" | "expires">;
+export type StoredValue = ExportedVersion;
 
 /** `only`: the key's only value; undefined if the key must be read to know. */
 export interface ListedKey extends ItemKey {
@@ -32,6 +32,8 @@ export interface BulkStore {
   readonly width: number;
   /** Attempts after the first, for all writes together. */
   readonly retries: number;
+  /** Keys whose siblings were read or stored without a history, although they may have had one. */
+  readonly withoutHistory: readonly ItemKey[];
   /**
    * Gathers small new values, to write many at once. Undefined if this store writes each key alone. `onEnd` is called once for each value; `error`: why it
    * was not stored.
@@ -41,7 +43,9 @@ export interface BulkStore {
   write(entry: ImportEntry, blind: boolean): Promise<void>;
   /** All keys with this prefix, or all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;
-  /** All siblings of a key. */
-  read(key: ItemKey): Promise<readonly SiblingView[]>;
+  /** All siblings of a key, the oldest first. */
+  read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]>;
+  /** The merge of a key's siblings by the bucket's rules, without an expiry. Undefined if it leaves a question. */
+  merged(key: ItemKey): Promise<StoredValue | undefined>;
   close(): Promise<void>;
 }

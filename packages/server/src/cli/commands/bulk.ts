@@ -101,10 +101,10 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .addOption(
       new Option(
         "--siblings <rule>",
-        "keys with siblings: report and exit 4, write all of them, write the newest, or skip",
+        "keys with siblings: write their merge and refuse those with questions, report and exit 4, write all of them for an exact copy, write the newest, or skip",
       )
-        .choices(["refuse", "all", "newest", "skip"])
-        .default("refuse"),
+        .choices(["merge", "refuse", "all", "newest", "skip"])
+        .default("merge"),
     )
     .option("--settings", "begin with a line of the bucket's settings, which import applies")
     .option("--text", "write every value as a string, also those that are JSON")
@@ -244,9 +244,13 @@ async function runImport(
     onProgress: (by: number, now: ImportSummary) =>
       bar.advance(by, () => `${plural(now.stored, "key")} stored, ${formatBytes(now.bytes)}`),
   };
-  const summary = await withStore(api, imported, (store) => importAll(store, source.items, importOptions));
+  const summary = await withStore(api, imported, async (store) => {
+    const all = await importAll(store, source.items, importOptions);
+    bar.clear();
+    tellWithoutHistory(cli, store, "its line was changed, or the node runs an earlier release");
+    return all;
+  });
   const seconds = Math.max(0.001, (performance.now() - started) / 1000);
-  bar.clear();
   tellImport(cli, summary, seconds);
   if (options.json === true) await cli.printJson({ bucket, seconds, ...summary });
   const { failed, tooLarge, stopped } = summary;
@@ -268,6 +272,13 @@ function tellImport(cli: Cli, summary: ImportSummary, seconds: number): void {
     `stored ${plural(stored, "key")}, ${formatBytes(bytes)} in ${seconds.toFixed(1)} s (${rate}); ` +
       `skipped ${skipped.length}, too large ${tooLarge.length}, failed ${failed.length}, retries ${retries}`,
   );
+}
+
+function tellWithoutHistory(cli: Cli, { withoutHistory }: BulkStore, why: string): void {
+  for (const key of withoutHistory)
+    cli.say(
+      `no history: ${keyLine(shownItem(key))}: ${why}; in the copy, each difference between its siblings is a question`,
+    );
 }
 
 /** Lists each item by name, because a number alone would not say which ones are missing. */
@@ -309,6 +320,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
     } finally {
       bar.clear();
       if (lines !== "") await print();
+      tellWithoutHistory(cli, store, "the node runs an earlier release, and only its HTTP port can be reached");
     }
   };
   const kind = { isConsistent: config.consistency === "consistent", isOrdered: config.ordered === true };
@@ -321,11 +333,20 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   return tellExport(cli, summary, siblings);
 }
 
-function tellExport(cli: Cli, { exported, conflicts }: ExportSummary, rule: SiblingRule): ExitCode {
-  const made = { refuse: "not written", skip: "skipped", newest: "its newest value written" } as const;
+function tellExport(cli: Cli, { exported, merged, conflicts }: ExportSummary, rule: SiblingRule): ExitCode {
+  const made = {
+    merge: "not written, because it has open questions",
+    refuse: "not written",
+    skip: "skipped",
+    newest: "its newest value written",
+  } as const;
   if (rule !== "all") for (const key of conflicts) cli.say(`siblings: ${keyLine(shownItem(key))}: ${made[rule]}`);
+  if (merged > 0)
+    cli.say(
+      `merged: ${plural(merged, "key")}, by the bucket's rules; if programs have their own rules or resolvers, export with --siblings all`,
+    );
   cli.say(`exported ${plural(exported, "key")}; ${plural(conflicts.length, "key")} with siblings`);
-  if (conflicts.length === 0 || rule !== "refuse") return exitCodes.done;
+  if (conflicts.length === 0 || (rule !== "merge" && rule !== "refuse")) return exitCodes.done;
   cli.say("resolve them, or export with --siblings all, --siblings newest or --siblings skip");
   return exitCodes.siblings;
 }

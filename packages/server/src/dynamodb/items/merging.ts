@@ -37,15 +37,14 @@ const newestOf = (siblings: readonly Sibling[]): Sibling | undefined =>
 
 const shownAt = (path: OpenPath): Held | undefined => emptiedSet(path) ?? path.candidates.at(-1);
 
-/** `choose`: gives the value where the versions conflict. */
-export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[], choose = shownAt): Merged {
+export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[]): Merged {
   const newest = newestOf(siblings);
   if (newest === undefined || newest.deleted) return { bytes: undefined, open: NONE };
   if (siblings.every((each) => each === newest || each.deleted)) return { bytes: newest.value, open: NONE };
   const places: (readonly Step[])[] = [];
   const blended: OpenPath[] = [];
   const decide = (path: OpenPath): Held | undefined => {
-    const chosen = choose(path);
+    const chosen = shownAt(path);
     places.push(path.steps);
     if (chosen !== path.candidates.at(-1)) blended.push(path);
     return chosen;
@@ -66,32 +65,6 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
   );
   const open = places.map(([name]) => name).filter((name) => typeof name === "string");
   return { bytes: encodeItem(Object.fromEntries(attributes)), open, places, blended };
-}
-
-/**
- * The values with which an undo restores these versions. They come back without change records, and could not be merged
- * again: one side's increments would be lost. So each gets the merge, with one side of each conflict.
- * `versions`: the oldest first, as they are written.
- */
-export function valuesToRestore(hashing: Hashing, versions: readonly Sibling[]): Uint8Array[] {
-  const items = versions.filter(({ deleted }) => !deleted);
-  return versions.map((each) => {
-    if (each.deleted) return each.value;
-    return merged(hashing, items, (path) => sideOf(path, items.indexOf(each), items.length - 1)).bytes ?? each.value;
-  });
-}
-
-/**
- * What the restored version at `place` has in a conflict: as a rule, its own side. But without records the `newest`
- * version wins every conflict, also one in which its change was the older. So it trades sides with the winner.
- */
-function sideOf(path: OpenPath, place: number, newest: number): Held | undefined {
-  const heldBy = (at: number): Held | undefined => path.candidates.find(({ versions }) => versions.includes(at));
-  const [own, shown] = [heldBy(place), shownAt(path)];
-  if (own === undefined) return shown;
-  if (emptiedSet(path) !== undefined) return own.value === undefined ? own : shown;
-  if (place === newest) return shown;
-  return own === shown ? (heldBy(newest) ?? shown) : own;
 }
 
 /**

@@ -3,13 +3,13 @@ import { assert } from "../../../base/assert.js";
 import { Writer } from "../../../base/bytes.js";
 import { ok, type Outcome } from "../../../base/failure.js";
 import type { Primitives } from "../../../base/primitives.js";
-import type { FunctionInput, NewVersion } from "../../../merging/versions-function.js";
+import type { FunctionInput, Made, NewVersion } from "../../../merging/versions-function.js";
 import { CURRENT_CONTEXT } from "../../../versions/context-token.js";
 import { newestStamp, type KeyState } from "../../../versions/key-state.js";
 import { isOfFunction, marked, type Operation } from "../../../versions/operation.js";
 import { touchOf } from "../../../versions/touch.js";
 import { encodeVector } from "../../../versions/vector-codec.js";
-import type { VersionVector } from "../../../versions/version-vector.js";
+import { VersionVector } from "../../../versions/version-vector.js";
 import { isKnown } from "../../../versions/write.js";
 import type { PutCommand } from "../../../wire/messages.js";
 import type { FunctionParts } from "../collaborators.js";
@@ -52,9 +52,15 @@ export function orderOf(
   const plan = planWrite(command, bucket, settings.valueBytesMax);
   if (plan.path === "refuse") return { ok: false, failure: plan.failure };
   assert(plan.path !== "register", "a register has no siblings");
-  const isRecorded = value !== undefined && keepsRecord(bucket, command);
+  const isRecorded = value !== undefined && (version.isCopy === true || keepsRecord(bucket, command));
   const changes = isRecorded && version.changes?.length !== 0 ? version.changes : undefined;
   return ok({ request, command, context, plan: { ...plan, changes, followsRead: !context.vector.isEmpty }, copies });
+}
+
+/** A worker's answer has the fields of a version vector, but not its class. */
+export function reviveContexts({ versions }: Made): void {
+  for (const { replaces } of versions)
+    if (replaces) Object.assign(replaces, { vector: VersionVector.ofLifetimes(replaces.vector.lifetimes) });
 }
 
 /** Attempts that have replaced different versions are different writes: removing one of them would lose what it has replaced. */

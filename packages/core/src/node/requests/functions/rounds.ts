@@ -19,6 +19,7 @@ import { RoundQueue, type KeyLine } from "../../rpc/round-queue.js";
 import type { Applied, Call } from "./call.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
+import { reviveContexts } from "./new-versions.js";
 import { VersionsRound, type Ahead, type Gathered, type Pending } from "./versions-round.js";
 
 interface Waiting extends Pending {
@@ -167,6 +168,7 @@ export class Rounds {
         if (waiting.isGivenUp || !input.ok || !isOffloaded(primitives, computation.weightOf(input.value))) return;
         waiting.stopWork = compute(primitives, computation, input.value, (outcome) => {
           waiting.stopWork = undefined;
+          if (outcome.ok) reviveContexts(outcome.value);
           take({ input: input.value, outcome });
           release();
         });

@@ -1,19 +1,22 @@
 /** Stores several versions of a key as siblings of each other, all or none: for an undo, and for an import (I605). */
 import type { Reader, Writer } from "../../../base/bytes.js";
 import { fail, ok } from "../../../base/failure.js";
-import { limits } from "../../../base/limits.js";
 import { contentTypeProblem, writerProblem } from "../../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../../base/ttl.js";
+import { copiesOf } from "../../../merging/copies/copies.js";
 import type { NewVersion, VersionsFunction } from "../../../merging/versions-function.js";
 import { EMPTY_CONTEXT } from "../../../versions/context.js";
+import { newestStamp } from "../../../versions/key-state.js";
 import type { Operation } from "../../../versions/operation.js";
 import { decodeVector, encodeVector } from "../../../versions/vector-codec.js";
 import type { VersionVector } from "../../../versions/version-vector.js";
 import { readFlags, readList, writeFlags, writeList } from "../../../wire/codec-parts.js";
 import { readOperation, writeOperation } from "../../../wire/put-messages.js";
 
-/** Without `changes` it has no change record: compared with what it replaces, it could look unchanged, and lose a merge. */
-export type GivenVersion = Omit<NewVersion, "replaces" | "isTouch">;
+export interface GivenVersion extends Omit<NewVersion, "replaces" | "isTouch" | "changes" | "isCopy"> {
+  /** From `historiesOf`. With theirs, the versions merge as their originals did. */
+  readonly history?: Uint8Array | undefined;
+}
 
 export interface Siblings {
   /** The oldest first. */
@@ -28,21 +31,35 @@ const CHANGED = fail("condition-failed", "the key was written after it was read"
 
 export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
   name: "write-siblings",
-  weightOf: () => 0,
-  run({ argument: { versions, keepsOthers, expected }, versions: standing, vector, attempt, operation }) {
+  weightOf: ({ argument: { versions } }) =>
+    Math.max(1, versions.length / 4) *
+    versions.reduce((bytes, { value, history }) => bytes + (value && history ? value.length + history.length : 0), 0),
+  run(
+    { argument: { versions, keepsOthers, expected }, versions: standing, vector, attempt, operation, changes },
+    hashing,
+  ) {
     if (attempt === "done") return ok({ versions: [] });
     const problem = versions.map(problemOf).find((each) => each !== undefined);
     if (problem !== undefined) return fail("bad-parameter", problem);
     // The caller may have read from owners that have removed the key's tombstone already.
     const isStillGone = expected?.isEmpty === true && standing.every(({ deleted }) => deleted);
     if (expected !== undefined && expected.compare(vector) !== "equal" && !isStillGone) return CHANGED;
-    const replaces = keepsOthers ? EMPTY_CONTEXT : undefined;
+    const seen = keepsOthers ? EMPTY_CONTEXT : { vector, stamp: newestStamp({ siblings: standing, vector }) };
+    const values = versions.flatMap(({ value, contentType = "", history }) =>
+      value ? { value, contentType, history } : [],
+    );
+    const copies = copiesOf(values, { vector, keepsOthers, changes }, hashing);
     return ok({
-      versions: versions.map((each, at) => ({
-        ...each,
-        replaces,
-        operation: each.operation ?? (operation && partOf(operation, at)),
-      })),
+      versions: versions.map(({ history: _, ...each }, at) => {
+        const copy = each.value && copies.shift();
+        return {
+          ...each,
+          replaces: copy ? { vector: seen.vector.union(copy.past), stamp: seen.stamp } : seen,
+          changes: copy?.changes,
+          isCopy: true,
+          operation: each.operation ?? (operation && partOf(operation, at)),
+        };
+      }),
     });
   },
   write(writer, { versions, keepsOthers, expected }) {
@@ -65,16 +82,7 @@ function partOf({ id, check }: Operation, at: number): Operation {
   return { id: own, check };
 }
 
-function problemOf({
-  value,
-  contentType = "",
-  expiresAtMs,
-  ttlSeconds,
-  writer,
-  changes,
-}: GivenVersion): string | undefined {
-  if (changes !== undefined && changes.length > (value?.length ?? 0) + limits.changesBytesBeyondValue)
-    return `a change record of ${changes.length} bytes is too large for its value`;
+function problemOf({ contentType = "", expiresAtMs, ttlSeconds, writer }: GivenVersion): string | undefined {
   return (
     contentTypeProblem(contentType) ??
     (writer === undefined ? undefined : writerProblem(writer)) ??
@@ -84,13 +92,13 @@ function problemOf({
 }
 
 function writeVersion(writer: Writer, version: GivenVersion): void {
-  const { value, contentType = "", expiresAtMs, ttlSeconds, changes, writer: by, operation } = version;
-  writeFlags(writer, ...[value, expiresAtMs, ttlSeconds, changes, by, operation].map((each) => each !== undefined));
+  const { value, contentType = "", expiresAtMs, ttlSeconds, history, writer: by, operation } = version;
+  writeFlags(writer, ...[value, expiresAtMs, ttlSeconds, history, by, operation].map((each) => each !== undefined));
   writer.string(contentType);
   if (value !== undefined) writer.blob(value);
   if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
   if (ttlSeconds !== undefined) writer.uvarint(ttlSeconds);
-  if (changes !== undefined) writer.blob(changes);
+  if (history !== undefined) writer.blob(history);
   if (by !== undefined) writer.string(by);
   if (operation !== undefined) writeOperation(writer, { ...operation, maybeRetry: false });
 }
@@ -102,7 +110,7 @@ function readVersion(reader: Reader): GivenVersion {
     value: has(0) ? reader.blob() : undefined,
     expiresAtMs: has(1) ? reader.uvarint() : undefined,
     ttlSeconds: has(2) ? reader.uvarint() : undefined,
-    changes: has(3) ? reader.blob() : undefined,
+    history: has(3) ? reader.blob() : undefined,
     writer: has(4) ? reader.string() : undefined,
     operation: has(5) ? readOperation(reader, false) : undefined,
   };

@@ -65,6 +65,15 @@ export const conflictOperations: readonly OperationDescription[] = [
     responses: { "200": json("Conflict", "The versions"), ...problems(...read) },
   },
   {
+    method: "get",
+    path: `${KEY}/export`,
+    operationId: "exportSiblings",
+    tags,
+    summary: "A key's values with what their merge needs, as the body for storing them under another key",
+    parameters: [...keyInPath, parameters.timeout],
+    responses: { "200": json("SiblingsExport", "The versions"), ...problems(...read) },
+  },
+  {
     method: "put",
     path: KEY,
     operationId: "putSiblings",

@@ -1,6 +1,6 @@
 /** `PUT /v1/conflicts/:bucket/:key`: stores the versions of an export as siblings again, in one write (I605). */
 import { randomUUID } from "node:crypto";
-import { limits, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
+import { limits, withHistories, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
 import { expiring } from "../../../inbox/decision-writes.js";
 import type { Exchange } from "../exchange.js";
 import { order } from "../keys/key-work.js";
@@ -25,26 +25,31 @@ export function putSiblings(exchange: Exchange, target: Target): void {
     );
   const key = idempotencyKeyOf(headers["idempotency-key"], door.limits);
   const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
-  // One value, and the most that any setting allows beside it, in base64.
-  const bytesMax = Math.ceil(1.5 * (door.limits.valueBytesMax + limits.valueBytesCeiling));
+  // One value, the histories of two, and the most that any setting allows beside them, in base64.
+  const bytesMax = Math.ceil(1.5 * (3 * door.limits.valueBytesMax + limits.valueBytesCeiling));
   order(exchange, target, siblingsOrder, bytesMax, async (keys, { siblings, replace = false }, writer) => {
     if (keys.keepsLastWrite(name.bucket))
       throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
-    const versions = siblings.map(({ contentType, expires, ...encoded }) => {
+    const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
       // An export has each type as it was stored, also one that no header could carry.
-      const { value, contentType: guessed } = valueIn(encoded);
-      return { value, contentType: contentType ?? guessed, ...expiring(expires), writer };
+      const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
+      const history = text === undefined ? undefined : Buffer.from(text, "base64");
+      return { value, contentType: contentType ?? guessed, history, ...expiring(expires), writer };
     });
     const write = { versions, keepsOthers: !replace };
     const operation = `${caller.name}\n${key ?? randomUUID()}`;
     await keys.writeSiblings(name, write, { operation, check: checkOf(door.primitives, write), isRetry });
-    return { stored: versions.length };
+    const isIgnored = versions.some(({ history }) => history) && withHistories(versions, door.primitives) === undefined;
+    return { stored: versions.length, ...(isIgnored && { historyIgnored: true }) };
   });
 }
 
 /** Never 0, which would match every other write with the same idempotency key. */
 function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
-  const add = (hash: bigint, { value = new Uint8Array(), ...fields }: GivenVersion): bigint =>
-    primitives.hash64(value, primitives.hash64(Buffer.from(JSON.stringify({ ...fields, writer: undefined })), hash));
+  const add = (hash: bigint, { value, history, ...fields }: GivenVersion): bigint =>
+    [Buffer.from(JSON.stringify({ ...fields, writer: undefined })), value, history].reduce(
+      (seed, part) => (part === undefined ? seed : primitives.hash64(part, seed)),
+      hash,
+    );
   return Number(BigInt.asUintN(32, versions.reduce(add, BigInt(keepsOthers)))) || 1;
 }

@@ -39,6 +39,7 @@ import {
   wholeNumber,
 } from "../parameters.js";
 import { ProblemError } from "../problem.js";
+import { exportSiblings } from "./export-siblings.js";
 import { putSiblings } from "./put-siblings.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Query, type Target } from "../target.js";
@@ -48,6 +49,7 @@ const KEY = "/v1/conflicts/:bucket/:key";
 export const conflictRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/conflicts", needs: "list", operation: "conflicts", handle: list },
   { method: "GET", path: KEY, needs: "read", operation: "conflicts", handle: show },
+  { method: "GET", path: `${KEY}/export`, needs: "read", operation: "conflicts", handle: exportSiblings },
   { method: "PUT", path: KEY, needs: "write", operation: "put", handle: putSiblings },
   { method: "POST", path: `${KEY}/resolve`, needs: ["read", "write"], operation: "resolve", handle: decide },
   { method: "POST", path: `${KEY}/undo`, needs: ["read", "write"], operation: "resolve", handle: takeBack },

@@ -197,6 +197,7 @@ const givenVersion = z.strictObject({
   encoding: z.enum(["utf8", "base64"]).optional(),
   contentType: z.string().optional(),
   expires: z.int().min(1).nullish().meta({ description: "In ms since the epoch; null: never. Default: by the bucket" }),
+  history: z.string().optional().meta({ description: "From an export: what a merge needs beside the value" }),
 });
 
 export const siblingsOrder = z.strictObject({
@@ -288,7 +289,14 @@ export const conflictDocuments = {
   Resolved: resolved,
   Resolutions: resolutions,
   SiblingsOrder: siblingsOrder,
-  SiblingsStored: z.object({ stored: count }),
+  SiblingsStored: z.object({
+    stored: count,
+    historyIgnored: z
+      .literal(true)
+      .optional()
+      .meta({ description: "A history does not fit its value, so each difference is a question" }),
+  }),
+  SiblingsExport: z.object({ siblings: z.array(givenVersion).meta({ description: "The oldest first" }) }),
   RestoreOrder: restoreOrder,
   Restored: restored,
   UndoOrder: undoOrder,

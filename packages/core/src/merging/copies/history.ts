@@ -1,0 +1,69 @@
+/** A version's history: what a merge needs beside its value, as bytes that fit any key (docs/formats/history.md). */
+import { equalBytes, MalformedError, Reader, Writer } from "../../base/bytes.js";
+import type { Stamp } from "../../base/hlc.js";
+import { sharedLimits } from "../../base/limits.js";
+import { decodeVector, encodeVector, vectorBytes } from "../../versions/vector-codec.js";
+import type { Hashing, MergeVersion } from "../types.js";
+import { bytesOfText } from "../values.js";
+import { renamed } from "./renaming.js";
+
+export interface Exported extends Pick<MergeVersion, "value" | "contentType"> {
+  readonly history?: Uint8Array | undefined;
+}
+
+const FORMAT = 1;
+const HASH_BYTES = 8;
+
+/**
+ * One for each version; none if they would tell nothing. `versions`: those of one read that have a value, the oldest first.
+ * A copy has the same histories as its original.
+ */
+export function historiesOf(versions: readonly MergeVersion[], hashing: Hashing): Uint8Array[] {
+  const all = versions.length < 2 ? undefined : renamed(versions, { boot: 0, birth: 0 }, hashing);
+  if (all === undefined) return [];
+  const exported = all.map(({ changes }, at) => ({ ...(versions[at] as MergeVersion), history: changes }));
+  const family = hashOf(exported, hashing);
+  return all.map(({ past, changes }, at) => {
+    const writer = new Writer(hashing.text, changes.length + 64);
+    writer.u8(FORMAT);
+    writer.raw(family);
+    encodeVector(writer, past);
+    writer.blob(changes);
+    writer.raw(hashOf([{ ...(exported[at] as Exported), history: writer.view() }], hashing));
+    return writer.take();
+  });
+}
+
+/**
+ * The versions as a merge takes them. Undefined unless each has its own history, and all come from one read: beside the
+ * records of the others, an edit of a value could be lost.
+ */
+export function withHistories(given: readonly Exported[], hashing: Hashing): MergeVersion[] | undefined {
+  const versions: MergeVersion[] = [];
+  let family: Uint8Array | undefined;
+  for (const { value, contentType, history } of given) {
+    if (history?.[0] !== FORMAT) return undefined;
+    const body = history.subarray(0, -HASH_BYTES);
+    if (!equalBytes(history.subarray(-HASH_BYTES), hashOf([{ value, contentType, history: body }], hashing)))
+      return undefined;
+    try {
+      const reader = new Reader(hashing.text, body, 1);
+      const [own, past, changes] = [reader.raw(HASH_BYTES), decodeVector(reader), reader.blob()];
+      reader.finish();
+      if (!equalBytes(own, (family ??= own)) || vectorBytes(past) > sharedLimits.vectorBytesMax) return undefined;
+      // The record names neither this dot nor this stamp.
+      const dot = { actor: { instance: 0, boot: 0, birth: versions.length, chain: 0 }, n: 1 };
+      versions.push({ value, contentType, changes, dot, clock: past.with(dot), stamp: versions.length as Stamp });
+    } catch (error) {
+      if (error instanceof MalformedError) return undefined;
+      throw error;
+    }
+  }
+  return versions;
+}
+
+export function hashOf(versions: readonly Exported[], { text, keyedHash }: Hashing): Uint8Array {
+  return versions
+    .flatMap(({ value, contentType, history = new Uint8Array() }) => [bytesOfText(contentType, text), value, history])
+    .reduce((key, part) => keyedHash(key, part).slice(0, HASH_BYTES), Uint8Array.of(FORMAT));
+}

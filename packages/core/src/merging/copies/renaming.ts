@@ -1,0 +1,185 @@
+/**
+ * Gives the events in the clocks and records of a key's versions other names. A merge only asks which clock covers which
+ * mark, so it finds the same result. The new names are the chains of one lifetime that no member has.
+ */
+import { sharedLimits } from "../../base/limits.js";
+import { compareActors, COPIED_INSTANCE, formatActor, isStartOfCopy } from "../../versions/actor.js";
+import type { Actor, Dot, Lifetime } from "../../versions/actor.js";
+import { vectorBytes } from "../../versions/vector-codec.js";
+import { VersionVector } from "../../versions/version-vector.js";
+import { encodeRecord, withReceipts } from "../record/codec.js";
+import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
+import { eachEntry, type ChangeNode, type Entry } from "../record/record.js";
+import { forgetValues } from "../recording.js";
+import type { Hashing, MergeVersion } from "../types.js";
+import { mayBeShortened, recordOf } from "../values.js";
+import { isBeforeAllWrites } from "./clocks.js";
+import { sealAgain } from "./sealing-again.js";
+
+export interface Renamed {
+  /** The version's clock in the new names. */
+  readonly past: VersionVector;
+  /** Its record, which holds for any dot and stamp. */
+  readonly changes: Uint8Array;
+}
+
+/** These bound the work for a history that was made up. */
+const ACTORS_MAX = 8_192;
+const DOTS_BEYOND_BYTES = 65_536;
+
+/**
+ * The event with which the history of a copy begins. It stands wherever a record speaks of the time before all writes.
+ * Otherwise a version that knows nothing of the copy would share that time with it, and their counters would be added.
+ */
+function startOf({ boot, birth }: Lifetime): Dot {
+  return { actor: { instance: COPIED_INSTANCE, boot, birth, chain: 0 }, n: 1 };
+}
+
+/** Undefined if the versions say nothing about their ancestors, or if their clocks are too large for a key. */
+export function renamed(
+  versions: readonly MergeVersion[],
+  lifetime: Lifetime,
+  hashing: Hashing,
+  keepsValues = true,
+): Renamed[] | undefined {
+  const { text } = hashing;
+  const clocks = versions.map(({ clock }) => clock);
+  const common = clocks.reduce((a, b) => a.intersection(b));
+  const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
+  if (haveAncestor && versions.every(({ changes }) => changes === undefined)) return undefined;
+  const roots = versions.map((version) => recordOf(version, text));
+  const columns = columnsOf(versions, roots);
+  if (columns === undefined) return undefined;
+
+  const start = startOf(lifetime);
+  const needed = neededOf(columns);
+  const unnamed = haveAncestor && needed.every(({ seen }) => seen.includes(0)) ? 1 : 0;
+  const pasts = versions.map((_, at) =>
+    vectorOf(start.actor, [1, ...needed.map(({ seen }) => seen[at] as number), unnamed]),
+  );
+  const isTooLarge = vectorBytes(pasts.reduce((a, b) => a.union(b))) > 0.8 * sharedLimits.vectorBytesMax;
+  if (isTooLarge || pasts.some(isBeforeAllWrites)) return undefined;
+  const names = new Names(start, needed);
+  if (keepsValues) sealAgain(versions, roots, names.since, hashing);
+  return roots.map((root, at) => {
+    if (!keepsValues) forgetValues(root);
+    const copy = names.node(root, true);
+    const valueBytes = (versions[at] as MergeVersion).value.length;
+    const record = encodeRecord(copy, { newest: newestIn(copy), valueBytes, text });
+    return { past: pasts[at] as VersionVector, changes: withReceipts(copy, record) };
+  });
+}
+
+/** An actor, and how many of its events each version has seen. */
+interface Column {
+  readonly actor: Actor;
+  readonly seen: readonly number[];
+  /** Whether a record names it. */
+  readonly isNamed: boolean;
+}
+
+/** Sorted. The first chain of a run stands for the others, which all clocks have seen alike. */
+function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode[]): Column[] | undefined {
+  const named = new Set<Actor>();
+  let room = versions.reduce((sum, { value, changes }) => sum + 4 * (value.length + (changes?.length ?? 0)), 0);
+  room += DOTS_BEYOND_BYTES;
+  const note = (marks: Marks = NO_MARKS): void => {
+    if ((room -= marks.length) >= 0) for (const { actor } of marks) named.add(actor);
+  };
+  const visit = ({ marks, removals, earlier, tally }: Entry): void => {
+    for (const each of [marks, removals, tally?.base, tally?.assigned?.marks, tally?.totals.map(({ dot }) => dot)])
+      note(each);
+    for (const { since } of earlier) note(since);
+  };
+  for (const root of roots) eachEntry(root, visit);
+
+  const actors = new Map<string, Actor>();
+  for (const { instance, boot, birth, runs } of versions.flatMap(({ clock }) => clock.lifetimes)) {
+    for (let at = 0, chain = 0; at <= runs.length; chain += runs[at] ?? 0, at += 2) {
+      const actor = { instance, boot, birth, chain };
+      actors.set(formatActor(actor), actor);
+    }
+  }
+  for (const actor of named) actors.set(formatActor(actor), actor);
+  if (room < 0 || actors.size > ACTORS_MAX) return undefined;
+  return [...actors.values()]
+    .sort(compareActors)
+    .map((actor) => ({ actor, seen: versions.map(({ clock }) => clock.get(actor)), isNamed: named.has(actor) }));
+}
+
+/** An actor that no record names matters only if it tells ancestors apart. So a copy of a copy needs no further names. */
+function neededOf(columns: readonly Column[]): Column[] {
+  const known = new Set(columns.flatMap(({ seen, isNamed }) => (isNamed ? seen.join() : [])));
+  return columns.filter(({ actor, seen, isNamed }) => {
+    if (isNamed) return !(isStartOfCopy(actor) && seen.every((n) => n === 1));
+    const least = Math.min(...seen);
+    return seen.filter((n) => n > least).length > 1 && known.size < known.add(seen.join()).size;
+  });
+}
+
+function vectorOf({ instance, boot, birth }: Actor, counters: readonly number[]): VersionVector {
+  const runs: number[] = [];
+  for (const n of counters) {
+    if (runs.at(-1) === n) runs[runs.length - 2] = (runs.at(-2) as number) + 1;
+    else runs.push(1, n);
+  }
+  return VersionVector.ofLifetimes([{ instance, boot, birth, runs: runs.at(-1) === 0 ? runs.slice(0, -2) : runs }]);
+}
+
+function newestIn(root: ChangeNode): number {
+  let newest = 0;
+  eachEntry(root, ({ stamp, tally }) => {
+    newest = Math.max(newest, stamp, tally?.assigned?.stamp ?? 0);
+    for (const total of tally?.totals ?? []) newest = Math.max(newest, total.stamp);
+  });
+  return newest;
+}
+
+/** Actors keep their order and events their numbers, on which the receipts of counters depend. */
+class Names {
+  readonly #actors: ReadonlyMap<string, Actor>;
+
+  constructor(
+    private readonly start: Dot,
+    needed: readonly Column[],
+  ) {
+    this.#actors = new Map(needed.map(({ actor }, at) => [formatActor(actor), { ...start.actor, chain: at + 1 }]));
+  }
+
+  readonly since = (marks: Marks): Marks => (marks.length === 0 ? [this.start] : this.#marks(marks));
+
+  node({ entry, shape, children }: ChangeNode, isRoot = false): ChangeNode {
+    return {
+      entry: entry && this.#entry(entry, isRoot),
+      shape,
+      children: children && new Map(Array.from(children, ([token, child]) => [token, this.node(child)])),
+    };
+  }
+
+  #entry(entry: Entry, isRoot: boolean): Entry {
+    const { marks, removals, earlier, tally } = entry;
+    return {
+      ...entry,
+      marks: this.since(marks),
+      // A copy has removed the fields that only the replaced value had.
+      removals: isRoot ? this.since(removals) : this.#marks(removals),
+      earlier: earlier.map((each) => ({ ...each, since: this.since(each.since) })),
+      tally: tally && {
+        ...tally,
+        base: this.since(tally.base),
+        assigned: tally.assigned && { ...tally.assigned, marks: this.#marks(tally.assigned.marks) },
+        totals: tally.totals.map((total) => ({ ...total, dot: this.#dot(total.dot) })),
+      },
+    };
+  }
+
+  #marks(marks: Marks): Marks {
+    const dots = marks.map((dot) => this.#dot(dot));
+    return dots.includes(this.start) ? unionOf([[this.start], dots.filter((dot) => dot !== this.start)]) : dots;
+  }
+
+  #dot({ actor: old, n }: Dot): Dot {
+    const actor = this.#actors.get(formatActor(old));
+    return actor === undefined ? this.start : { actor, n };
+  }
+}

@@ -1,0 +1,111 @@
+/** Sealed values are salted with dots, so they must be sealed again when these get other names. */
+import { u32At } from "../../base/bytes.js";
+import type { Json } from "../json.js";
+import { carriedBy } from "../record/carried.js";
+import { Cursor } from "../record/cursor.js";
+import type { Marks } from "../record/marks.js";
+import { eachEntry, type ChangeNode, type Earlier, type Entry, type Kept, type Sealed } from "../record/record.js";
+import { digestOf, seal, unseal } from "../record/sealing.js";
+import { ORDER, Trail } from "../record/trail.js";
+import { RulesAt } from "../rules.js";
+import { Site } from "../site.js";
+import type { Hashing, MergeVersion } from "../types.js";
+import { contentOf, linesOf } from "../values.js";
+
+type Rename = (since: Marks) => Marks;
+
+/**
+ * Changes `roots`, the records of the versions. A value that the versions together do not reveal keeps its digest and loses
+ * its share, so it stays unknown.
+ */
+export function sealAgain(
+  versions: readonly MergeVersion[],
+  roots: readonly ChangeNode[],
+  rename: Rename,
+  hashing: Hashing,
+): void {
+  if (!roots.some(hasSealed)) return;
+  const sides = versions.map((version, index) => {
+    const content = contentOf(version, hashing.text);
+    const value = content.kind === "bytes" ? undefined : content.value;
+    return { version, index, at: Cursor.root(value, roots[index] as ChangeNode) };
+  });
+  sealBelow(new Site(Trail.root(RulesAt.root({}), hashing), sides), roots, rename);
+}
+
+function sealBelow(site: Site, nodes: readonly ChangeNode[], rename: Rename): void {
+  const revealed = new Revealed(site, nodes);
+  for (const node of nodes) {
+    const { entry } = node;
+    if (entry === undefined || saltedIn(entry).length === 0) continue;
+    node.entry = { ...entry, earlier: entry.earlier.map((each) => revealed.sealedSince(rename(each.since), each)) };
+  }
+  for (const shape of new Set(nodes.flatMap((node) => node.shape ?? []))) {
+    const byToken = new Map<string, ChangeNode[]>();
+    for (const [token, child] of nodes.flatMap((node) => (node.shape === shape ? [...(node.children ?? [])] : [])))
+      if (hasSealed(child) && byToken.get(token)?.push(child) === undefined) byToken.set(token, [child]);
+    for (const [token, children] of byToken)
+      sealBelow(token === ORDER ? site.order(shape) : site.belowToken(shape, token), children, rename);
+  }
+}
+
+/** The sealed values of one path that a version still has, or of which two versions have shares. */
+class Revealed {
+  /** By digest. */
+  readonly #values = new Map<string, Json>();
+
+  constructor(
+    private readonly site: Site,
+    nodes: readonly ChangeNode[],
+  ) {
+    const { trail, sides } = site;
+    const compared = new Set<string>();
+    const shares = new Map<string, Sealed>();
+    for (const { since, kept } of nodes.flatMap(({ entry }) => (entry ? saltedIn(entry) : []))) {
+      const salt = trail.salt(since);
+      if (compared.size < compared.add(kept.kind + salt).size) {
+        const held = sides.flatMap(({ at: { value } }): Json[] =>
+          kept.kind === "lines" && typeof value === "string" ? linesOf(value) : value === undefined ? [] : [value],
+        );
+        for (const value of new Set(held)) this.#values.set(digestOf(value, salt, trail.hashing).join(), value);
+      }
+      for (const sealed of sealedIn(kept)) {
+        const digest = sealed.digest.join();
+        if (sealed.share === undefined || this.#values.has(digest)) continue;
+        const value = unseal(sealed, shares.get(digest) ?? sealed, salt, trail.hashing);
+        if (value === undefined) shares.set(digest, sealed);
+        else this.#values.set(digest, value);
+      }
+    }
+  }
+
+  sealedSince(since: Marks, earlier: Earlier): Earlier {
+    const { trail } = this.site;
+    const salt = trail.salt(since);
+    const again = ({ kind, digest, share }: Sealed): Sealed => {
+      const value = this.#values.get(digest.join());
+      if (value === undefined) return { kind, digest, share: undefined };
+      return seal(value, salt, trail.hashing, () => u32At(share as Uint8Array, 0) || 1, share?.length ?? -1);
+    };
+    const { kept } = earlier;
+    if (kept.kind === "sealed") return { ...earlier, kept: again(kept) };
+    if (kept.kind !== "lines") return earlier;
+    const lines = kept.lines.map((line) => (line.kind === "sealed" ? again(line) : line));
+    return { ...earlier, kept: { kind: "lines", lines } };
+  }
+}
+
+function sealedIn(kept: Kept): Sealed[] {
+  return (kept.kind === "lines" ? kept.lines : [kept]).filter((each) => each.kind === "sealed");
+}
+
+/** The ancestor of a carried candidate is salted without dots. */
+function saltedIn(entry: Entry): Earlier[] {
+  return carriedBy(entry) === undefined ? entry.earlier.filter(({ kept }) => sealedIn(kept).length > 0) : [];
+}
+
+function hasSealed(node: ChangeNode): boolean {
+  let isFound = false;
+  eachEntry(node, (entry) => (isFound ||= saltedIn(entry).length > 0));
+  return isFound;
+}

@@ -1,0 +1,17 @@
+/** What an export has of a key's versions. */
+import type { Sibling } from "@kvorum/core";
+import { asBuffer, valueDocument, type ValueDocument } from "./value-document.js";
+
+export interface ExportedVersion extends ValueDocument {
+  readonly contentType: string;
+  readonly expires?: number | undefined;
+  /** In base64 (docs/formats/history.md). */
+  readonly history?: string | undefined;
+}
+
+export function exportedVersions(versions: readonly Sibling[], histories: readonly Uint8Array[]): ExportedVersion[] {
+  return versions.map(({ value, contentType, expiresAtMs: expires }, at) => {
+    const history = histories[at];
+    return { ...valueDocument(value), contentType, expires, history: history && asBuffer(history).toString("base64") };
+  });
+}
