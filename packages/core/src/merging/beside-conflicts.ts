@@ -11,12 +11,13 @@ import { ORDER, Trail } from "./record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
 import { RulesAt, type MergeRules } from "./rules.js";
-import { inSameOrder, partsIn, putTogether, stepTo } from "./shapes.js";
+import { inSameOrder, interleaved, partsIn, putTogether, stepTo } from "./shapes.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "./types.js";
 import { bytesOfText, contentOf } from "./values.js";
 import { keysOf } from "./walk.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
+type Choice = (question: Question) => MarkedCandidate | undefined;
 
 export interface BesideOptions extends RecordOptions {
   /** A write decides the questions at which its value is not the newest candidate, and these. */
@@ -47,19 +48,18 @@ export function besideConflicts(
   };
 
   const waiting = new Set<Question>();
-  let others = 0;
-  const unlessDecided: Carrying = (question, next) => {
+  const unlessDecided: Carrying = (question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
-    if (decides?.(question) === true || !isCandidate(question, newest, next)) return "decided";
+    // The order that was shown also has the elements that only other versions have.
+    const isKept = question.order ? inSameOrder(keysOf(drafted), keysOf(next)) : sameJson(newest.value, next);
+    if (decides?.(question) === true || !isKept) return "decided";
     waiting.add(question);
-    others = Math.max(others, question.candidates.length - 1, 1);
     return newest;
   };
   const own = recorded(written, after.value, unlessDecided, options);
 
-  const losers = Array.from({ length: others }, (_, place) => {
-    const pick = (question: Question): MarkedCandidate | undefined =>
-      waiting.has(question) ? question.candidates[place < question.candidates.length - 1 ? place : 0] : undefined;
+  const losers = choicesFor([...waiting]).map((choose) => {
+    const pick: Choice = (question) => (waiting.has(question) ? choose(question) : undefined);
     const picks = [...waiting].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
     // Without records, every difference between versions is a question.
     const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
@@ -73,8 +73,23 @@ export function besideConflicts(
   return [...losers, own];
 }
 
-function isCandidate({ order }: Question, { value }: MarkedCandidate, next: Json | undefined): boolean {
-  return order === undefined ? sameJson(value, next) : inSameOrder(keysOf(value), keysOf(next));
+/** For each version but the last, which candidates it carries. */
+function choicesFor(questions: readonly Question[]): Choice[] {
+  const orders = questions.filter(({ order }) => order !== undefined);
+  const lists = new Set(orders.map(({ path }) => path));
+  const mayLeaveList = ({ path, candidates }: Question): boolean =>
+    lists.has(path.slice(0, path.lastIndexOf("/"))) && candidates.some(({ value }) => value === undefined);
+  // A version without an element cannot tell its place in an order. Then the orders get versions that have all elements.
+  const groups = questions.some(mayLeaveList) ? [questions.filter(({ order }) => !order), orders] : [questions];
+  return groups.flatMap((group) => {
+    const members = new Set(group);
+    const length = group.reduce((most, { candidates }) => Math.max(most, candidates.length - 1, 1), 0);
+    return Array.from({ length }, (_, place): Choice => (question) => {
+      const { candidates } = question;
+      if (!members.has(question)) return candidates.findLast(({ value }) => value !== undefined);
+      return candidates[place < candidates.length - 1 ? place : 0];
+    });
+  });
 }
 
 /** Recording and fitting change the nodes. */
@@ -88,7 +103,7 @@ function withCandidates(
   trail: Trail,
   draft: Json | undefined,
   node: ChangeNode | undefined,
-  pick: (question: Question) => MarkedCandidate | undefined,
+  pick: Choice,
 ): Json | undefined {
   if (node?.question !== undefined) return (pick(node.question) ?? { value: draft }).value;
   if (node?.open === undefined || node.shape === undefined) return draft;
@@ -100,5 +115,9 @@ function withCandidates(
   });
   const order = children?.get(ORDER)?.question;
   const picked = order && pick(order);
-  return applyAnswers(putTogether(shape, parts), picked ? [{ ...order, steps: [], value: picked.value }] : []);
+  if (picked === undefined) return putTogether(shape, parts);
+  // Elements that the candidate lacks stay behind their predecessors.
+  const byKey = new Map(parts);
+  const keys = interleaved([keysOf(picked.value), [...byKey.keys()]]).filter((key) => byKey.has(key));
+  return keys.map((key) => byKey.get(key) as Json);
 }

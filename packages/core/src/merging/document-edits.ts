@@ -14,7 +14,7 @@ import { applyAnswers, type Answer } from "./answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showDocument, type ShownDocument } from "./document.js";
 import { isJsonList, isJsonObject, printJson, type Json } from "./json.js";
-import { mergeForWrite } from "./merge.js";
+import { mergeForWrite, mergeVersions } from "./merge.js";
 import type { PatchType } from "./patch.js";
 import { expiryAfter, patched } from "./patching.js";
 import { coversAll } from "./record/marks.js";
@@ -151,7 +151,12 @@ class Editor {
         return fail("bad-parameter", `${name} asks for an order: answer with a list like its candidates`);
       answers.push({ ...question, value });
     }
-    const value = applyAnswers(shown.value, answers);
+    // The draft still has the elements that are shown as removed, so one that is kept stays in its place.
+    const removed = shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
+    const draft =
+      removed.length === 0 ? shown.value : mergeVersions(base.versions, this.input.rules, this.#options).draft;
+    for (const question of removed) if (!asked.has(question.path)) answers.push({ ...question, value: undefined });
+    const value = applyAnswers(draft, answers);
     if (value === undefined) return fail("bad-parameter", "a decision cannot remove the whole document: delete it");
     const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
     return ok(this.#rewrite(base, { ...shown, bytes }, { decides: ({ path }) => asked.has(path) }));

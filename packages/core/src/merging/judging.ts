@@ -1,9 +1,9 @@
 /** Tells which versions have changed a path. */
 import type { Ancestors } from "./ancestors.js";
-import type { Json } from "./json.js";
+import { sameJson, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
 import { carriedBy, carriesAny, marksOfChanges } from "./record/carried.js";
-import { coversAll, unionOf } from "./record/marks.js";
+import { coversAll, sameMarks, type Marks } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
 
 export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
@@ -21,18 +21,48 @@ export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
   return left.length === 0 ? sides : left;
 }
 
-/** Without the carried candidates that a side had seen when it changed the path: to carry them was no new change. */
+/**
+ * Without the carried candidates that a side had seen when it changed the path: to carry them was no new change. That side
+ * has replaced them, or other versions of its write carry them too. Apply it only once at a path.
+ */
 export function withoutDecided(sides: readonly Side[]): readonly Side[] {
   const carrying = sides.filter(({ at }) => carriesAny(at));
-  if (carrying.length === 0 || carrying.length === sides.length) return sides;
-  const others = sides.filter((side) => !carrying.includes(side));
+  if (carrying.length === 0) return sides;
+  const changes = new Map(carrying.map((side) => [side, marksOfChanges(side.at)]));
   // The versions of a question further down go together or not at all: each would supersede what the others carry.
-  const all = unionOf(carrying.map(({ at }) => marksOfChanges(at)));
-  const isDecided = ({ at, version }: Side): boolean => {
-    const marks = carriedBy(at.node?.entry) === undefined ? all : marksOfChanges(at);
-    return others.some((other) => coversAll(other.version.clock, marks) && hasUnseenEntry(other, version.clock));
+  const below = carrying.filter(({ at }) => carriedBy(at.node?.entry) === undefined);
+  const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];
+  const decided = new Set<Side>();
+  /** Those that went because another write carries them too. Their own write can no longer stand for any others. */
+  const yielded: Side[] = [];
+  for (const other of [...sides.filter((side) => !changes.has(side)), ...carrying.toReversed()]) {
+    const marks = changes.get(other);
+    const hasMissed = ({ version: { clock } }: Side): boolean =>
+      marks === undefined ? hasUnseenEntry(other, clock) : !coversAll(clock, marks);
+    if (decided.has(other) || !yielded.every(hasMissed)) continue;
+    const isOvertaken = (side: Side): boolean =>
+      !decided.has(side) && coversAll(other.version.clock, changes.get(side) as Marks) && hasMissed(side);
+    for (const side of units.filter((unit) => unit.every(isOvertaken)).flat()) {
+      decided.add(side);
+      if (marks !== undefined) yielded.push(side);
+    }
+  }
+  return sides.filter((side) => !decided.has(side));
+}
+
+/**
+ * Merges may put concurrent additions to a list in different places. Orders that differ only so have the same changes, and
+ * the newest stands for them.
+ */
+export function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
+  const haveSameChanges = (a: Side, b: Side): boolean => {
+    const [x, y] = [carriedBy(a.at.node?.entry), carriedBy(b.at.node?.entry)];
+    return x && y ? sameMarks(x.since, y.since) : hasSeen(a, b) && hasSeen(b, a);
   };
-  return sides.filter((side) => others.includes(side) || !isDecided(side));
+  return sides.filter((side) => {
+    const newest = sides.findLast((other) => haveSameChanges(side, other)) ?? side;
+    return sameJson(newest.at.value, side.at.value);
+  });
 }
 
 /** Compares the values of sides with their ancestors, for what their entries don't say. */

@@ -34,7 +34,11 @@ type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind">;
  * What a version does at a question: it carries a candidate, has `decided`, or has `left` the decision to another version
  * of its write.
  */
-export type Carrying = (question: Question, next: Json | undefined) => MarkedCandidate | "decided" | "left";
+export type Carrying = (
+  question: Question,
+  next: Json | undefined,
+  draft: Json | undefined,
+) => MarkedCandidate | "decided" | "left";
 
 export class Recorder {
   #point: number | undefined;
@@ -81,7 +85,7 @@ export class Recorder {
 
   #replaced(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode {
     const question = old.node?.question;
-    const carried = (question && this.carrying?.(question, next)) ?? "decided";
+    const carried = (question && this.carrying?.(question, next, old.value)) ?? "decided";
     if (carried === "left") return leafOf(old.entry);
     if (carried !== "decided") {
       const { kind, ancestor } = question as Question;

@@ -4,10 +4,10 @@ import type { Ancestors } from "./ancestors.js";
 import { combined, summed } from "./combining.js";
 import { carriedAncestor } from "./earlier.js";
 import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
-import { Judge, withoutDecided, withoutSuperseded, type Same } from "./judging.js";
+import { Judge, withoutDecided, withoutRepeatedOrders, withoutSuperseded, type Same } from "./judging.js";
 import { carriedBy, marksOfChanges, type Carried } from "./record/carried.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
-import { coversAll, unionOf, type Marks } from "./record/marks.js";
+import { coversAll, sameMarks, unionOf, type Marks } from "./record/marks.js";
 import { leafOf, type ChangeNode, type Question, type Tally } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
 import { inSameOrder, interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
@@ -41,8 +41,11 @@ export class Walk {
 
   constructor(private readonly options: WalkOptions) {}
 
-  /** `taking`: the sides that are still in the running. The others only help to find ancestors. */
-  merge(site: Site, taking: readonly Side[]): Outcome {
+  /**
+   * `taking`: the sides that are still in the running. The others only help to find ancestors. `isSifted`: the decided
+   * candidates are out already.
+   */
+  merge(site: Site, taking: readonly Side[], isSifted = false): Outcome {
     const sides = withoutSuperseded(taking);
     const [first] = sides as [Side];
     const { rules } = site.trail;
@@ -57,13 +60,17 @@ export class Walk {
     // Equal numbers may hide changes: 10 became 9 twice.
     if (isEqual && !rules.maySum) return this.#equal(sides);
 
-    const shape = first.at.isWhole ? undefined : site.shapeOf(sides);
+    // A carrier's clock covers the other candidates, which its value lacks. So its parts, lines and increments cannot be
+    // merged with those of others. Only a rule that a list has got meanwhile takes its candidates apart, while all are there.
+    const isCarried = sides.some(isCarrier);
+    const mayPart = !isCarried || (!isSifted && (rules.rule === "set" || typeof rules.rule === "object"));
+    const shape = first.at.isWhole || !mayPart ? undefined : site.shapeOf(sides);
     if (shape !== undefined) return this.#mergeParts(site, sides, shape);
-    const undecided = withoutDecided(sides);
-    if (undecided.length < sides.length) return this.merge(site, undecided);
+    const undecided = isSifted ? sides : withoutDecided(sides);
+    if (undecided.length < sides.length) return this.merge(site, undecided, true);
     const isSum = rules.rule === "sum" && sides.every(({ at }) => isJsonNumber(at.value));
     const isCount = rules.rule === "count" && sides.some(({ at }) => at.node?.entry?.tally !== undefined);
-    const sum = isSum || isCount ? summed(site, sides, this.options.ancestors) : undefined;
+    const sum = (isSum || isCount) && !isCarried ? summed(site, sides, this.options.ancestors) : undefined;
     if (sum !== undefined) return this.#made(isCount ? String(sum.value) : sum.value, sides, sum.tally);
     if (isEqual) {
       return (isSum || isCount) && (carriesUnknown(sides) || this.#mayHideChanges(site, sides))
@@ -72,7 +79,7 @@ export class Walk {
     }
     const judge = new Judge(this.options.ancestors, site, sameJson);
     const changed = judge.withoutUnchanged(sides);
-    return changed.length < sides.length ? this.merge(site, changed) : this.#settle(site, sides, judge);
+    return changed.length < sides.length ? this.merge(site, changed, true) : this.#settle(site, sides, judge);
   }
 
   #equal(sides: readonly Side[]): Outcome {
@@ -113,7 +120,8 @@ export class Walk {
       if (added !== undefined) return this.#equal(sides.filter((side) => !lacking.includes(side)));
     }
     const rule = site.trail.rules.rule ?? (isText ? "text" : undefined);
-    const result = isConflict ? combined(rule, site, sides, { ancestors, mergeText }) : undefined;
+    const isRuled = isConflict && !(rule === "text" && sides.some(isCarrier));
+    const result = isRuled ? combined(rule, site, sides, { ancestors, mergeText }) : undefined;
     if (result !== undefined) return this.#made(result.value, sides);
     return this.#ask(site, sides, isConflict ? "conflict" : "unknown");
   }
@@ -181,13 +189,9 @@ export class Walk {
     const orders = (): string[][] => sides.map(({ at }) => keys.get(at.value) as string[]);
     const all = interleaved(orders());
     if (!orders().every((order) => inSameOrder(all, order))) {
-      sides = withoutDecided(withoutSuperseded(sides));
+      sides = withoutRepeatedOrders(withoutDecided(withoutSuperseded(sides)));
       // Where an element was put when it was added is no change of the order.
-      const isNew = (key: string): boolean =>
-        element(key).some(
-          ({ at: { entry } }) => entry.isExact && sides.some(({ version }) => !coversAll(version.clock, entry.marks)),
-        );
-      const added = new Set(all.filter(isNew));
+      const added = new Set(sides.every(isCarrier) ? [] : all.filter((key) => comesOrGoes(element(key), sides)));
       const settled = (ids: Json | undefined): string[] =>
         (keys.get(ids) ?? keysOf(ids)).filter((key) => !added.has(key));
       const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
@@ -202,6 +206,20 @@ export class Walk {
     const order = interleaved(orders()).map((key) => ids.get(key) as Json);
     return plain(order, this.#equal(sides).node);
   }
+}
+
+/** Whether one of `sides` has missed the element's addition, or a removal that is not in question. */
+function comesOrGoes(element: readonly Side[], sides: readonly Side[]): boolean {
+  return element.some(({ at: { entry }, version: { clock } }) => {
+    if (!entry.isExact || entry.earlier[0]?.kept.kind === "open") return false;
+    if (sides.every(({ version }) => coversAll(version.clock, entry.marks))) return false;
+    return !entry.isAbsent || !element.some((other) => other.at.value !== undefined && hasUnseenEntry(other, clock));
+  });
+}
+
+/** Whether the side's own write has carried a candidate here, and not only inherited the entry. */
+function isCarrier({ at: { node }, version }: Side): boolean {
+  return carriedBy(node?.entry) !== undefined && sameMarks(node?.entry?.marks ?? [], [version.dot]);
 }
 
 function carriedAt(sides: readonly Side[]): Carried[] {

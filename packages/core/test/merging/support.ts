@@ -2,6 +2,7 @@
 import type { Stamp } from "../../src/base/hlc.js";
 import { mergeVersions, recordChanges } from "../../src/checks.js";
 import type { ChangesSetting, Merge, MergeOptions, MergeRules } from "../../src/checks.js";
+import type { NewVersion } from "../../src/merging/versions-function.js";
 import { EMPTY_CONTEXT, contextOf, type CausalContext } from "../../src/versions/context.js";
 import { EMPTY_STATE, type KeyState } from "../../src/versions/key-state.js";
 import type { Sibling } from "../../src/versions/sibling.js";
@@ -70,17 +71,26 @@ export class Key {
       plain || (!hasRead && isBlind === undefined) || value === undefined
         ? undefined
         : recordChanges(read.versions, written, this.rules, options);
+    return this.store(
+      { value: value === undefined ? undefined : written.value, contentType, changes },
+      read.context,
+      node,
+    );
+  }
+
+  store({ value, contentType = "", changes }: NewVersion, context: CausalContext, node: number): Read {
     const done = write(this.state, {
-      ...written,
+      value: value ?? new Uint8Array(),
+      contentType,
       ...(changes && { changes }),
       mode: "siblings",
       instance: 0xabcdef0000 + node,
       lifetime: { boot: 1, birth: 1 },
       fresh: { boot: 2, birth: this.#stamp % 2 ** 30 },
-      context: read.context,
+      context,
       stamp: (this.#stamp += 5_000) as Stamp,
       deleted: value === undefined,
-      origin: { node: `n${node}`, fallback: false, context: hasRead },
+      origin: { node: `n${node}`, fallback: false, context: !context.vector.isEmpty },
     });
     this.state = done.state;
     return { versions: done.state.siblings.filter(({ dot }) => dot === done.dot), context: done.context };

@@ -1,0 +1,97 @@
+/** Carried candidates meet concurrent writes (I622). Random histories of applications have found most of these cases. */
+import { expect, it } from "vitest";
+import type { MergeRules } from "../../src/checks.js";
+import { DocumentKey } from "./document-key.js";
+import type { Read } from "./support.js";
+
+class Asking extends DocumentKey {
+  readonly first: Read;
+  /** What each of the racing writers knows. */
+  readonly sides: Read[];
+
+  constructor(first: object, racing: readonly object[], rules?: MergeRules) {
+    super(rules);
+    this.first = this.put(first);
+    this.sides = this.race(racing);
+  }
+
+  save(fields: object, read = this.read()): Read {
+    return this.edit("put", { ...(this.show(read).value as object), ...fields }, { read }) as Read;
+  }
+
+  get candidates(): unknown[][] {
+    return this.show().questions.map(({ candidates }) => candidates.map(({ value }) => value));
+  }
+}
+
+/** A capital letter is a todo that is done. */
+const list = (ids: string): object => ({
+  todos: ids.split("").map((id) => ({ id: id.toLowerCase(), done: id < "a" })),
+});
+
+it("does not take a carried object apart, whose clock covers a removal that it lacks", () => {
+  const key = new Asking({ o: { a: 0 } }, [{ o: { a: 1 } }, {}]);
+  key.save({ other: 1 });
+  key.save({ o: { b: 2 } }, key.sides[1]);
+  expect(key.candidates).toEqual([[{ a: 1 }, { b: 2 }]]);
+});
+
+it("does not add the increment of one candidate to another", () => {
+  const key = new Asking({ n: 0 }, [{ n: 10 }, { n: 20 }]);
+  key.save({ other: 1 });
+  key.rules = { "/n": "sum" };
+  key.save({ n: 11 }, key.sides[0]);
+  expect(key.candidates).toEqual([[20, 11]]);
+});
+
+it("does not merge the lines of one candidate into another", () => {
+  const key = new Asking({ t: "a\nb\nc" }, [{ t: "x\nb\nc" }, { t: "y\nb\nc" }], { "/t": "text" });
+  key.save({ other: 1 });
+  key.save({ t: "x\nb\nz" }, key.sides[0]);
+  expect(key.result()).toEqual({ open: { "/t": "conflict" } });
+});
+
+it("does not offer decided candidates again when the decisions are carried too", () => {
+  const key = new Asking({ t: 0 }, [{ t: 1 }, { t: 2 }]);
+  const read = key.read();
+  for (const t of [3, 4]) key.save({ t }, read);
+  key.save({ other: 1 });
+  key.save({ stale: 1 }, read);
+  expect(key.candidates).toEqual([[3, 4]]);
+});
+
+it("keeps a candidate that two writes carry beside different rivals", () => {
+  const key = new Asking({ t: 0 }, [{ t: 1 }, { t: 2 }, { t: 3 }]);
+  const [one, ...rivals] = key.sides as [Read, ...Read[]];
+  for (const { versions, context } of rivals) {
+    const vector = context.vector.union(one.context.vector);
+    key.save({}, { versions: [...one.versions, ...versions], context: { ...context, vector } });
+  }
+  expect(key.candidates).toEqual([[1, 2, 3]]);
+});
+
+it("offers no further orders after concurrent additions", () => {
+  const key = new Asking(list("abc"), [list("bac"), list("acb")]);
+  const read = key.read();
+  for (const ids of ["acbx", "yacb"]) key.save(list(ids), read);
+  expect(key.candidates).toMatchObject([{ length: 2 }]);
+});
+
+it("decides an order by a move of an element that only the older candidate has", () => {
+  const key = new Asking(list("abc"), [list("bacx"), list("acb")]);
+  key.save(list("xacb"));
+  expect(key.show()).toMatchObject({ value: list("xacb"), questions: [] });
+});
+
+it("keeps two orders that differ only in an element whose removal is in question", () => {
+  const key = new Asking(list("abc"), [list("bc"), list("bac"), list("bcA")]);
+  const { candidates } = key;
+  key.save({ other: 1 });
+  expect([key.candidates, candidates.length]).toEqual([candidates, 2]);
+});
+
+it("leaves an element in its place when a decision keeps it", () => {
+  const key = new Asking(list("abc"), [list("ABc"), list("c")]);
+  key.edit("decide", [["/todos/id=a", { id: "a", done: true }]]);
+  expect(key.show()).toMatchObject({ value: list("Ac"), questions: [{ path: "/todos/id=b" }] });
+});

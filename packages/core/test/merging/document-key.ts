@@ -1,0 +1,43 @@
+/** A key that is written as a document, by the function that its owners run. */
+import type { DocumentAction } from "../../src/base/document-action.js";
+import { EDIT_DOCUMENT } from "../../src/merging/document-edits.js";
+import { showDocument, type ShownDocument } from "../../src/merging/document.js";
+import { bytesOf, hashing, Key, type Read } from "./support.js";
+
+export interface Editing {
+  /** The read whose context the write has. */
+  readonly read?: Read | undefined;
+  /** Whether the owner cannot find the versions of that read. */
+  readonly isForgotten?: boolean;
+  readonly contentType?: string;
+  readonly node?: number;
+}
+
+export class DocumentKey extends Key {
+  show({ versions }: Read = this.read()): ShownDocument {
+    return showDocument(versions, this.rules, hashing) as ShownDocument;
+  }
+
+  /** Returns the versions that the context in the answer covers, or the code of the refusal. */
+  edit(action: DocumentAction, value: unknown, how: Editing = {}): Read | string {
+    const { read, isForgotten = false, contentType = "application/json", node = 1 } = how;
+    const held = this.read();
+    const input = {
+      argument: { action, value: bytesOf(JSON.stringify(value)), contentType, ifAbsent: false, operation: undefined },
+      seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
+      ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
+      ...{ attempt: "first" as const, mayBeDone: false, isFromQuorum: true, isPrepared: false, nowMs: 0 },
+      ...{ operation: undefined, receipt: undefined, settled: undefined, valueBytesMax: 2 ** 20 },
+    };
+    const made = EDIT_DOCUMENT.run(input, hashing);
+    if (!made.ok) return made.failure.code;
+    const { versions } = made.value;
+    return versions
+      .map((version) => this.store(version, version.replaces ?? held.context, node))
+      .filter((_, at) => versions[at]?.replaces === versions.at(-1)?.replaces)
+      .reduce((all, { versions: own, context }) => ({
+        versions: [...all.versions, ...own],
+        context: { vector: all.context.vector.union(context.vector), stamp: context.stamp },
+      }));
+  }
+}
