@@ -9,6 +9,7 @@ import { kv } from "../support/http.js";
 import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
 import { race, write } from "./race.js";
+import { patchDocument, raceForFerry } from "./todos.js";
 
 const cluster = useCluster();
 useBrowser();
@@ -41,10 +42,11 @@ test("a profile with three writers and a cart each resolve with one click, and t
     newsletter: { ...mara, news: true },
     support: { ...mara, phone: "555" },
   });
-  await page.getByRole("heading", { name: /carts\/alice|profiles\/mara/ }).waitFor();
   // Opened anew, the console begins with the newest conflict.
   await page.goto("about:blank");
   await page.goto(cluster().node(0).http.url);
+  await page.getByText("Nothing waits for a decision").waitFor();
+  await page.getByRole("link", { name: "Merge by themselves 2" }).click();
   await page.getByText("3 changes by accounts, newsletter and support are in the result.").waitFor();
   expect(await page.getByRole("radio").count()).toBe(0);
   await press(/Save result/, "Saved profiles/mara");
@@ -52,7 +54,7 @@ test("a profile with three writers and a cart each resolve with one click, and t
   await page.getByText("2 changes by phone and laptop are in the result.").waitFor();
   await press(/Save result/, "Saved carts/alice");
   expect(await jsonOf(cart)).toEqual([{ lines: [{ ...pen, qty: 3 }, lamp] }]);
-  await page.getByText("Nothing waits for a decision").waitFor();
+  await page.getByText("No such keys").waitFor();
 });
 
 test("the last decision can be undone after a reload, and an earlier one from its line of the history", async () => {
@@ -100,14 +102,43 @@ test("only true conflicts ask; picks outlast a reload, and a write that comes me
   await page.getByRole("textbox", { name: "Your value for total" }).fill("33.10");
   await page.reload();
   await page.getByText("2 of 2 decided").waitFor();
-  await write(writer(), key, { ...order, paper: true }, "kiosk", context);
+  await write(writer(), key, { ...order, status: "sent", paper: true }, "kiosk", context);
   await page.getByRole("button", { name: /Save result/ }).click();
   await page.getByText(/1 version arrived meanwhile/).waitFor();
   expect(await valuesOf(key)).toEqual([
-    '{"status":"new","total":30,"note":"","paper":true}',
+    '{"status":"sent","total":30,"note":"","paper":true}',
     '{"status":"paid","total":33.10,"note":"gift"}',
   ]);
   await opened.check();
+});
+
+test("a document is edited beside its questions, gets a rule, and is decided while a program writes it", async () => {
+  const { page } = opened;
+  const { http } = cluster().node(0);
+  const key = kv("lists", "trip");
+  await http.put("/v1/buckets/lists", '{"merge":{"/tags":"set"}}');
+  await raceForFerry(writer(), key);
+  await visit("/data/lists/trip");
+  const value = page.getByRole("textbox", { name: "Value" });
+  await value.fill((await value.inputValue()).replace("Book the ferry", "Book <b>it</b>"));
+  await press(/^Save/, "Saved lists/trip");
+  await page.getByText("todos › Book <b>it</b> › assignee").waitFor();
+  await opened.check();
+  await page.getByRole("link", { name: "Decide", exact: true }).click();
+  await page.getByText("2 questions for you").waitFor();
+  await opened.check();
+  await press(/Always take the newest/, "Set the rule newest");
+  await page.getByText("1 question for you").waitFor();
+  expect(await http.json("/v1/buckets/lists")).toMatchObject({
+    merge: { "/tags": "set", "/todos/*/updatedAt": "newest" },
+  });
+  await page.getByRole("button", { name: "Take all answers of version A" }).click();
+  for (const views of [1, 2, 3]) await patchDocument(writer(), key, { views });
+  await press(/Save result/, "Saved lists/trip");
+  expect(await http.json(`${key}?siblings=merge`)).toMatchObject({
+    views: 3,
+    todos: [{ title: "Book <b>it</b>", assignee: "Ada", updatedAt: "2026-12-30T09:13:05Z" }, { done: true }, {}],
+  });
 });
 
 test("the order of a list is picked, and lists without identities are joined", async () => {

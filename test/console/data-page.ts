@@ -40,6 +40,7 @@ export function testDataPage(cluster: () => Cluster): void {
     await http.put(key, body.toString().replace("false", "true"), read);
     await page.getByRole("button", { name: /^Save/ }).click();
     await page.getByText("This key has 2 versions.").waitFor();
+    expect(JSON.parse(await value.inputValue())).toMatchObject({ city: "Linz", newsletter: true });
     const merged = await http.get(`${key}?siblings=merge`, { accept: "application/vnd.kvorum+json" });
     expect(JSON.parse(merged.body.toString())).toMatchObject({
       merged: { name: "lena", city: "Linz", newsletter: true },
@@ -163,7 +164,7 @@ export function testDataPage(cluster: () => Cluster): void {
     await until("the item is gone again", async () => (await read("a/b?&c")).status === 404);
 
     await page.getByRole("heading").getByRole("link", { name: "mara" }).click();
-    await page.getByRole("link", { name: "2 versions" }).click();
+    await page.getByRole("link", { name: "1 question" }).click();
     await page.getByText("1 question for you").waitFor();
     await page.getByRole("button", { name: "Postpone" }).click();
     await page.getByText('Postponed orders/mara at "2026-11-30#2210" until tomorrow.').waitFor();

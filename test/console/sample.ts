@@ -4,10 +4,12 @@ import type { KvorumNode } from "../support/node.js";
 import { fillItems } from "./items.js";
 import { race } from "./race.js";
 import { fillShop } from "./shop.js";
+import { fillTodos } from "./todos.js";
 
 export async function fillSample(node: KvorumNode): Promise<void> {
   await fillShop(node);
   const { http } = node;
+  await fillTodos(node);
   await fillConflicts(node);
   await fillItems(node);
   const put = async (key: string, value: string, type: string, writer: string): Promise<void> => {

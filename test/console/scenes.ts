@@ -18,12 +18,18 @@ export interface Scene {
 export const scenes: readonly Scene[] = [
   { name: "cluster", at: "/cluster", shows: /B free/ },
   { name: "conflict-json", at: "/conflicts/carts/customer-8812", shows: "1 question for you" },
+  { name: "todos-questions", at: "/conflicts/lists/summer-trip", shows: "Always take the newest", isExtra: true },
+  { name: "todos-carried", at: "/conflicts/lists/moving", shows: "programs read this", isExtra: true },
+  { name: "todos-merging", at: "/conflicts?merges=true&bucket=lists", shows: "need no decision", isExtra: true },
+  { name: "todos-list", at: "/data/lists", shows: "2 questions", isExtra: true },
+  { name: "todos-key", at: "/data/lists/summer-trip", shows: "Always take the newest", isExtra: true },
+  { name: "todos-merged", at: "/data/lists/garden", shows: "merge by themselves", isExtra: true },
   { name: "conflict-three", at: "/conflicts/profiles/mara@example.org", shows: "without a question", isExtra: true },
   {
     ...{ name: "conflict-rule", at: "/conflicts", shows: "mobile-sync", isExtra: true },
     async first(page) {
       await page.getByRole("button", { name: "Settle many by a rule…" }).click();
-      await page.getByText("It decides 1 key").waitFor();
+      await page.getByText("It decides 4 keys").waitFor();
     },
   },
   { name: "conflict-text", at: "/conflicts/pages/returns-policy", shows: "1 question for you" },
@@ -54,7 +60,7 @@ export const scenes: readonly Scene[] = [
   },
   { name: "data-overtaken", at: "/data/seats/12a", shows: "all hold the same", first: overtake, isExtra: true },
   { name: "data-ordered", at: "/data/orders", shows: "2026-03-02#1042", isExtra: true },
-  { name: "data-items", at: "/data/orders/mara", shows: "2 versions", isExtra: true },
+  { name: "data-items", at: "/data/orders/mara", shows: "1 question", isExtra: true },
   { name: "data-item", at: "/data/orders/mara?sort=2026-03-02%231042", shows: "all hold the same", isExtra: true },
   {
     name: "conflict-item",

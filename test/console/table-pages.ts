@@ -89,7 +89,7 @@ export function testTablePages(cluster: () => Cluster): void {
     }
     const opened = await openConsole(node, `/data/${bucket}`);
     const { page } = opened;
-    await page.getByRole("row", { name: /^both ?2 versions (1 2|2 1)$/ }).waitFor();
+    await page.getByRole("row", { name: /^both (1 2|2 1)$/ }).waitFor();
     await page.getByRole("row", { name: /^gone ?changed and deleted$/ }).waitFor();
     await opened.check();
     await page.getByRole("link", { name: "gone" }).click();

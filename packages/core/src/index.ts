@@ -31,6 +31,7 @@ export { RECORD_CHANGES } from "./merging/patching.js";
 export * from "./merging/paths.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";
 export * from "./merging/versions-function.js";
+export * from "./merging/waiting.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";
 export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js";

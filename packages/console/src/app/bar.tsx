@@ -2,7 +2,7 @@
 import { cluster, isStale } from "../data/live.js";
 import { pages, type Page } from "../pages/index.js";
 import { Icon } from "../parts/icon.js";
-import { names, number } from "../parts/text.js";
+import { names } from "../parts/text.js";
 import { FindKey } from "./find-key.js";
 import { link } from "./router.js";
 import { Who } from "./who.js";
@@ -33,7 +33,7 @@ export function Bar({ current }: { readonly current: Page }) {
 
 function Count({ page }: { readonly page: Page }) {
   const count = page.count?.();
-  return count === undefined || count === 0 ? null : <span class="count">{number(count)}</span>;
+  return count === undefined ? null : <span class="count">{count}</span>;
 }
 
 /** The only messages that are shown on every page. */

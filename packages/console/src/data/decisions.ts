@@ -6,6 +6,8 @@ import type { KeyName } from "./names.js";
 export interface Shown extends KeyName {
   /** Null for a key that was never written. */
   readonly context: string | null;
+  /** With it, a decision merges with all that was written since. */
+  readonly state?: string | undefined;
 }
 
 /** Names a decision. Without a key it is that of a rule about many keys. */
@@ -37,6 +39,8 @@ export interface Resolved {
   readonly newer: number;
   /** Versions that were not shown, and were replaced because the bucket keeps only the last write. */
   readonly overwritten: number;
+  /** 0 if the key's versions merge now. */
+  readonly questions?: number;
 }
 
 /** Undefined for the decision of a rule about many keys. */
@@ -56,9 +60,9 @@ export function conflictPath(name: KeyName, ...more: readonly string[]): string 
   return keyPath("conflicts", name, ...more);
 }
 
-/** Writes `result` in the place of what was shown. `how`: for the history. */
-export function decide(shown: Shown, result: WriteBack, how: string): Promise<Resolved> {
-  return post(conflictPath(shown, "resolve"), { context: shown.context, ...result, how });
+/** Writes `result` in the place of what was shown. `how`: for the history. An edit of a `document` leaves other questions open. */
+export function decide(shown: Shown, result: WriteBack, how: string, document = false): Promise<Resolved> {
+  return post(conflictPath(shown, "resolve"), { context: shown.context, state: shown.state, ...result, how, document });
 }
 
 /** Returns the number of keys that a rule had decided, and that stay as they are because they were written since. */

@@ -5,17 +5,25 @@
 import { computed, effect, signal, type Signal } from "@preact/signals";
 import type { LiveCluster, LiveCounts, LiveRing } from "./types.js";
 import { ApiError, needsToken, send } from "./api.js";
+import { number } from "../parts/text.js";
 import { eventsIn } from "./event-stream.js";
 
 export const cluster = signal<LiveCluster | undefined>(undefined);
 export const ring = signal<LiveRing | undefined>(undefined);
 export const counts = signal<LiveCounts | undefined>(undefined);
 
+/** The number of keys that wait for a decision, with a plus if there may be more. Undefined if there is nothing to say. */
+export const waitingText = computed(() => {
+  const { undecided = 0, unchecked = 0, partial = false } = counts.value ?? {};
+  if (undecided === 0) return unchecked > 0 ? "…" : undefined;
+  return `${number(undecided)}${unchecked > 0 || partial ? "+" : ""}`;
+});
+
 /** How often the number of conflicts has changed. The first number that a page hears is no change: it has just asked for the list. */
 export const conflictChanges = signal(0);
 let lastCount: number | undefined;
 effect(() => {
-  const count = counts.value?.conflicts;
+  const count = counts.value?.undecided;
   if (lastCount !== undefined && count !== lastCount) conflictChanges.value = conflictChanges.peek() + 1;
   lastCount = count ?? lastCount;
 });

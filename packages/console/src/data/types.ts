@@ -18,6 +18,10 @@ export interface LiveRing {
 }
 
 export interface LiveCounts {
-  /** Keys with several siblings that the answering node holds. */
+  /** The cluster's keys with several versions, without postponed ones. */
   readonly conflicts: number;
+  /** Those that are known to wait for a decision, and those that no owner has merged yet. */
+  readonly undecided: number;
+  readonly unchecked: number;
+  readonly partial?: true;
 }

@@ -1,6 +1,6 @@
 /** The pages, in the order of the bar. To add one, write its component and name it here; see README.md. */
 import type { ComponentType } from "preact";
-import { counts } from "../data/live.js";
+import { waitingText } from "../data/live.js";
 import { ClusterPage } from "./cluster/cluster-page.js";
 import { ConflictsPage } from "./conflicts/conflicts-page.js";
 import { DataPage } from "./data/data-page.js";
@@ -13,8 +13,8 @@ export interface Page {
   /** `g` and then this letter go there. */
   readonly letter: string;
   readonly component: ComponentType;
-  /** A number next to the title; undefined while it is not known. */
-  readonly count?: () => number | undefined;
+  /** A number next to the title; undefined if there is nothing to count. */
+  readonly count?: () => string | undefined;
 }
 
 export const pages: readonly Page[] = [
@@ -23,7 +23,7 @@ export const pages: readonly Page[] = [
     title: "Conflicts",
     letter: "c",
     component: ConflictsPage,
-    count: () => counts.value?.conflicts,
+    count: () => waitingText.value,
   },
   { name: "data", title: "Data", letter: "d", component: DataPage },
   { name: "cluster", title: "Cluster", letter: "l", component: ClusterPage },

@@ -210,6 +210,10 @@ export const limits = /* @__PURE__ */ (() =>
     patchRoundBytesMax: 256 * 1024,
     /** Patches and merges of more bytes run in a worker process. Many siblings count as more than their size. */
     inlineWorkBytesMax: 64 * 1024,
+    /** Of so many keys with siblings a node remembers whether they merge. Lists call further ones unchecked. */
+    conflictVerdictsMax: 250_000,
+    /** The inbox sends a key's state up to this size, so that a decision can return it. With a value, it fits a frame. */
+    shownStateBytesMax: 3_584 * 1024,
     /** A patch or a merge that needs more time there, or whose view is larger, is refused as too large. */
     workerTimeoutMs: 60_000,
     mergeViewBytesMax: 32 * 1024 * 1024,

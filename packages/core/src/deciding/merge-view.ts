@@ -27,6 +27,8 @@ interface Placed {
   readonly name: string;
   /** For an element of a list: the JSON that identifies it. */
   readonly identity?: string;
+  /** What people call an element: its title, name or text. Unique in its list. */
+  readonly label?: string;
 }
 
 /** A field, an element of a list, or some lines of a text. */
@@ -46,6 +48,14 @@ export interface Part extends Placed {
   readonly joined?: string | undefined;
   /** It is the `order` of a group. */
   readonly isOrder?: true;
+  /** For an order: the labels of the elements, by their identities. */
+  readonly labels?: Readonly<Record<string, string>>;
+  /** For a question in JSON: the place of a version with the newest candidate, which a document shows. */
+  readonly newest?: number;
+  /** For a question in JSON: when each version's value was set, in milliseconds since the epoch. Null if it is no candidate. */
+  readonly setAt?: readonly (number | null)[];
+  /** For a question about a timestamp: the path at which the rule `newest` would decide it and its like. */
+  readonly rulePath?: string;
 }
 
 /** An object, a list or a text in which the versions differ. Its parts are in the order of the result. */
@@ -90,19 +100,33 @@ export function isQuestion({ state }: Part): boolean {
 export interface Row {
   readonly part: Part;
   readonly within: readonly string[];
+  /** The identity of the element whose field it is. */
+  readonly element?: string | undefined;
 }
 
 /** All parts, from top to bottom. The order of a list follows its elements. */
 export function rowsOf(root: Part | Group): readonly Row[] {
   const rows: Row[] = [];
-  const visit = (node: Part | Group, within: readonly string[]): void => {
-    if (!isGroup(node)) return void rows.push({ part: node, within });
-    const inner = node === root ? within : [...within, node.name];
-    for (const part of node.parts) visit(part, inner);
+  const visit = (node: Part | Group, within: readonly string[], element?: string): void => {
+    if (!isGroup(node)) return void rows.push({ part: node, within, element });
+    const inner = node === root ? within : [...within, node.label ?? node.name];
+    for (const part of node.parts) visit(part, inner, node.identity);
     if (node.order !== undefined) visit(node.order, inner);
   };
   visit(root, []);
   return rows;
+}
+
+/** Such as `todos › Buy milk › due`. */
+export function nameOfRow({ part, within }: Row, separator = " › "): string {
+  return [...within, part.label ?? part.name].join(separator) || "the value";
+}
+
+/** A value of the part for people to read: an order names its elements by their labels. */
+export function labelled<Value extends PartValue | undefined>({ labels }: Part, value: Value): Value | string {
+  const parsed = labels && typeof value === "string" ? parseJson(value) : undefined;
+  if (!parsed?.ok || !isJsonList(parsed.value)) return value;
+  return canonicalJson(parsed.value.map((identity) => labels?.[canonicalJson(identity)] ?? identity));
 }
 
 /** What the result has for a part; undefined for a question without a pick. */
@@ -130,6 +154,24 @@ export function choiceOfPicks(
   const text = assembled(root, picks) ?? "";
   if (kind === "text") return { kind: "edit", from: like, text };
   return { kind: "merge", from: like, text: layOutLike(text, shown[like]?.value ?? "") };
+}
+
+/** That version's answer to each question. To take a carried version whole would lose the last write, which only one has. */
+export function answersOf({ root }: MergeView, version: number): Picks {
+  return new Map(rowsOf(root).flatMap(({ part }) => (isQuestion(part) ? [[part.id, version]] : [])));
+}
+
+/** Versions as they are named in a view. The writer of a carried version need not have set its candidates. */
+export function namedVersions<Version extends { readonly origin: { readonly writer?: string } }>({
+  siblings,
+  carried,
+}: {
+  readonly siblings: readonly Version[];
+  readonly carried?: boolean;
+}): readonly Version[] {
+  return carried === true
+    ? siblings.map((each) => ({ ...each, origin: { ...each.origin, writer: undefined } }))
+    : siblings;
 }
 
 /** The value of a part or a group, without layout. Questions without a pick are left out. */

@@ -164,6 +164,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
     this.#admin.bucketAdmin.stop();
+    this.#admin.overview.stop();
     this.#rangeParts.tombstones.stop();
     this.#rangeParts.expired.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain

@@ -83,6 +83,8 @@ export interface RiskFacts {
   readonly waiting?: { readonly names: readonly string[]; readonly text: string } | undefined;
   /** The number of keys with several values; undefined when it could not be determined. */
   readonly conflicts: number | undefined;
+  /** How many of them wait for a decision, if that is known. The others merge by themselves. */
+  readonly undecided?: number | undefined;
   readonly certificates?: readonly MemberCertificate[];
   /** What each member reports of building its order. */
   readonly builds?: ReadonlyMap<string, string>;
@@ -124,6 +126,8 @@ export interface RiskView {
   readonly tombstones: { readonly count: number; readonly oldest: (OldestDead & { readonly on: string }) | null };
   /** Null when it could not be determined. */
   readonly conflicts: number | null;
+  /** How many of them wait for a decision. Absent if they were not merged. */
+  readonly undecided?: number | undefined;
   /** The keys with the most items, the largest first. Absent if there are no items. */
   readonly collections?: readonly CollectionSize[] | undefined;
   readonly damaged: number;
@@ -132,6 +136,8 @@ export interface RiskView {
   /** Of each member with TLS that answered, the earliest end first. Earlier releases do not tell. */
   readonly certificates?: readonly MemberCertificate[] | undefined;
 }
+
+export type ConflictCounts = Pick<RiskFacts, "conflicts" | "undecided">;
 
 export function assessRisk(facts: RiskFacts): RiskView {
   const { members, said, conflicts, areClocksTied, shown = (about) => about } = facts;
@@ -157,6 +163,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     compared,
     tombstones,
     conflicts: conflicts ?? null,
+    ...(facts.undecided !== undefined && { undecided: facts.undecided }),
     ...(collections.length > 0 && { collections }),
     damaged,
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
@@ -358,10 +365,14 @@ function collectionLine(collections: readonly CollectionSize[]): string[] {
     : [`the largest collections, which cannot be spread over more members: ${named.join(", ")}`];
 }
 
-function conflictLine({ conflicts }: Findings): string[] {
+function conflictLine({ conflicts, undecided }: Findings): string[] {
   if (conflicts === null || conflicts === 0) return [];
-  const keys = counted(conflicts, "key is in conflict and waits", "keys are in conflict and wait");
-  return [`${keys} for a decision; see kvorum conflicts`];
+  const several = `${counted(conflicts, "key has", "keys have")} several versions`;
+  if (!undecided) return [`${several}${undecided === 0 ? ", which merge by themselves" : ""}; see kvorum conflicts`];
+  const keys = counted(undecided, "key is in conflict and waits", "keys are in conflict and wait");
+  const rest =
+    conflicts > undecided ? `, and ${counted(conflicts - undecided, "merges by itself", "merge by themselves")}` : "";
+  return [`${keys} for a decision${rest}; see kvorum conflicts`];
 }
 
 function faultText({ kind, count, agoMs, id, isLasting, on }: Fault & { readonly on: string }): string {

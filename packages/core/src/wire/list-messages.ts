@@ -57,6 +57,8 @@ export interface ListConflicts {
   readonly order: ConflictOrder;
   /** Also keys with one value that raced a delete. */
   readonly deletes: boolean;
+  /** Only keys that merge by themselves, or only those that don't. Protocol 2 ignores it. */
+  readonly merges?: boolean;
   /** Only conflicts that began at this time or earlier: milliseconds since the epoch. */
   readonly untilMs: number;
   readonly scope: (typeof conflictScopes)[number];
@@ -87,9 +89,14 @@ export interface ListedConflicts {
   readonly conflicts: readonly ConflictEntry[];
   readonly more: boolean;
   /** How many conflicts there are on all pages, by partition. Owners of a partition count the same ones. */
-  readonly counts: readonly { readonly partition: number; readonly count: number }[];
+  readonly counts: Counts;
+  /** If `merges` was applied: the keys of the other kind, and those that were not merged yet. */
+  readonly leftOut?: { readonly others: Counts; readonly unchecked: Counts };
 }
 
+type Counts = readonly { readonly partition: number; readonly count: number }[];
+
+const mergeFilters = ["all", "waiting", "merging"] as const;
 const pageStatuses = ["ok", "unknown"] as const;
 
 export const listMessages = {
@@ -162,6 +169,7 @@ export const listMessages = {
   }),
   conflicts: request<ListConflicts>({
     number: 21,
+    protocol: 3,
     size: "small",
     carries: "no-state",
     check: ({ bucket, limit }, valid) =>
@@ -176,8 +184,9 @@ export const listMessages = {
       writer.uvarint(message.afterMs);
       writer.blob(message.afterId);
       writer.uvarint(message.limit);
+      writeOneOf(writer, mergeFilters, message.merges === undefined ? "all" : message.merges ? "merging" : "waiting");
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "conflicts",
       bucket: reader.string(),
       order: readOneOf(reader, conflictOrders),
@@ -188,28 +197,49 @@ export const listMessages = {
       afterMs: reader.uvarint(),
       afterId: reader.blob(),
       limit: reader.uvarint(),
+      ...(protocol > 2 && readMerges(reader)),
     }),
   }),
   "conflicts-listed": reply<ListedConflicts>({
     number: 22,
+    protocol: 3,
     size: "any",
     check: ({ conflicts }, valid) => valid.ids(conflicts),
     write(writer, message) {
       writeFlags(writer, message.more);
       writeList(writer, message.conflicts, (conflict) => writeConflict(writer, conflict));
-      writeList(writer, message.counts, ({ partition, count }) => {
-        writer.u16(partition);
-        writer.uvarint(count);
-      });
+      writeCounts(writer, message.counts);
+      writeFlags(writer, message.leftOut !== undefined);
+      if (message.leftOut === undefined) return;
+      writeCounts(writer, message.leftOut.others);
+      writeCounts(writer, message.leftOut.unchecked);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "conflicts-listed",
       more: readFlags(reader, 1)(0),
       conflicts: readList(reader, () => readConflict(reader)),
-      counts: readList(reader, () => ({ partition: reader.u16(), count: reader.uvarint() })),
+      counts: readCounts(reader),
+      ...(protocol > 2 &&
+        readFlags(reader, 1)(0) && { leftOut: { others: readCounts(reader), unchecked: readCounts(reader) } }),
     }),
   }),
 };
+
+function readMerges(reader: Reader): Pick<ListConflicts, "merges"> {
+  const filter = readOneOf(reader, mergeFilters);
+  return filter === "all" ? {} : { merges: filter === "merging" };
+}
+
+function writeCounts(writer: Writer, counts: Counts): void {
+  writeList(writer, counts, ({ partition, count }) => {
+    writer.u16(partition);
+    writer.uvarint(count);
+  });
+}
+
+function readCounts(reader: Reader): Counts {
+  return readList(reader, () => ({ partition: reader.u16(), count: reader.uvarint() }));
+}
 
 function writeConflict(writer: Writer, conflict: ConflictEntry): void {
   writer.blob(conflict.id);

@@ -95,8 +95,11 @@ describe("risk", () => {
   });
 
   it("reports damage, and conflicts without calling them a risk, and when they could not be counted", () => {
-    expect(assess(all, { conflicts: 7 }).lines.join()).toContain("7 keys are in conflict");
-    const { ok, lines } = assess(all, { conflicts: 1 });
+    expect(assess(all, { conflicts: 7 }).lines.join()).toContain("7 keys have several versions;");
+    expect(assess(all, { conflicts: 7, undecided: 2 }).lines.join()).toContain(
+      "2 keys are in conflict and wait for a decision, and 5 merge by themselves",
+    );
+    const { ok, lines } = assess(all, { conflicts: 1, undecided: 1 });
     expect([ok, lines.length, lines[1]]).toEqual([
       true,
       2,

@@ -9,7 +9,7 @@ import type {
   BucketConfig,
   ClusterView,
   CutView,
-  ConflictPage,
+  ConflictViews,
   Explanation,
   KeyPage,
   PlaceView,
@@ -166,9 +166,10 @@ export class KvorumApi {
   conflicts(page: {
     bucket?: string | undefined;
     deletes?: boolean | undefined;
+    merges?: boolean | undefined;
     limit?: number;
     cursor?: string | null;
-  }): Promise<ConflictPage> {
+  }): Promise<ConflictViews> {
     if (page.bucket !== undefined) bucketSegment(page.bucket);
     return this.json(`/v1/conflicts${query({ ...page, cursor: page.cursor ?? undefined })}`);
   }

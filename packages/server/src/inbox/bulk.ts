@@ -29,6 +29,7 @@ export interface BulkOrder {
   readonly previewed: readonly Previewed[] | undefined;
   readonly bucket: string | undefined;
   readonly ageMs: number;
+  readonly merges?: boolean | undefined;
   readonly limit: number;
   readonly cursor: string | undefined;
   readonly dryRun: boolean;
@@ -85,10 +86,10 @@ export async function applyRule(keys: NodeKeys, order: BulkOrder): Promise<BulkP
   return { batch: dryRun ? null : batch.id, results, cursor: page.cursor };
 }
 
-async function pageOf(keys: NodeKeys, { bucket, ageMs, limit, cursor }: BulkOrder): Promise<ConflictViews> {
+async function pageOf(keys: NodeKeys, { bucket, ageMs, merges, limit, cursor }: BulkOrder): Promise<ConflictViews> {
   const except = postponedKeys(keys, await readNotes(keys));
   const scope = { ...(bucket !== undefined && { bucket }), ...(cursor !== undefined && { cursor }) };
-  return await keys.conflicts({ limit, ageMs, except, ...scope });
+  return await keys.conflicts({ limit, ageMs, except, ...scope, ...(merges !== undefined && { merges }) });
 }
 
 type Wanted = Name & Partial<Previewed>;
@@ -101,7 +102,7 @@ async function one(
   const { bucket, key, sort, seen: previewed } = wanted;
   const name = nameIn(wanted);
   try {
-    const { state, context } = await keys.read(name);
+    const { state, body, context } = await keys.read(name);
     const versions = live(state, keys.nowMs()).toSorted(compareAge);
     const result = { ...name, versions: versions.length };
     if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
@@ -125,13 +126,19 @@ async function one(
     }
     const id = randomUUID();
     const entry: Done = [bucket, key, id, ...(sort === undefined ? [] : [sort])];
-    await resolve(keys.renewed(), name, { id, context, result: decided, how: `rule "${rule}"`, by, batch }).catch(
-      (error: unknown) => {
-        // The write may stand, so the rule's undo must look at this key. It leaves the key alone if the write is not there.
-        if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);
-        throw error;
-      },
-    );
+    await resolve(keys.renewed(), name, {
+      id,
+      context,
+      state: body,
+      result: decided,
+      how: `rule "${rule}"`,
+      by,
+      batch,
+    }).catch((error: unknown) => {
+      // The write may stand, so the rule's undo must look at this key. It leaves the key alone if the write is not there.
+      if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);
+      throw error;
+    });
     done.push(entry);
     return { ...result, outcome: "resolved", decided };
   } catch (error) {

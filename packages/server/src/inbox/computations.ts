@@ -1,5 +1,5 @@
 /** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
-import { historiesOf, limits, ok, RECORD_CHANGES, weightOfVersions } from "@kvorum/core";
+import { areCarried, historiesOf, limits, ok, RECORD_CHANGES, WAITING_SINCE, weightOfVersions } from "@kvorum/core";
 import type { Computation, MergeRules, Sibling } from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
 import type { Table } from "../dynamodb/table.js";
@@ -8,6 +8,7 @@ import { NodeFailure } from "../node-failure.js";
 import { mergeView } from "./merge-view.js";
 import { mergerWith } from "./merging.js";
 import type { KeyWrite, Name } from "./node-keys.js";
+import { readingOf, type Reading, type ReadVersions } from "./reading.js";
 import { decide, type Undecided, type Way } from "./rules.js";
 import { asItemWrite } from "./table-items.js";
 
@@ -41,6 +42,18 @@ export const QUESTIONS: Computation<Conflict, number | null> = {
   run: ({ versions, rules }, primitives) => ok(mergeView(mergerWith(rules, primitives), versions)?.questions ?? null),
 };
 
+export const READING: Computation<ReadVersions, Reading> = {
+  name: "reading",
+  weightOf: (input) => 2 * weightOf(input),
+  run: (input, primitives) => ok(readingOf(input, primitives)),
+};
+
+export const CARRIED: Computation<Versions, boolean> = {
+  name: "search for carried candidates",
+  weightOf: ({ versions }) => versions.reduce((bytes, { changes }) => bytes + (changes?.length ?? 0), 0),
+  run: ({ versions }, { text }) => ok(areCarried(versions, text)),
+};
+
 export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | Undecided> = {
   name: "decision",
   weightOf: weightOfView,
@@ -72,4 +85,14 @@ export const HISTORIES: Computation<Versions, readonly Uint8Array[]> = {
   run: ({ versions }, primitives) => ok(historiesOf(versions, primitives)),
 };
 
-export const inboxComputations = [VIEW, QUESTIONS, DECIDE, RECORD, ITEM_WRITE, HISTORIES];
+export const inboxComputations = [
+  VIEW,
+  QUESTIONS,
+  WAITING_SINCE,
+  READING,
+  CARRIED,
+  DECIDE,
+  RECORD,
+  ITEM_WRITE,
+  HISTORIES,
+];

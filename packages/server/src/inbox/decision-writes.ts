@@ -29,9 +29,17 @@ export function writeAmong(
   return ({ operation }) => operation && places.get(hex(operation.id));
 }
 
-export function isWrittenBy(keys: NodeKeys, name: Name, writes: readonly string[]): (version: Sibling) => boolean {
+/** `leftWith`: the context that a write of a document has returned, in base64url. Its versions may have no names. */
+export function isWrittenBy(
+  keys: NodeKeys,
+  name: Name,
+  writes: readonly string[],
+  leftWith?: string,
+): (version: Sibling) => boolean {
   const placeOf = writeAmong(keys, name, writes);
-  return (version) => placeOf(version) !== undefined;
+  const left =
+    leftWith === undefined ? undefined : peekContext(keys.primitives.text, Buffer.from(leftWith, "base64url"));
+  return (version) => placeOf(version) !== undefined || left?.vector.covers(version.dot) === true;
 }
 
 /**

@@ -14,10 +14,12 @@ import type {
 import { eachOf } from "./at-once.js";
 import { linesOf, type HistoryLine } from "./history.js";
 import { readRecord } from "./key-record.js";
-import { QUESTIONS, VIEW } from "./computations.js";
+import { CARRIED, QUESTIONS, READING, VIEW } from "./computations.js";
 import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
 import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
+import type { Reading } from "./reading.js";
+import { returnable } from "./shown-state.js";
 import { restoredFrom } from "./undo.js";
 
 /** `open`: without conflicts that were postponed. */
@@ -73,10 +75,32 @@ export async function withQuestions(
   return { ...page, conflicts };
 }
 
-/** The number of conflicts that wait for a person, in the whole cluster (SPEC, I295). */
-export async function countOpen(keys: NodeKeys): Promise<number> {
+export interface OpenCounts {
+  /** Keys with several versions. */
+  readonly conflicts: number;
+  /** Those that are known to wait for a decision, and those that no owner has merged yet. */
+  readonly undecided: number;
+  readonly unchecked: number;
+  readonly partial: true | undefined;
+}
+
+/** Counts the conflicts that are not postponed, in the whole cluster (SPEC, I295). */
+export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
   const except = postponedKeys(keys, await unless(readNotes(keys), {}));
-  return (await keys.renewed().conflicts({ limit: 1, deletes: true, except })).total;
+  const page = await keys.renewed().conflicts({ limit: 1, deletes: true, merges: false, except });
+  const { total, others = 0, unchecked = 0, partial } = page;
+  return { conflicts: total + others + unchecked, undecided: total, unchecked, partial };
+}
+
+/** `versions`: those of a `ConflictStory`. Undefined unless there are several, and if they are too large for a merge. */
+export async function readAsPrograms(
+  keys: NodeKeys,
+  bucket: string,
+  versions: readonly Sibling[],
+): Promise<Reading | undefined> {
+  if (versions.length < 2) return undefined;
+  const isItem = keys.tableOf(bucket) !== undefined;
+  return await keys.computeIfPossible(READING, { versions, rules: keys.rulesOf(bucket), isItem });
 }
 
 export function postponedKeys(keys: NodeKeys, notes: Notes): readonly KeyId[] {
@@ -90,6 +114,11 @@ export interface ShownConflict {
   /** An undo has restored the versions. `story` has them as they were first written. */
   readonly restored: boolean;
   readonly story: ConflictStory;
+  /** For a decision to send back (shown-state.ts). */
+  readonly state: Uint8Array | undefined;
+  /** Later writes have carried the candidates into these versions. */
+  readonly carried: boolean;
+  readonly reading: Reading | undefined;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
   /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
@@ -97,8 +126,8 @@ export interface ShownConflict {
   readonly resolutions: readonly HistoryLine[];
 }
 
-export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownConflict> {
-  const [{ state, context, hasExpired }, record, notes] = await Promise.all([
+export async function showConflict(keys: NodeKeys, name: Name, withReading = false): Promise<ShownConflict> {
+  const [{ state, body, context, hasExpired }, record, notes] = await Promise.all([
     keys.read(name),
     unless(readRecord(keys, name), undefined),
     unless(readNotes(keys), {} as Notes),
@@ -113,6 +142,9 @@ export async function showConflict(keys: NodeKeys, name: Name): Promise<ShownCon
     context: hasExpired && story.versions.length === 0 ? new Uint8Array() : context,
     restored: originals !== undefined,
     story: shown,
+    state: story.versions.length > (withReading ? 0 : 1) ? returnable(body) : undefined,
+    carried: story.versions.length > 1 && (await unless(keys.compute(CARRIED, { versions: shown.versions }), false)),
+    reading: withReading ? await readAsPrograms(keys, name.bucket, story.versions) : undefined,
     kind,
     merge:
       kind === "image" || shown.versions.length < 2

@@ -10,9 +10,11 @@ import {
   partsOf,
   pointerOf,
   printJson,
+  stampMs,
 } from "@kvorum/core";
 import { sameJson, type Held, type Json, type Merge, type MergeRules, type OpenPath, type Step } from "@kvorum/core";
 import type { Group, Part, PartValue } from "@kvorum/core/checks";
+import { labelsOf, timestampPath } from "./part-names.js";
 import { joinedLists } from "./rules.js";
 
 /** What stands at one path. */
@@ -20,6 +22,7 @@ interface Place {
   readonly id: string;
   readonly steps: readonly Step[];
   readonly rules: RulesAt;
+  readonly label?: string | undefined;
   readonly values: readonly (Json | undefined)[];
   /** At an open path, one of its candidates. */
   readonly result: Json | undefined;
@@ -77,10 +80,18 @@ export class JsonParts {
   #node(place: Place): Part | Group {
     const { id, values, result } = place;
     this.#spend(id);
-    const placed = placedOf(place);
+    const placed = Object.assign(placedOf(place), place.label !== undefined && { label: place.label });
     const open = this.#open.get(id);
     const ancestor = open?.ancestor ?? place.ancestor ?? this.#ancestors.get(id);
-    if (open !== undefined) return Object.assign(placed, question(open, values.map(textOf), ancestor));
+    if (open !== undefined) {
+      const rulePath =
+        place.rules.rule === undefined && this.rules[""] !== "attributes" ? timestampPath(open) : undefined;
+      return Object.assign(
+        placed,
+        question(open, values.map(textOf), ancestor),
+        rulePath !== undefined && { rulePath },
+      );
+    }
     // Writers who both created the key have "added" all that they agree on, which is not worth a row each.
     const isChanged = this.#aboveOpen.has(id) || (this.#changers.has(id) && !this.#isNew);
     if (!isChanged && values.every((value) => sameJson(value, result, this.#unequal))) {
@@ -113,11 +124,13 @@ export class JsonParts {
     const children = partsOf(lists, this.rules, steps);
     if (children === undefined || children.length === 0) return undefined;
     const before = ancestor && childrenOf(ancestor.value, children[0]?.step);
-    const parts = children.map(({ step, values: [inResult, ...inVersions] }) =>
+    const labels = labelsOf(children);
+    const parts = children.map(({ step, values: [inResult, ...inVersions] }, at) =>
       this.#node({
         id: id + pointerOf([step]),
         steps: [...steps, step],
         rules: rules.below(step),
+        label: labels[at],
         values: inVersions,
         result: inResult,
         ancestor: before && { value: before.get(keyOf(step)) },
@@ -125,7 +138,11 @@ export class JsonParts {
     );
     if (!isJsonList(result)) return { of: "object", parts };
     const order = this.#order({ ...place, values: lists.slice(1) }, id, children[0]?.step);
-    return { of: "list", parts, ...(order !== undefined && { order }) };
+    if (order === undefined) return { of: "list", parts };
+    const named = parts.flatMap(({ identity = "", label }) =>
+      label === undefined ? [] : [[identity, label] as const],
+    );
+    return { of: "list", parts, order: named.length === 0 ? order : { ...order, labels: Object.fromEntries(named) } };
   }
 
   /** Undefined if all versions have their common elements in the same order, and for a set. */
@@ -152,8 +169,11 @@ export class JsonParts {
 function question(open: OpenPath, values: readonly PartValue[], ancestor: Held | undefined): Omit<Part, "id" | "name"> {
   const { kind, candidates } = open;
   const joined = joinedLists(candidates.flatMap(({ value }) => (value === undefined ? [] : [value])));
+  const times = new Map(candidates.flatMap(({ versions, stamp }) => versions.map((at) => [at, stampMs(stamp)])));
   return {
     state: kind,
+    newest: candidates.at(-1)?.versions.at(-1) ?? 0,
+    setAt: values.map((_, at) => times.get(at) ?? null),
     ...(ancestor !== undefined && { ancestor: textOf(ancestor.value) }),
     values,
     changedBy: kind === "unknown" ? [] : candidates.flatMap(({ versions }) => versions).sort((a, b) => a - b),

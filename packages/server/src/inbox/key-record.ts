@@ -28,6 +28,8 @@ interface Header extends Name {
   readonly shown: string;
   /** The context of the write that undid the last decision, in base64url; null if it was not undone. */
   readonly undoneWith: string | null;
+  /** If the last decision was an edit of a document: the context that its write has returned, in base64url. */
+  readonly leftWith?: string | undefined;
   /** What the last decision wrote. Records of release 0.1 don't say. */
   readonly wrote?: "value" | "delete" | undefined;
   /** The last decision replaced the whole state, as every write does in a last-write-wins bucket. */
@@ -39,6 +41,7 @@ interface Header extends Name {
 const headerSchema: z.ZodType<Header> = z.looseObject({
   ...{ bucket: z.string(), key: z.string(), sort: z.string().optional(), resolutions: z.array(storedResolution) },
   ...{ shown: z.string(), undoneWith: z.string().nullable() },
+  leftWith: z.string().optional(),
   wrote: z.enum(["value", "delete"]).optional(),
   replacedAll: z.boolean().optional(),
   parts: z.object({ id: z.string(), count: z.int().min(1).max(1_000) }).optional(),

@@ -16,7 +16,7 @@ import {
   type NodeApi,
   type Primitives,
 } from "@kvorum/core";
-import type { ConflictQuery, ConflictViews, Got, PutDone, Reply, Sibling, Siblings } from "@kvorum/core";
+import type { ConflictQuery, ConflictViews, Got, PutCommand, PutDone, Reply, Sibling, Siblings } from "@kvorum/core";
 import type { Table } from "../dynamodb/table.js";
 import { asked, NodeFailure } from "../node-failure.js";
 import { computed } from "../pacing.js";
@@ -67,6 +67,7 @@ export interface KeyWrite {
   readonly isOfTable?: boolean;
   /** The change record. Without one the coordinator makes it, if it can. */
   readonly changes?: Uint8Array | undefined;
+  readonly document?: PutCommand["document"];
 }
 
 export interface SiblingsCall extends Pick<KeyWrite, "isOfTable"> {
@@ -185,6 +186,7 @@ export class NodeKeys {
       context,
       ...expiry,
       writer,
+      document: write.document,
       w: undefined,
       sloppy: true,
       ifAbsent: false,

@@ -19,6 +19,15 @@ export function reasonText(story: ConflictStory): ReasonText {
   return { summary: summaryOf(story), detail: detailOf(versions) };
 }
 
+/** The clocks of carried versions tell of the last write, and not of the writes that disagreed. */
+export function carriedText({ versions }: ConflictStory): ReasonText {
+  const writer = versions.at(-1)?.origin.writer;
+  return {
+    summary: "Writers disagreed earlier, and the key has been written since.",
+    detail: `Each write has kept the open values.${writer === undefined ? "" : ` The last was by ${writer}.`}`,
+  };
+}
+
 function summaryOf({ versions, reason, bases }: ConflictStory): string {
   const name = (at: number): string => nameOf(versions, at);
   const where = (test: (version: Sibling, at: number) => boolean): string =>

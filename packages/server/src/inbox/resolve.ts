@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import {
   EMPTY_STATE,
+  conflictStory,
   isHiddenByDelete,
   live,
   peekContext,
@@ -20,6 +21,8 @@ import { changeRecord, dropState, storeState, type KeyRecord } from "./key-recor
 import { DECIDE, ITEM_WRITE, RECORD } from "./computations.js";
 import { type KeyWrite, type Name, type NodeKeys, type ReadKey } from "./node-keys.js";
 import { NodeFailure } from "../node-failure.js";
+import { readAsPrograms } from "./inbox.js";
+import { returnable, returnedState } from "./shown-state.js";
 import { setNote } from "./notes.js";
 import type { Undecided, Way } from "./rules.js";
 
@@ -28,6 +31,10 @@ export interface Decision {
   readonly id?: string;
   /** The context of the versions that were shown; empty for a key that was never written. */
   readonly context: Uint8Array;
+  /** The state that came with the context. It stands in for versions that have been replaced since. */
+  readonly state?: Uint8Array | undefined;
+  /** The value is an edit of the document: the questions whose paths it leaves alone stay open. */
+  readonly isDocument?: boolean | undefined;
   /** What `writeBack` gave. If the type or the expiry is left out, it follows from the versions that `context` covers. */
   readonly result:
     | { readonly delete: true }
@@ -48,6 +55,8 @@ export interface Resolved {
   readonly newer: number;
   /** The number of versions that were not shown, and that the write has replaced in a last-write-wins bucket. */
   readonly overwritten: number;
+  /** What the key still asks, as a `Reading` counts it. Undefined if that is not known. */
+  readonly questions: number | undefined;
 }
 
 /** The merge that a decision asked for leaves questions. */
@@ -67,16 +76,20 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
     );
   const found = await keys.read(name);
   const shown = shownIn(keys, name.bucket, found.state, seen);
-  const { result } = decision;
-  const chosen =
-    "merge" in result ? await merged(keys, name, result.merge, { ...found.state, siblings: shown }) : result;
+  const { result, state, isDocument = false } = decision;
+  const read = state === undefined ? found.state : returnedState(keys, state, seen);
+  const basis = state === undefined ? shown : shownIn(keys, name.bucket, read, seen);
+  const chosen = "merge" in result ? await merged(keys, name, result.merge, { ...read, siblings: basis }) : result;
   const needsExpiry = "value" in chosen && chosen.expires === undefined;
-  const sources = needsExpiry ? await withExpired(keys, name, found, seen, shown) : shown;
+  const sources = needsExpiry && state === undefined ? await withExpired(keys, name, found, seen, shown) : basis;
   const asked = { ...writeOf(keys, chosen, seen, sources), context: seen };
   const table = keys.tableOf(name.bucket);
+  if (isDocument && (table !== undefined || !("value" in result)))
+    throw refusal('"document" needs a "value", and is not for the items of tables');
   const write =
-    table === undefined ? asked : await keys.compute(ITEM_WRITE, { table, name, write: asked, versions: shown });
-  const changes = await changesOf(keys, name.bucket, found.state, write);
+    table === undefined ? asked : await keys.compute(ITEM_WRITE, { table, name, write: asked, versions: basis });
+  const changes = isDocument ? undefined : await changesOf(keys, name.bucket, read, write);
+  const document = isDocument ? ({ action: "put", read: returnable(state ?? found.body) } as const) : undefined;
   const replacedAll = keys.keepsLastWrite(name.bucket);
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;
   const overwritten = replacedAll ? unseen : 0;
@@ -88,7 +101,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
     how,
     ...storedRule(batch?.rule),
     batch: batch?.id ?? null,
-    versions: shown.length + overwritten,
+    versions: basis.length + overwritten,
     count: 1,
     pages: 0,
     undone: null,
@@ -106,7 +119,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const operation = decisionWrite(resolution.id);
   const context = await keys
     .renewed()
-    .write(name, { ...write, changes, writer: by, operation, isFirst: true })
+    .write(name, { ...write, changes, document, writer: by, operation, isFirst: true })
     .catch(async (error: unknown) => {
       if (error instanceof NodeFailure && error.problem.effect === "none") {
         await keys.afterwards("a refused decision is in its key's history", async (later) => {
@@ -119,17 +132,34 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
 
   await dropState(keys, earlier);
   const now = await keys.afterwards("a key was not read after a decision", (later) => later.read(name));
-  const isOwn = isWrittenBy(keys, name, [operation]);
+  const leftWith = isDocument ? Buffer.from(context).toString("base64url") : undefined;
+  if (isDocument) {
+    await keys.afterwards("an edit of a document cannot be undone", (later) =>
+      changeRecord(later, name, (known = decided) =>
+        known.resolutions[0]?.id === entry.id ? { ...known, leftWith } : known,
+      ),
+    );
+  }
+  const isOwn = isWrittenBy(keys, name, [operation], leftWith);
+  const questions =
+    now &&
+    (await keys.afterwards("a key was not merged after a decision", (later) => questionsIn(later, name, now.state)));
   const standing = now && live(now.state, keys.nowMs());
   const newer = standing?.filter((version) => !isOwn(version)).length ?? unseen - overwritten;
   if (batch === undefined) {
     await keys.afterwards("a decision is not in the history", async (later) => {
       await remember(later, resolution);
-      if (newer === 0) await setNote(later, name, { postponed: null, assigned: null, by: entry.by, at: entry.at });
+      if (questions === 0 || (newer === 0 && !isDocument))
+        await setNote(later, name, { postponed: null, assigned: null, by: entry.by, at: entry.at });
     });
   }
   const siblings = standing?.length ?? newer + (write.value === undefined ? 0 : 1);
-  return { resolution, context, siblings, newer, overwritten };
+  return { resolution, context, siblings, newer, overwritten, questions };
+}
+
+async function questionsIn(keys: NodeKeys, { bucket }: Name, state: KeyState): Promise<number | undefined> {
+  const { versions } = conflictStory(bucket, state, keys.nowMs());
+  return versions.length < 2 ? 0 : (await readAsPrograms(keys, bucket, versions))?.questions;
 }
 
 type Chosen = Exclude<Decision["result"], { merge: Way }>;

@@ -51,7 +51,7 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   const writes = await writesThatRestore(keys, replacedVersions(keys, name, known, before));
   const names = namesOfUndo(id, writes.length);
   const { state, context } = await keys.renewed().read(name);
-  refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names]));
+  refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names], known.leftWith));
   const due = writes.filter(({ expiresAtMs = Infinity }) => expiresAtMs > keys.nowMs());
   const values = due.filter(({ value }) => value !== undefined).length;
   if (values === 0 && due.length < writes.length) throw new ChangedSince("what it replaced has expired since");

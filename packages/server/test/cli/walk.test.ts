@@ -92,7 +92,8 @@ const line = (sku: string, qty = 1): string => `{"sku":"${sku}","qty":${qty}}`;
 test("shows the value before and who changed what, and saves changes that do not conflict without a question", async () => {
   const [web, phone] = [cart("new", line("pen", 3)), cart("new", line("pen"), line("lamp"))];
   await fork("k", cart("new", line("pen")), { web, phone });
-  const said = await walk(["m", ""]);
+  expect(await walk([])).toMatch(/^1 key merges by itself.*\nno key waits for a decision/);
+  const said = await walk(["m", ""], {}, "--all");
   expect(said).toContain(`
   Before  ${cart("new", line("pen"))}
 
@@ -209,9 +210,24 @@ test("the editor gets the merged value, in which only the questions are marked",
   expect(await valueOf("k")).toBe('{"n":2}');
 });
 
+test("elements have their titles, a letter keeps the last write of a document, and --questions lists what waits", async () => {
+  const list = (who: string): string => JSON.stringify({ todos: [{ id: "7f3a", title: "Milk", who }] });
+  await fork("k", list("none"), { web: list("Ada"), phone: list("Ben") });
+  await fork("merges", "{}", { web: '{"a":1}', phone: '{"b":1}' });
+  const headers = { "content-type": "application/merge-patch+json" };
+  await door.ask("PATCH", `/v1/kv/${bucket}/k?siblings=document`, { headers, body: '{"n":1}' });
+  const listed = await new CliProcess(
+    ["conflicts", bucket, "--questions", "--url", `http://127.0.0.1:${door.port}`],
+    {},
+  ).done;
+  expect(listed.err).toMatch(/^1 key waits for a decision.*\n1 key merges by itself/);
+  expect(await walk(["A", ""])).toContain("todos › Milk › who");
+  expect(JSON.parse(await valueOf("k"))).toMatchObject({ todos: [{ who: "Ada" }], n: 1 });
+});
+
 test("leaving the editor without a change saves nothing by itself", async () => {
   await fork("k", "{}", { web: '{"a":1}', phone: '{"b":1}' });
-  expect(await walk(["e", "q", "q"], { EDITOR: "true" })).toContain("The file is unchanged");
+  expect(await walk(["e", "q", "q"], { EDITOR: "true" }, "--all")).toContain("The file is unchanged");
   expect(await valueOf("k")).toBe("siblings");
 });
 

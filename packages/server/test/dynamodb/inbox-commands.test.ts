@@ -87,7 +87,7 @@ test("the dialog refuses an edited item that no table can have, and opens the ed
   // The first edit makes a word of the number 1, and the second a number of that word.
   const EDITOR = `sed -i -e 's/"five"/"5"/' -e '/"N"/s/"1"/"five"/'`;
   const env = { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}`, EDITOR };
-  const { err } = await runCli(["resolve", TableName], { env, stdin });
+  const { err } = await runCli(["resolve", TableName, "--all"], { env, stdin });
   expect(err).toMatch(/An item can't have that: .*five.*\nEnter opens it again/);
   expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(5), b: N(2) });
   await doors.client().deleteTable({ TableName });

@@ -41,7 +41,7 @@ test("an expiry that a renewal has outlived waits in the inbox, and an undo does
   for (const other of ["n2", "n3"]) cluster.heal("n1", other);
   const state = async () => {
     await tables.pass(5_000);
-    return [(await tables.call("GetItem", at("carts", "a")))["Item"], await tables.wait(countOpen(keys))];
+    return [(await tables.call("GetItem", at("carts", "a")))["Item"], (await tables.wait(countOpen(keys))).conflicts];
   };
   cluster.timeline.run(15_000);
   expect(await state()).toEqual([Item, 1]);
@@ -68,7 +68,7 @@ test.each([
   cluster.timeline.run(20_000);
   const state = async () => {
     cluster.timeline.run(1_000);
-    return [(await tables.call("GetItem", at("carts", "a")))["Item"], await tables.wait(countOpen(keys))];
+    return [(await tables.call("GetItem", at("carts", "a")))["Item"], (await tables.wait(countOpen(keys))).conflicts];
   };
   expect(await state()).toEqual([undefined, 1]);
 
@@ -101,7 +101,7 @@ describe("two new items and a delete, from three sides of a split", () => {
     const state = async () => {
       const { Item } = await tables.call("GetItem", at("carts", "a"));
       cluster.timeline.run(1_000);
-      return [Item, await tables.wait(countOpen(keys))];
+      return [Item, (await tables.wait(countOpen(keys))).conflicts];
     };
     return { tables, keys, name, heal, state };
   }
@@ -172,5 +172,5 @@ test("an update that decides one conflict of an item leaves the other in the inb
   ]);
   await update("SET b = :v", 4, "n2");
   cluster.timeline.run(1_000);
-  expect(await tables.wait(countOpen(keys))).toBe(0);
+  expect((await tables.wait(countOpen(keys))).conflicts).toBe(0);
 });

@@ -59,8 +59,11 @@ test("an open page gets each event at once, and again when its content has chang
   await has("event: cluster\ndata: {");
   await has("event: ring\ndata: {");
   await has('event: counts\ndata: {"conflicts":');
-  door.node.conflictPage = { ok: true, value: { conflicts: [], cursor: null, total: 4_711 } };
-  await has('event: counts\ndata: {"conflicts":4711}');
+  door.node.conflictPage = {
+    ok: true,
+    value: { conflicts: [], cursor: null, total: 4_000, others: 700, unchecked: 11 },
+  };
+  await has('event: counts\ndata: {"conflicts":4711,"undecided":4000,"unchecked":11}');
   expect(text.match(/event: ring/g)).toHaveLength(1);
   socket.destroy();
 });

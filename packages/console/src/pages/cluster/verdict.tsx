@@ -30,7 +30,7 @@ export function Verdict({ of: { value: risk, error } }: { readonly of: Resource<
   // The report's line about conflicts is for a terminal. Here it is a link, with the number that the bar has.
   const [first = "", ...others] = risk.lines.filter((line) => !line.endsWith("see kvorum conflicts")).map(inPlainWords);
   const hasDown = risk.membersDown.length > 0;
-  const conflicts = counts.value?.conflicts ?? 0;
+  const { undecided = 0, unchecked = 0, partial = false } = counts.value ?? {};
   return (
     <>
       <Headline
@@ -48,11 +48,13 @@ export function Verdict({ of: { value: risk, error } }: { readonly of: Resource<
             <Icon shape="open" /> <span>{sentence(line)}</span>
           </li>
         ))}
-        {conflicts > 0 && (
+        {undecided + unchecked > 0 && (
           <li>
             <Icon shape="open" />
             <span>
-              {count(conflicts, "conflict waits", "conflicts wait")} for a decision.{" "}
+              {undecided > 0 &&
+                `${partial ? "At least " : ""}${count(undecided, "conflict waits", "conflicts wait")} for a decision. `}
+              {unchecked > 0 && `${count(unchecked, "key is", "keys are")} still being checked for questions. `}
               <a href={link("conflicts")}>Open conflicts</a>
             </span>
           </li>

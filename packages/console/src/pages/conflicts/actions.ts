@@ -8,15 +8,15 @@ import { count } from "../../parts/text.js";
 import type { Assigned, Conflict } from "./types.js";
 
 /**
- * Writes the choice in the place of the shown versions. Returns how many versions were written in the meantime; these
- * remain. `how`: for the history, unless the choice is one of the versions.
+ * Writes the choice in the place of the shown versions. Returns how many versions were written in the meantime, unless
+ * they merge with it. `how`: for the history, unless the choice is one of the versions.
  */
 export function save(shown: Conflict, choice: Choice, how = ""): Promise<number> {
   return pausingUndo(async () => {
     const words = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : how;
-    const { resolution, newer } = await decide(shown, writeBack(shown.siblings, choice), words);
+    const { resolution, newer, questions } = await decide(shown, writeBack(shown.siblings, choice), words);
     tellDecided(`Saved ${titleOf(shown)}.`, resolution);
-    return newer;
+    return questions === 0 ? 0 : newer;
   });
 }
 
@@ -70,7 +70,16 @@ function orderOf({ rule, bucket }: RuleOrder): object {
 
 /** What the rule would write for one page of conflicts. */
 export function tryRule(order: RuleOrder, cursor: string | null = null): Promise<RulePage> {
-  return post("v1/resolutions", { ...orderOf(order), age: order.age, cursor, limit: KEYS_AT_ONCE, dryRun: true });
+  // To take one version of a key that merges would drop changes for no reason.
+  const only = order.rule === "newest" && { merges: false };
+  return post("v1/resolutions", {
+    ...orderOf(order),
+    ...only,
+    age: order.age,
+    cursor,
+    limit: KEYS_AT_ONCE,
+    dryRun: true,
+  });
 }
 
 /** Decides the keys that a trial has shown, and no others. Returns those that it left, as they have changed since. */

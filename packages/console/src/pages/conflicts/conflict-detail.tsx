@@ -1,8 +1,10 @@
 /** One conflict: how it happened, what each writer changed, and the result that the person saves. */
-import { type Choice, letterOf } from "@kvorum/core/checks";
-import { useState } from "preact/hooks";
+import { type Choice, isQuestion, letterOf, rowsOf } from "@kvorum/core/checks";
+import { useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { linkTo } from "../../app/router.js";
+import { get } from "../../data/api.js";
+import { conflictPath } from "../../data/decisions.js";
 import { idOf, titleOf } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
 import { KeyTitle } from "../../parts/key-name.js";
@@ -24,7 +26,8 @@ const DAY_MS = 86_400_000;
 interface Props {
   /** As the node has it now. */
   readonly newest: Conflict;
-  readonly changed: () => void;
+  /** `fresh`: the conflict, if it has just been loaded. */
+  readonly changed: (fresh?: Conflict) => void;
   /** Called when the conflict is decided or postponed. */
   readonly done: () => void;
 }
@@ -42,6 +45,15 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   const isOutdated = newest.context !== shown.context && !isSaving;
   const isReplaced = partly?.replaced === shown;
   if (isOutdated && (isOver || shown.siblings.length < 2 || isReplaced)) setShown(newest);
+  // The same versions ask other questions when the rules have changed.
+  if (newest.context === shown.context && newest.merge?.questions !== shown.merge?.questions) setShown(newest);
+  const isStillAsked = useMemo(() => asksTheSame(shown, newest), [shown, newest]);
+  const ruled = async (): Promise<void> => {
+    const fresh = await get<Conflict>(conflictPath(shown));
+    if (fresh.merge?.questions === 0 && !drafts.peek().has(id)) return done();
+    changed(fresh);
+    setShown(fresh);
+  };
 
   const decide = async (choice: Choice, how?: string): Promise<void> => {
     setSaving(true);
@@ -66,7 +78,7 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   const notes = (
     <>
       {error !== undefined && <Trouble error={error} />}
-      {isOutdated && !isReplaced && (
+      {isOutdated && !isReplaced && !isStillAsked && (
         <p class="news" role="status">
           <Icon shape="open" />
           <span>
@@ -84,6 +96,7 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   const choice = {
     shown,
     decide,
+    ruled,
     notes,
     draft,
     setDraft: (now: Draft) => setDraft(id, now),
@@ -125,6 +138,24 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   );
 }
 
+/** Then programs have only written other fields of a document. A decision merges with that, so it is no news. */
+function asksTheSame(shown: Conflict, newest: Conflict): boolean {
+  const questionsOf = ({ merge }: Conflict): string => {
+    const parts = merge
+      ? rowsOf(merge.root)
+          .map(({ part }) => part)
+          .filter(isQuestion)
+      : [];
+    const candidates = parts.flatMap(({ id, values, setAt }) =>
+      values.flatMap((value, at) => (setAt?.[at] === null ? [] : `${id} ${value}`)),
+    );
+    return [...new Set(candidates)].sort().join("\n");
+  };
+  return (
+    newest.carried && shown.state !== undefined && shown.merge !== null && questionsOf(shown) === questionsOf(newest)
+  );
+}
+
 function Versions(props: ChoiceProps) {
   const { reason, siblings, merge } = props.shown;
   return (
@@ -148,7 +179,7 @@ function Versions(props: ChoiceProps) {
             </dl>
           </details>
         </div>
-        <ClockDiagram of={props.shown} />
+        {!props.shown.carried && <ClockDiagram of={props.shown} />}
       </section>
       {merge ? <MergeChoice {...props} view={merge} /> : <WholeChoice {...props} />}
     </>

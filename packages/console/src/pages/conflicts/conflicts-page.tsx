@@ -6,13 +6,13 @@ import { notice } from "../../app/undo.js";
 import { get } from "../../data/api.js";
 import { conflictPath, keyDecidedBy } from "../../data/decisions.js";
 import { askAhead, forget } from "../../data/kept.js";
-import { conflictChanges } from "../../data/live.js";
+import { conflictChanges, counts } from "../../data/live.js";
 import { idOf, type KeyName } from "../../data/names.js";
 import { nameOf, useResource } from "../../data/resource.js";
 import { Empty, Loaded } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { ConflictDetail } from "./conflict-detail.js";
-import { Filters } from "./filters.js";
+import { Filters, Kinds } from "./filters.js";
 import { LastDecisions } from "./history.js";
 import { InboxList } from "./inbox-list.js";
 import { Rules } from "./rules.js";
@@ -22,6 +22,8 @@ import { isWide } from "./width.js";
 
 const LIST = { order: "newest", deletes: "true", questions: "true", limit: 100 };
 const LIST_EVERY_MS = 5_000;
+/** Each member looks at all its keys with siblings for a list, so long ones are loaded less often. */
+const LIST_KEYS_PER_REST = 20_000;
 /** How often the selected conflict is loaded again, to show versions that were written in the meantime. */
 const LOOK_EVERY_MS = 3_000;
 /** The node merges the versions each time, so large ones are loaded less often: every 43 s for two of 1 MB. */
@@ -44,15 +46,20 @@ export function ConflictsPage() {
     bucket: query.get("bucket") ?? "",
     age: query.get("age") ?? "",
     state: query.get("state") ?? "",
+    merges: query.get("merges") ?? "",
   };
   const list = useResource(
     (signal) =>
       get<InboxPage>("v1/conflicts", {
         signal,
-        query: { ...filter, state: filter.state || "open", ...LIST },
+        query: { ...filter, state: filter.state || "open", merges: filter.merges || "false", ...LIST },
       }),
     [filter],
-    { everyMs: LIST_EVERY_MS, now: conflictChanges.value, keepAs: "conflicts" },
+    {
+      everyMs: LIST_EVERY_MS * (1 + Math.floor((counts.value?.conflicts ?? 0) / LIST_KEYS_PER_REST)),
+      now: conflictChanges.value,
+      keepAs: "conflicts",
+    },
   );
   const openBytes = useRef(0);
   const open = useResource(
@@ -83,8 +90,9 @@ export function ConflictsPage() {
   }, [id]);
 
   const pane = useRef<HTMLDivElement>(null);
-  const changed = (): void => {
+  const changed = (fresh?: Conflict): void => {
     forget(KEPT_AS);
+    if (fresh !== undefined && idOf(fresh) === idOf(nameIn(route.peek()))) open.replace(fresh);
     open.again();
     list.again();
   };
@@ -118,17 +126,29 @@ export function ConflictsPage() {
   return (
     <div class={`inbox conflicts ${key === "" && !showsHistory ? "shows-list" : "shows-one"}`}>
       <aside aria-label="Conflicts">
+        {key === "" && !showsHistory && <h1 class="sr">Conflicts</h1>}
+        <Kinds filter={filter} page={list.value} />
         <Filters {...filter} />
         <p class="tools">
-          <button type="button" class="link" disabled={rows.length === 0} onClick={() => setRule(true)}>
+          <button
+            type="button"
+            class="link"
+            disabled={rows.length === 0 && !list.value?.others}
+            onClick={() => setRule(true)}
+          >
             Settle many by a rule…
           </button>
           <a href={link("conflicts", [], { ...filter, show: "history" })}>History</a>
         </p>
         <Loaded of={list} what="conflicts">
-          {({ total, postponed, partial }) => (
+          {({ total, postponed, partial, unchecked = 0 }) => (
             <>
-              {partial && <p class="about">Too few members have answered, so there may be more.</p>}
+              {partial && <p class="above-rows">Too few members have answered, so there may be more.</p>}
+              {unchecked > 0 && (
+                <p class="above-rows">
+                  {count(unchecked, "more key is", "more keys are")} still being checked for questions.
+                </p>
+              )}
               <InboxList {...{ rows, total, postponed, foresee, filter }} open={rows[found]} />
               {waiting > 0 && (
                 <button type="button" class="fresh" onClick={showAll}>
@@ -141,11 +161,11 @@ export function ConflictsPage() {
       </aside>
       <div class="one" ref={pane} tabIndex={-1}>
         <a class="back" href={link("conflicts", [], filter)}>
-          ‹ {list.value === undefined ? "Conflicts" : count(list.value.total, "conflict")}
+          ‹ {list.value === undefined || filter.merges !== "" ? "Conflicts" : count(list.value.total, "conflict")}
         </a>
-        {isEmpty && !showsHistory && (
-          <Empty title="Nothing waits for a decision">
-            A key is listed here when two programs changed it without knowing of each other.
+        {isEmpty && !showsHistory && filter.merges === "" && (
+          <Empty title={list.value?.unchecked ? "No question so far" : "Nothing waits for a decision"}>
+            A key is listed here when programs changed the same part of it in different ways.
           </Empty>
         )}
         {(isEmpty || showsHistory) && (

@@ -2,7 +2,7 @@
  * What a person has chosen and written for a conflict, and has not saved yet. The versions may change meanwhile, so a
  * choice names the values that it was made among. It lapses when another value joins them: no change is dropped unseen.
  */
-import { jsonProblem, laidOut, type Part, type PartPick, type Picks } from "@kvorum/core/checks";
+import { isQuestion, jsonProblem, laidOut, type Part, type PartPick, type Picks } from "@kvorum/core/checks";
 
 export interface Draft {
   /** The version that was taken as a whole, by its dot. `parts` overrule it. */
@@ -55,8 +55,11 @@ export interface Choices {
   readonly typed: ReadonlyMap<string, string>;
 }
 
-/** The choices that hold for the merge as it is now. `parts`: those in which the versions differ. */
-export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versions): Choices {
+/**
+ * The choices that hold for the merge as it is now. `parts`: those in which the versions differ. A carried version may
+ * lack the last write, so only its answers are taken.
+ */
+export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versions, areCarried = false): Choices {
   const taken = takenOf(draft, versions);
   const drafts = new Map(draft.parts?.map((each) => [each.id, each]));
   const picks = new Map<string, PartPick>();
@@ -64,7 +67,7 @@ export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versio
   for (const part of parts) {
     const own = drafts.get(part.id);
     if (own === undefined || own.among !== candidatesOf(part)) {
-      if (taken !== undefined) picks.set(part.id, taken);
+      if (taken !== undefined && (!areCarried || isQuestion(part))) picks.set(part.id, taken);
     } else if ("typed" in own) {
       typed.set(part.id, own.typed);
       // An empty field removes the part. The whole value cannot be removed so.

@@ -2,7 +2,8 @@
 import { go, link } from "../../app/router.js";
 import { get } from "../../data/api.js";
 import { useResource } from "../../data/resource.js";
-import type { Filter } from "./types.js";
+import { number } from "../../parts/text.js";
+import type { Filter, InboxPage } from "./types.js";
 
 const ages = [
   ["", "Any age"],
@@ -41,5 +42,27 @@ export function Filters(filter: Filter) {
         ))}
       </select>
     </div>
+  );
+}
+
+const kinds = [
+  ["", "To decide"],
+  ["true", "Merge by themselves"],
+] as const;
+
+export function Kinds({ filter, page }: { readonly filter: Filter; readonly page: InboxPage | undefined }) {
+  return (
+    <nav class="kinds" aria-label="Kinds of conflicts">
+      {kinds.map(([merges, words]) => (
+        <a
+          key={merges}
+          href={link("conflicts", [], { ...filter, merges })}
+          aria-current={merges === filter.merges ? "true" : undefined}
+        >
+          {words}{" "}
+          <small>{page === undefined ? "–" : number(merges === filter.merges ? page.total : (page.others ?? 0))}</small>
+        </a>
+      ))}
+    </nav>
   );
 }

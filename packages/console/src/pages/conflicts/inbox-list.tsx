@@ -19,11 +19,19 @@ interface Props extends Pick<InboxPage, "total" | "postponed"> {
 
 export function InboxList({ rows, total, postponed, filter, open, foresee }: Props) {
   const isPostponed = filter.state === "postponed";
+  const isMerging = filter.merges !== "";
   const current = useRef<HTMLAnchorElement>(null);
   useEffect(() => current.current?.scrollIntoView({ block: "nearest" }), [open && idOf(open)]);
   return (
     <>
-      {rows.length === 0 && <Empty title={isPostponed ? "Nothing is postponed" : "No conflicts"} />}
+      {rows.length === 0 && (
+        <Empty title={isPostponed ? "Nothing is postponed" : isMerging ? "No such keys" : "No questions"} />
+      )}
+      {isMerging && rows.length > 0 && (
+        <p class="above-rows">
+          These need no decision. Programs that merge read one value, and their next write stores it.
+        </p>
+      )}
       <ul class="rows">
         {rows.map((conflict) => (
           <li key={idOf(conflict)}>

@@ -1,10 +1,19 @@
 /** The node's merge of JSON or text: what is in the result already, the questions that are left, and the result itself. */
-import { choiceOfPicks, draftProblem, isQuestion, resultOfDraft, rowsOf, withPlainLineEnds } from "@kvorum/core/checks";
+import {
+  choiceOfPicks,
+  draftProblem,
+  isQuestion,
+  namedVersions,
+  resultOfDraft,
+  rowsOf,
+  withPlainLineEnds,
+} from "@kvorum/core/checks";
 import type { Choice, MergeView, Part } from "@kvorum/core/checks";
 import { useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { Icon } from "../../parts/icon.js";
 import { count, names } from "../../parts/text.js";
+import { AlwaysNewest } from "./always-newest.js";
 import { based, choicesOf, takenOf, unseenBy, withChoice } from "./draft.js";
 import { MergeTable } from "./merge-table.js";
 import { ResultEditor } from "./result-editor.js";
@@ -16,11 +25,12 @@ const EDITOR_BYTES_MAX = 100_000;
 
 export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: MergeView }) {
   const { shown, draft, setDraft, decide } = props;
-  const { siblings } = shown;
+  const { bucket, carried, mayConfigure } = shown;
+  const siblings = useMemo(() => namedVersions(shown), [shown]);
   const isText = view.kind === "text";
   const rows = useMemo(() => rowsOf(view.root), [view]);
   const parts = useMemo(() => rows.map(({ part }) => part).filter(({ state }) => state !== "same"), [rows]);
-  const choices = useMemo(() => choicesOf(draft, parts, siblings), [draft.taken, draft.parts, parts]);
+  const choices = useMemo(() => choicesOf(draft, parts, siblings, carried), [draft.taken, draft.parts, parts]);
   const { picks, typed } = choices;
   const [wantsEditor, setWantsEditor] = useState(false);
   const isShortText = isText && siblings.every(({ bytes }) => bytes <= EDITOR_BYTES_MAX);
@@ -45,7 +55,7 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
     }
     const taken = takenOf(draft, siblings);
     // Versions with equal parts may still differ in their layout and their expiry.
-    if (taken !== undefined && draft.parts === undefined) return { kind: "take", from: taken };
+    if (taken !== undefined && draft.parts === undefined && !carried) return { kind: "take", from: taken };
     return choiceOfPicks(view, picks, siblings);
   };
   const how = (): string => {
@@ -58,9 +68,11 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
   };
   return (
     <>
-      <Verdict parts={parts} versions={siblings} isText={isText} />
+      <Verdict parts={parts} versions={shown.siblings} isText={isText} />
       <MergeTable
         {...{ view, rows, choices }}
+        isCarried={carried}
+        offer={(path) => <AlwaysNewest {...{ bucket, path, mayConfigure }} ruled={props.ruled} />}
         versions={siblings}
         isLocked={draft.text !== undefined}
         choose={(part, made) => setDraft(withChoice(draft, part, made))}

@@ -1,12 +1,12 @@
 /** A row for each part of the value. Its columns: what stood there before, each version, and for JSON the result. */
 import { letterOf, Comparer, isQuestion, type MergeView, type Part, type Row } from "@kvorum/core/checks";
 import { diffWordsWithSpace } from "diff";
-import { Fragment } from "preact";
+import { Fragment, type ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { count } from "../../parts/text.js";
 import type { Choices } from "./draft.js";
-import { Groups, PartRow, type Table } from "./part-row.js";
+import { Groups, PartRow, valueColumns, type Table } from "./part-row.js";
 import { LETTER_KEYS, type Version } from "./types.js";
 import { VersionHead } from "./version-head.js";
 import { isWide } from "./width.js";
@@ -18,7 +18,7 @@ const COLUMNS_MAX = 2;
 /** More versions are named only on request. */
 const HEADS_MAX = 6;
 /** More equal fields are shown only on request, and on a phone all of them. */
-const SAME_MAX = 6;
+const SAME_MAX = 4;
 
 interface Props {
   readonly view: MergeView;
@@ -27,11 +27,24 @@ interface Props {
   readonly choices: Choices;
   /** The person has written the whole result, which a pick would destroy. */
   readonly isLocked: boolean;
+  readonly isCarried: boolean;
+  /** What stands below the first question with this `rulePath`. */
+  readonly offer: (rulePath: string) => ComponentChildren;
   readonly choose: Table["choose"];
   readonly takeAll: (version: Version) => void;
 }
 
-export function MergeTable({ view, rows: every, versions, choices, isLocked, choose, takeAll }: Props) {
+export function MergeTable({
+  view,
+  rows: every,
+  versions,
+  choices,
+  isLocked,
+  isCarried,
+  offer,
+  choose,
+  takeAll,
+}: Props) {
   const isText = view.kind === "text";
   const rows = useMemo(() => every.filter((row) => !saysNothing(row)), [every]);
   const fixed = useMemo(
@@ -41,12 +54,21 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
     }),
     [view],
   );
-  const table: Table = { ...fixed, versions, isText, isLocked, choose, isStacked: versions.length > COLUMNS_MAX };
+  const table: Table = {
+    ...fixed,
+    versions,
+    isText,
+    isLocked,
+    choose,
+    isCarried,
+    isStacked: versions.length > COLUMNS_MAX,
+  };
   const { listed, hidden, what } = useMemo(() => firstRows(rows, isText), [rows]);
   const [showsAll, setShowsAll] = useState(false);
   const [rowsMax, setRowsMax] = useState(ROWS_AT_ONCE);
 
   const questions = useMemo(() => rows.map(({ part }) => part).filter(isQuestion), [rows]);
+  const offering = useMemo(() => new Map(questions.toReversed().map((part) => [part.rulePath, part])), [questions]);
   const [place, setPlace] = useState(0);
   const current = questions[place];
   const body = useRef<HTMLTableSectionElement>(null);
@@ -74,7 +96,13 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
   // The row that the arrow keys have reached is always there.
   const drawn = all.slice(0, Math.max(rowsMax, place === 0 ? 0 : all.findIndex(({ part }) => part === current) + 1));
   const heads = versions.map((version, at) => (
-    <VersionHead key={version.dot} version={version} at={at} takeAll={isLocked ? undefined : () => takeAll(version)} />
+    <VersionHead
+      key={version.dot}
+      version={version}
+      at={at}
+      isCarried={isCarried}
+      takeAll={isLocked ? undefined : () => takeAll(version)}
+    />
   ));
   const answered = questions.filter(({ id }) => choices.picks.has(id)).length;
   return (
@@ -114,6 +142,13 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
             <Fragment key={row.part.id}>
               <Groups within={row.within} above={drawn[at - 1]?.within ?? []} table={table} />
               <PartRow {...row} {...{ table, choices }} isCurrent={row.part === current} />
+              {row.part.rulePath !== undefined && offering.get(row.part.rulePath) === row.part && (
+                <tr class="offer">
+                  <td colSpan={1 + Number(table.hasBefore)} />
+                  <td colSpan={valueColumns(table) - Number(table.hasBefore)}>{offer(row.part.rulePath)}</td>
+                  <td class="result" />
+                </tr>
+              )}
             </Fragment>
           ))}
         </tbody>
@@ -134,11 +169,11 @@ export function MergeTable({ view, rows: every, versions, choices, isLocked, cho
   );
 }
 
-/** Empty lines of a text, and the field that an element is named after. */
-function saysNothing({ part: { state, name, result }, within }: Row): boolean {
+/** Empty lines of a text, and the fields that name or identify an element. */
+function saysNothing({ part: { state, name, result }, within, element: identity }: Row): boolean {
   const element = within.at(-1);
   const isName = element !== undefined && (element === `${name} ${result}` || result === JSON.stringify(element));
-  return state === "same" && (isName || result?.trim() === "");
+  return state === "same" && (isName || (result === identity && /id$/i.test(name)) || result?.trim() === "");
 }
 
 /** The rows that are shown at first. A question is never pushed out of sight by rows that ask nothing. */

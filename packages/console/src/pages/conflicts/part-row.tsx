@@ -1,9 +1,10 @@
 /** One part of a merge: a field, an element of a list, or a passage. Only a question asks for a choice. */
-import { letterOf, isQuestion, valueOfPart } from "@kvorum/core/checks";
+import { letterOf, isQuestion, labelled, nameOfRow, valueOfPart } from "@kvorum/core/checks";
 import type { Comparer, Part, PartValue, Row } from "@kvorum/core/checks";
 import { useEffect, useRef } from "preact/hooks";
 import { Icon } from "../../parts/icon.js";
 import { names } from "../../parts/text.js";
+import { clockTime } from "../../parts/time.js";
 import type { Choices } from "./draft.js";
 import { PartText } from "./part-text.js";
 import { writerOf, type Version } from "./types.js";
@@ -18,6 +19,7 @@ export interface Table {
   /** Whether the versions share one column. */
   readonly isStacked: boolean;
   readonly isLocked: boolean;
+  readonly isCarried: boolean;
   /** `choice`: the place of a version, or what the person has typed. Undefined takes the choice back. */
   readonly choose: (part: Part, choice: number | string | undefined) => void;
 }
@@ -50,7 +52,7 @@ export function Groups({ within, above, table }: Pick<Props, "within" | "table">
   ));
 }
 
-function valueColumns({ hasBefore, isStacked, versions }: Table): number {
+export function valueColumns({ hasBefore, isStacked, versions }: Table): number {
   return Number(hasBefore) + (isStacked ? 1 : versions.length);
 }
 
@@ -60,7 +62,7 @@ export function PartRow(props: Props) {
   const head = (
     <th scope="row" style={indent(within.length)}>
       <span class="sr">{within.join(" ")} </span>
-      <span>{part.name || (part.id === "" ? "the value" : '""')}</span>
+      <span>{(part.label ?? part.name) || (part.id === "" ? "the value" : '""')}</span>
       {part.state === "unknown" && <small>change not known</small>}
       {part.state === "ruled" && <small>by the rule {part.rule}</small>}
     </th>
@@ -124,6 +126,7 @@ function Side(props: Props & Candidate) {
       </span>
     </>
   );
+  const setAt = table.isCarried ? places.map((place) => part.setAt?.[place]).find(Boolean) : undefined;
   const text = isUnchanged ? <em>unchanged</em> : <Value {...props} beside={beside} />;
   return (
     <div class={`side ${table.isLocked ? "passed" : look} ${isUnchanged && !asks ? "idle" : ""}`}>
@@ -137,7 +140,17 @@ function Side(props: Props & Candidate) {
             onChange={() => table.choose(part, at)}
           />
           {who}
-          {text}
+          {typeof setAt === "number" ? (
+            <span class="candidate">
+              {text}
+              <small>
+                set {clockTime(setAt)}
+                {places.includes(part.newest ?? -1) && " · programs read this"}
+              </small>
+            </span>
+          ) : (
+            text
+          )}
         </label>
       ) : (
         <div>
@@ -204,11 +217,18 @@ function Result(props: Props) {
 
 function Value({ part, table, value, beside }: Props & { value: PartValue; beside?: PartValue | undefined }) {
   if (value === null || value === "") return <em>{part.ancestor ? "removed" : "not there"}</em>;
-  return <PartText text={value} isJson={!table.isText} beside={beside ?? undefined} comparer={table.comparer} />;
+  return (
+    <PartText
+      text={labelled(part, value)}
+      isJson={!table.isText}
+      beside={labelled(part, beside) ?? undefined}
+      comparer={table.comparer}
+    />
+  );
 }
 
-function nameOf({ within, part }: Row): string {
-  return [...within, part.name].join(" ") || "the value";
+function nameOf(row: Row): string {
+  return nameOfRow(row, " ");
 }
 
 /** Each different value once. */

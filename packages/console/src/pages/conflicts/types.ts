@@ -25,14 +25,17 @@ export interface ListedConflict extends KeyName {
   readonly assigned: Assigned | null;
 }
 
-/** Which conflicts the list shows, as the address has it. An empty field does not filter; an empty state means "open". */
-export type Filter = Readonly<Record<"bucket" | "age" | "state", string>>;
+/** Which conflicts the list shows, as the address has it. An empty field does not filter; an empty state means "open". Keys that merge are listed only with `merges`. */
+export type Filter = Readonly<Record<"bucket" | "age" | "state" | "merges", string>>;
 
 export interface InboxPage {
   readonly conflicts: readonly ListedConflict[];
   readonly cursor: string | null;
   readonly total: number;
   readonly postponed: number;
+  /** The keys that `merges` has left out, and those that no owner has merged yet. */
+  readonly others?: number;
+  readonly unchecked?: number;
   readonly partial?: true;
 }
 
@@ -55,7 +58,11 @@ export interface Version {
 export interface Conflict extends KeyName {
   /** Null for a key that was never written. */
   readonly context: string | null;
+  readonly state?: string;
   readonly siblings: readonly Version[];
+  /** Later writes have made these versions, so their times and writers are not those of the candidates. */
+  readonly carried: boolean;
+  readonly mayConfigure: boolean;
   readonly kind: Kind;
   /** Null if only whole versions can be chosen. */
   readonly merge: MergeView | null;
@@ -86,4 +93,6 @@ export interface ChoiceProps {
   readonly setDraft: (draft: Draft) => void;
   /** `how`: for the history, unless the choice is one of the versions. */
   readonly decide: (choice: Choice, how?: string) => Promise<void>;
+  /** Loads the merge again, because the bucket's rules have changed. */
+  readonly ruled: () => Promise<void>;
 }

@@ -6,27 +6,33 @@ import type { Version } from "./types.js";
 export function VersionHead({
   version,
   at,
+  isCarried = false,
   takeAll,
 }: {
   readonly version: Version;
   readonly at: number;
+  /** Then its time is that of a later write, and each question tells its own. */
+  readonly isCarried?: boolean;
   readonly takeAll?: (() => void) | undefined;
 }) {
   const { origin, timestamp, deleted, expires } = version;
   return (
     <div class="version-head">
       <span class="letter">{letterOf(at)}</span>
-      <strong class="cut">{origin.writer ?? "no name given"}</strong>
+      <strong class="cut">{isCarried ? `Version ${letterOf(at)}` : (origin.writer ?? "no name given")}</strong>
       <small>
-        <span>
-          {clockTime(timestamp)} on {origin.node}
-          {origin.fallback && " (standing in)"}
-          {expires !== undefined && `, expires ${clockTime(expires)}`}
-          {deleted && ", deleted the key"}
-        </span>
+        {!isCarried && (
+          <span>
+            {clockTime(timestamp)} on {origin.node}
+            {origin.fallback && " (standing in)"}
+            {expires !== undefined && `, expires ${clockTime(expires)}`}
+            {deleted && ", deleted the key"}
+          </span>
+        )}
         {takeAll !== undefined && (
           <button type="button" class="link" onClick={takeAll}>
-            Take all<span class="sr"> of version {letterOf(at)}</span>
+            Take all{isCarried && " answers"}
+            <span class="sr"> of version {letterOf(at)}</span>
           </button>
         )}
       </small>

@@ -7,6 +7,8 @@ import { titleOf, type KeyName } from "../../data/names.js";
 import { writeRegister } from "./register-writes.js";
 import type { BucketChange, BucketConfig, Entry, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
 
+/** Longer texts are changed in an editor of one's own. */
+export const EDITED_CHARS_MAX = 200_000;
 const ENVELOPE = "application/vnd.kvorum+json";
 const JSON_TYPE = { "Content-Type": "application/json" };
 /** The node answers after this time with the keys that it has found so far. */
@@ -18,9 +20,19 @@ export async function readKey(name: KeyName, signal?: AbortSignal): Promise<Stor
   return (await (await send("GET", keyPath("kv", name), options)).json()) as StoredKey;
 }
 
-/** The same with the deletes that have raced a value. */
-export async function readVersions(name: KeyName, signal: AbortSignal): Promise<StoredKey> {
-  const stored = await get<StoredKey>(conflictPath(name), { signal });
+/** The same, and of several versions also what programs read. */
+export async function readMerged(name: KeyName, signal?: AbortSignal): Promise<StoredKey> {
+  const stored = await readKey(name, signal);
+  const [first, second] = stored.siblings;
+  // An edit of JSON needs the state too, because programs may write the key many times before it is saved.
+  const needsState =
+    stored.context !== null && first?.contentType.includes("json") === true && first.value.length <= EDITED_CHARS_MAX;
+  return second !== undefined || needsState ? await readVersions(name, signal) : stored;
+}
+
+/** Also the deletes that have raced a value. */
+export async function readVersions(name: KeyName, signal?: AbortSignal): Promise<StoredKey> {
+  const stored = await get<StoredKey>(conflictPath(name), { signal, query: { reading: "true" } });
   return stored.siblings.every(({ deleted }) => deleted) ? { ...stored, siblings: [] } : stored;
 }
 
@@ -83,7 +95,7 @@ export function writeKey(shown: StoredKey, value: WrittenValue): Promise<void> {
     if (mayBeRegister && (await readConfig(shown.bucket)).consistency === "consistent")
       return writeRegister(shown, value);
     const how = shown.siblings.length === 0 ? "wrote the first value" : "changed the value";
-    tellOf(shown, "Saved", await decide(shown, value, how));
+    tellOf(shown, "Saved", await decide(shown, value, how, shown.reading?.isDocument));
   });
 }
 

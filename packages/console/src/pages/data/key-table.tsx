@@ -2,12 +2,12 @@
 import { useRef } from "preact/hooks";
 import { linkTo } from "../../app/router.js";
 import { idOf, readableName, type KeyName } from "../../data/names.js";
-import { Icon } from "../../parts/icon.js";
 import { SortKey } from "../../parts/key-name.js";
 import { sentence } from "../../parts/states.js";
 import { bytes } from "../../parts/text.js";
 import { Ago, Until } from "../../parts/time.js";
 import { usePreviews } from "./previews.js";
+import { VersionsLink } from "./several-versions.js";
 import type { Bucket, Listed, Preview } from "./types.js";
 
 export function KeyTable({
@@ -78,15 +78,11 @@ function Cells({ name, preview }: { readonly name: KeyName; readonly preview: Pr
       </td>
     );
   }
-  const { kind, text, contentType, bytes: size, timestamp, expires } = preview.newest;
+  const { kind, text, contentType, bytes: size, timestamp, expires } = preview.merged ?? preview.newest;
   return (
     <>
       <td class="dim">
-        {preview.siblings > 1 && (
-          <a class="versions" href={linkTo("conflicts", name)}>
-            <Icon shape="open" /> {preview.siblings} versions
-          </a>
-        )}
+        <VersionsLink name={name} of={preview} />
         {kind === "json" || kind === "text" ? <code>{text}</code> : contentType || "bytes"}
       </td>
       <td class="num">{bytes(size)}</td>

@@ -1,39 +1,42 @@
 /** One key: its value to view and change, when it expires, and what each replica holds. */
-import { useState } from "preact/hooks";
-import { linkTo } from "../../app/router.js";
+import { useRef, useState } from "preact/hooks";
 import { notice } from "../../app/undo.js";
 import { withEffect } from "../../data/api.js";
 import { idOf, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
-import { Icon } from "../../parts/icon.js";
 import { KeyTitle } from "../../parts/key-name.js";
 import { Loaded, Trouble } from "../../parts/states.js";
 import { clockTime } from "../../parts/time.js";
-import { deleteKey, readKey } from "./actions.js";
+import { deleteKey, readMerged } from "./actions.js";
 import { Overwritten } from "./overwritten.js";
 import { isOvertaken } from "./register-writes.js";
 import { Replicas } from "./replicas.js";
+import { SeveralVersions, versionRead } from "./several-versions.js";
 import { TracedRead } from "./traced-read.js";
 import type { StoredKey } from "./types.js";
 import { ValueEditor, type EditorProps } from "./value-editor.js";
 
 const EVERY_MS = 5_000;
+/** The node merges several versions each time, so large ones are loaded less often. */
+const MERGED_BYTES_PER_REST = 250_000;
 
 /** Its parent gives it another `key` for each name. */
 export function KeyView({ name }: { readonly name: KeyName }) {
+  const bytes = useRef(0);
   // An undo at the foot of the page changes the key, too.
   const now = notice.value?.state === "undone" ? notice.value.atMs : 0;
-  const stored = useResource((signal) => readKey(name, signal), [idOf(name)], {
-    everyMs: EVERY_MS,
+  const stored = useResource((signal) => readMerged(name, signal), [idOf(name)], {
+    everyMs: EVERY_MS * (1 + Math.floor(bytes.current / MERGED_BYTES_PER_REST)),
     now,
   });
+  bytes.current = stored.value?.reading ? stored.value.siblings.reduce((sum, { value }) => sum + value.length, 0) : 0;
   const [error, setError] = useState<Error>();
   const [isDeleting, setDeleting] = useState(false);
   // What was shown first stays while the person changes it, also if another client writes the key.
   const [held, setHeld] = useState<StoredKey>();
   const shown = held ?? stored.value;
   // If the read fails, the page's own read says why.
-  const look = (): Promise<void> => readKey(name).then(stored.replace, () => {});
+  const look = (): Promise<void> => readMerged(name).then(stored.replace, () => {});
   const changed = async (): Promise<void> => {
     // The next change must begin with the result of this one.
     await look();
@@ -82,36 +85,27 @@ export function KeyView({ name }: { readonly name: KeyName }) {
 
 function Value(props: EditorProps) {
   const { version, siblings, sort } = props.shown;
-  const [only, ...others] = siblings;
-  if (others.length > 0) return <SeveralVersions of={props.shown} />;
+  const only = versionRead(props.shown);
+  const several = siblings.length > 1 && props.newest.siblings.length > 1 && (
+    <SeveralVersions of={props.newest} ruled={props.look} />
+  );
+  if (several && only === undefined) return several;
+  // A merge can change while its newest version stays.
+  const edition = siblings.length > 1 ? `${only?.dot} ${only?.value}` : only?.dot;
   return (
     <>
+      {several}
       <p class="about dim">
         {only === undefined
           ? `This ${sort === undefined ? "key" : "item"} has no value.`
-          : `Saved by ${only.origin.writer ?? "a program without a name"}${version === undefined ? ` on ${only.origin.node}` : ""}, ${clockTime(only.timestamp)}.`}
+          : `${siblings.length > 1 ? "Last saved" : "Saved"} by ${only.origin.writer ?? "a program without a name"}${version === undefined ? ` on ${only.origin.node}` : ""}, ${clockTime(only.timestamp)}.`}
         {version !== undefined && (
           <span class="version">
             Version <code>{version}</code>
           </span>
         )}
       </p>
-      <ValueEditor {...props} key={version ?? only?.dot ?? ""} />
+      <ValueEditor {...props} key={version ?? edition ?? ""} />
     </>
-  );
-}
-
-export function SeveralVersions({ of: stored }: { readonly of: StoredKey }) {
-  return (
-    <p class="news">
-      <Icon shape="open" />
-      <span>
-        <strong>
-          This {stored.sort === undefined ? "key" : "item"} has {stored.siblings.length} versions.
-        </strong>{" "}
-        Decide which is right.
-      </span>
-      <a href={linkTo("conflicts", stored)}>Compare them</a>
-    </p>
   );
 }

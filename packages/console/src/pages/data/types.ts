@@ -1,5 +1,6 @@
 /** The documents about buckets and keys. */
 import type { BucketConfig as Settings, BucketCount, ContentKind } from "@kvorum/core";
+import type { MergeView } from "@kvorum/core/checks";
 import type { KeyName } from "../../data/names.js";
 import type { Table } from "./tables/types.js";
 
@@ -44,6 +45,9 @@ export interface Preview {
     readonly text: string;
     readonly bytes: number;
   };
+  /** Of several versions: what programs read, and what their merge leaves open. */
+  readonly merged?: Preview["newest"];
+  readonly questions?: number;
   /** Why the key could not be read. */
   readonly problem?: string;
 }
@@ -67,4 +71,13 @@ export interface StoredKey extends KeyName {
   /** Of the value in a consistent bucket. */
   readonly version?: string | undefined;
   readonly siblings: readonly Version[];
+  /** The inbox tells the rest. */
+  readonly state?: string;
+  readonly merge?: MergeView | null;
+  readonly mayConfigure?: boolean;
+  readonly reading?: Partial<Pick<Version, "value" | "encoding">> & {
+    readonly contentType: string;
+    readonly isDocument: boolean;
+    readonly questions: number;
+  };
 }

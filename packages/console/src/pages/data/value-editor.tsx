@@ -9,12 +9,11 @@ import { typed } from "../../parts/dialog.js";
 import { asStored, isJson, readable } from "../../parts/readable.js";
 import { Trouble } from "../../parts/states.js";
 import { clockTime, duration } from "../../parts/time.js";
-import { readConfig, writeKey } from "./actions.js";
+import { EDITED_CHARS_MAX, readConfig, writeKey } from "./actions.js";
 import { isOvertaken } from "./register-writes.js";
+import { versionRead } from "./several-versions.js";
 import type { StoredKey } from "./types.js";
 
-/** Longer texts are changed in an editor of one's own. */
-const EDITED_CHARS_MAX = 200_000;
 const MINUTE_MS = 60_000;
 
 export interface EditorProps {
@@ -31,7 +30,7 @@ export interface EditorProps {
 }
 
 export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps) {
-  const [version] = shown.siblings;
+  const version = versionRead(shown);
   const isText = version === undefined || (version.encoding === "utf8" && !isImage(version));
   const isEdited = isText && (version?.value.length ?? 0) <= EDITED_CHARS_MAX;
   const [text, setText] = useState(() => (isEdited ? readable(version?.value ?? "") : ""));
@@ -50,12 +49,12 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
     const bytes = isFile ? ({ value: await base64Of(file), encoding: "base64" } as const) : version;
     const isTyped = bytes === undefined || (isEdited && !isFile);
     const edit = { kind: "edit", from: 0, text: asStored(text, version?.value ?? "") } as const;
-    const kept = writeBack(shown.siblings, isTyped ? edit : { ...bytes, kind: "value" });
+    const kept = writeBack(version === undefined ? [] : [version], isTyped ? edit : { ...bytes, kind: "value" });
     const type = typed(form, "type");
     if (isTyped && isJsonType(type) && !isJson(text)) throw new Error("this is not JSON, as its type says");
     // The field has no seconds: while it is not changed, the end of the replaced value stays.
     const end = typed(form, "expires");
-    const [last] = replaced.siblings;
+    const last = versionRead(replaced);
     const lasting = last && { expires: last.expires ?? null };
     const expiry =
       end === localTime(version?.expires) ? lasting : { expires: end === "" ? null : new Date(end).getTime() };
@@ -115,7 +114,7 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
             <strong>This key was changed while you were typing.</strong>{" "}
             {keepsLastWrite
               ? "This bucket keeps only the last write: if you save, yours replaces the newer value."
-              : "If you save, both versions are kept."}
+              : "If you save, both changes are kept."}
           </span>
           <button type="button" class="link" onClick={() => void changed()}>
             Drop my change
@@ -149,7 +148,11 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
           {version !== undefined && isConsistent && "Saves only if the key still has this version."}
           {version !== undefined &&
             !isConsistent &&
-            (keepsLastWrite ? "Replaces the key's value." : "Replaces the value that is shown, and nothing newer.")}
+            (keepsLastWrite
+              ? "Replaces the key's value."
+              : shown.reading?.isDocument && shown.reading.questions > 0
+                ? "Saves your changes. A question stays open unless you change its field."
+                : "Replaces the value that is shown, and nothing newer.")}
         </small>
       </div>
     </form>

@@ -14,7 +14,7 @@ export function conflictRequest(
   query: ConflictQuery,
   nowMs: number,
 ): MessageOf<"conflicts"> | undefined {
-  const { bucket = "", limit, cursor, order = "key", deletes = false, ageMs = 0, only, except } = query;
+  const { bucket = "", limit, cursor, order = "key", deletes = false, ageMs = 0, only, except, merges } = query;
   const after = cursor === undefined ? FIRST : placeOf(text, cursor);
   if (after === undefined) return undefined;
   const scope = only !== undefined ? "only" : except !== undefined ? "except" : "all";
@@ -22,33 +22,68 @@ export function conflictRequest(
   // Without a minimum age, all conflicts are listed, also those that a member with a fast clock has stamped with a
   // future time.
   const untilMs = ageMs === 0 ? Number.MAX_SAFE_INTEGER : Math.max(0, nowMs - ageMs);
-  return { kind: "conflicts", bucket, limit, order, deletes, untilMs, scope, hashes, ...after };
+  return {
+    kind: "conflicts",
+    bucket,
+    limit,
+    order,
+    deletes,
+    untilMs,
+    scope,
+    hashes,
+    ...after,
+    ...(merges !== undefined && { merges }),
+  };
 }
 
 export function mergeConflicts(
   primitives: Primitives,
-  { order, limit }: MessageOf<"conflicts">,
-  pages: readonly ListedConflicts[],
+  { order, limit, merges }: MessageOf<"conflicts">,
+  answers: readonly ListedConflicts[],
 ): ConflictViews {
+  const pages = merges === undefined ? answers : answers.map(asFiltered);
   const merged = new Map<string, ConflictEntry>();
-  const counts = new Map<number, number>();
-  for (const { conflicts, counts: counted } of pages) {
+  for (const { conflicts } of pages) {
     for (const conflict of conflicts) {
       const name = conflict.id.join(".");
       const known = merged.get(name);
       if (known === undefined || conflict.siblings > known.siblings) merged.set(name, conflict);
     }
-    for (const { partition, count } of counted) counts.set(partition, Math.max(count, counts.get(partition) ?? 0));
   }
   const page = [...merged.values()].sort(placesInOrder(order));
   const more = page.length > limit || pages.some((each) => each.more);
   const shown = page.slice(0, limit);
   const last = shown.at(-1);
+  const total = totalOf(pages, ({ counts }) => [counts]);
+  const checked = totalOf(pages, ({ counts, leftOut }) => [counts, leftOut?.others]);
+  const all = totalOf(pages, ({ counts, leftOut }) => [counts, leftOut?.others, leftOut?.unchecked]);
   return {
     conflicts: shown.map((entry) => viewOf(primitives, entry)),
     cursor: more && last !== undefined ? cursorOf(primitives, last) : null,
-    total: [...counts.values()].reduce((sum, count) => sum + count, 0),
+    total,
+    ...(merges !== undefined && { others: checked - total, unchecked: all - checked }),
   };
+}
+
+/** A member of release 0.2 ignores the filter, so it has checked none of its keys. */
+function asFiltered(page: ListedConflicts): ListedConflicts {
+  if (page.leftOut !== undefined) return page;
+  return { ...page, conflicts: [], more: false, counts: [], leftOut: { others: [], unchecked: page.counts } };
+}
+
+/** Owners of a partition count the same keys, so the highest of their sums stands for it. */
+function totalOf(
+  pages: readonly ListedConflicts[],
+  countsOf: (page: ListedConflicts) => readonly (ListedConflicts["counts"] | undefined)[],
+): number {
+  const highest = new Map<number, number>();
+  for (const page of pages) {
+    const sums = new Map<number, number>();
+    for (const { partition, count } of countsOf(page).flatMap((counts) => counts ?? []))
+      sums.set(partition, count + (sums.get(partition) ?? 0));
+    for (const [partition, sum] of sums) highest.set(partition, Math.max(sum, highest.get(partition) ?? 0));
+  }
+  return [...highest.values()].reduce((sum, count) => sum + count, 0);
 }
 
 function viewOf(primitives: Primitives, entry: ConflictEntry): ConflictView {

@@ -2,6 +2,7 @@
 import { fail, ok } from "../../base/failure.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { mayMissWrites, unknownList } from "../../quorum/partial-lists.js";
+import type { ConflictCounts } from "../../replication/risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { BucketCount, ConflictQuery, ConflictViews, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
@@ -24,12 +25,18 @@ export interface OverviewOptions {
 /** How often a list looks whether this node has counted its keys, and for how long at most. */
 const COUNT_POLL_MS = 20;
 const COUNT_WAIT_MS = 1_000;
+/** Monitors ask for the report of risks all day, so it causes no merges of more keys. */
+const SORTED_MAX = 500;
 
 export class Overview {
   readonly #options: OverviewOptions;
 
   constructor(options: OverviewOptions) {
     this.#options = options;
+  }
+
+  stop(): void {
+    this.#options.replicaService.verdicts.stop();
   }
 
   /**
@@ -92,6 +99,20 @@ export class Overview {
     if (!this.#options.replicaService.isCounting()) return list(timeoutMs, false);
     // The others may have started with this node, and only their inventories tell that they are still counting.
     this.#askInventories(timeoutMs / 2, (replies) => list(timeoutMs / 2, this.#isPartial(replies, "inventoried")));
+  }
+
+  countConflicts(timeoutMs: number, done: (counts: ConflictCounts) => void): void {
+    const { clock } = this.#options.environment;
+    const deadlineAtMs = clock.monotonicMs() + timeoutMs;
+    this.listConflicts({ limit: 1 }, timeoutMs, (all) => {
+      const conflicts = all.ok ? all.value.total : undefined;
+      const leftMs = deadlineAtMs - clock.monotonicMs();
+      if (!conflicts || conflicts > SORTED_MAX || leftMs < 1) return done({ conflicts });
+      this.listConflicts({ limit: 1, merges: false }, leftMs, (page) => {
+        const isKnown = page.ok && page.value.unchecked === 0 && page.value.partial !== true;
+        done({ conflicts, undecided: isKnown ? Math.min(conflicts, page.value.total) : undefined });
+      });
+    });
   }
 
   /** A small store is counted within moments of the start, so this waits a little for that. */

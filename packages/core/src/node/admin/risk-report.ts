@@ -8,12 +8,12 @@ import { limits } from "../../base/limits.js";
 import { majority } from "../../quorum/needed.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
-import { assessRisk, type MemberRisk, type RiskView } from "../../replication/risk.js";
+import { assessRisk, type ConflictCounts, type MemberRisk, type RiskView } from "../../replication/risk.js";
 import { waitingText } from "../../ring/waiting.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import type { RecordRepair } from "../anti-entropy/record-repair.js";
-import type { ConflictPage, Reply, Reports } from "../api/api.js";
+import type { Reply, Reports } from "../api/api.js";
 import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
@@ -43,8 +43,8 @@ export interface RiskReportOptions {
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
   readonly doorReports: Reports;
-  /** Answers with a page of the conflicts and their number over the whole cluster. */
-  readonly countConflicts: (timeoutMs: number, done: Reply<ConflictPage>) => void;
+  /** Counts over the whole cluster. */
+  readonly countConflicts: (timeoutMs: number, done: (counts: ConflictCounts) => void) => void;
 }
 
 export class RiskReport {
@@ -98,7 +98,7 @@ export class RiskReport {
     // All questions go out at once, so a silent member uses up the time only once.
     let certificates: readonly MemberCertificate[] | undefined;
     let builds: ReadonlyMap<string, string> | undefined;
-    let gathered: { readonly replies: Gathered; readonly conflicts: number | undefined } | undefined;
+    let gathered: { readonly replies: Gathered; readonly conflicts: ConflictCounts } | undefined;
     const finish = (): void => {
       if (certificates && builds && gathered)
         reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates, builds, mayList)));
@@ -113,8 +113,8 @@ export class RiskReport {
     });
     peers.gather(reachable, { kind: "risk" }, deadlineAtMs, answerSelf, (replies) => {
       const leftMs = Math.max(1, deadlineAtMs - clock.monotonicMs());
-      countConflicts(leftMs, (page) => {
-        gathered = { replies, conflicts: page.ok ? page.value.total : undefined };
+      countConflicts(leftMs, (conflicts) => {
+        gathered = { replies, conflicts };
         finish();
       });
     });
@@ -122,7 +122,7 @@ export class RiskReport {
 
   #assess(
     replies: Gathered,
-    conflicts: number | undefined,
+    conflicts: ConflictCounts,
     certificates: readonly MemberCertificate[],
     builds: ReadonlyMap<string, string>,
     mayList: MayList,
@@ -152,7 +152,7 @@ export class RiskReport {
       shown: (about) => withKeyHidden(about, mayList),
       areClocksTied: membership.areClocksTied,
       waiting: text === undefined ? undefined : { names: awaited.map(({ name }) => name), text },
-      conflicts,
+      ...conflicts,
       certificates,
       builds,
       nowMs: clock.wallMs(),

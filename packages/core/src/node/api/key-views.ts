@@ -90,6 +90,10 @@ export interface ConflictView {
 
 export interface ConflictViews extends ConflictPage {
   readonly conflicts: readonly ConflictView[];
+  /** With `merges`: the keys that this filter has left out. */
+  readonly others?: number;
+  /** With `merges`: the keys that no owner has merged yet. They are neither in `total` nor in `others`. */
+  readonly unchecked?: number;
   /** Too few members have answered, so there may be more. */
   readonly partial?: true;
 }
@@ -102,6 +106,8 @@ export interface ConflictQuery {
   readonly order?: ConflictOrder;
   /** Also keys with one value that raced a delete. */
   readonly deletes?: boolean;
+  /** True: only keys whose versions merge by themselves. False: only those that wait for a decision. */
+  readonly merges?: boolean;
   /** Only conflicts that are at least so old. */
   readonly ageMs?: number;
   /** Only these keys, or all but these. */

@@ -119,7 +119,7 @@ export function composeAdmin(
     reaper,
     antiEntropy,
     recordRepair,
-    countConflicts: (timeoutMs, done) => overview.listConflicts({ limit: 1 }, timeoutMs, done),
+    countConflicts: (timeoutMs, done) => overview.countConflicts(timeoutMs, done),
   });
   const membershipAdmin = new MembershipAdmin({
     environment,

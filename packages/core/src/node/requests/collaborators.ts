@@ -164,7 +164,7 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly fence: Pick<Fence, "serves" | "admits" | "refusal">;
   readonly replica: Replica;
   readonly states: States;
-  readonly buckets: Pick<Buckets, "kinds">;
+  readonly buckets: Pick<Buckets, "kinds" | "configOf">;
   readonly stats: PartitionStats;
   readonly order: OwnOrder;
   readonly journalCopies: JournalCopies;

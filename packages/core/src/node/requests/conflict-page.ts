@@ -1,14 +1,15 @@
-/** Answers another member's request for a page of the keys in conflict on this node. It reads the records of that page only. */
+/** Answers another member's request for a page of the keys in conflict on this node. */
 import { compareBytes } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { BucketNames, hashOfId, idOf, namesOf } from "../../base/key-id.js";
-import { conflictAt, isConflict, openIn, openKinds, openSpan } from "../../ordering/open-entries.js";
+import { isConflict, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { restOf } from "../../ordering/span.js";
 import { conflictStory, contentKindOf } from "../../versions/reading/conflict.js";
 import type { ConflictEntry, ListedConflicts, Message, MessageOf } from "../../wire/messages.js";
 import { recordOf } from "../replica/held.js";
 import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { ServiceParts } from "./collaborators.js";
+import { disputedIn, type ConflictVerdicts, type Disputed, type Verdict } from "./conflict-verdicts.js";
 
 type Request = MessageOf<"conflicts">;
 type Place = Pick<ConflictEntry, "sinceMs" | "id">;
@@ -23,15 +24,20 @@ export function placesInOrder(order: Request["order"]): (a: Place, b: Place) => 
   return (a, b) => sign * (a.sinceMs - b.sinceMs) || compareBytes(a.id, b.id);
 }
 
-export function listConflicts(node: ServiceParts, request: Request, answer: (message: Message) => void): void {
-  select(node, request, (selected) => {
+export function listConflicts(
+  node: ServiceParts,
+  verdicts: ConflictVerdicts,
+  request: Request,
+  answer: (message: Message) => void,
+): void {
+  select(node, verdicts, request, (selected) => {
     if (selected === undefined) return answer({ kind: "failed", failure: UNBUILT });
-    const { page, more, counts } = selected;
+    const { page, ...numbers } = selected;
     const conflicts: (ConflictEntry | undefined)[] = [];
     let waiting = page.length + 1;
     const one = (): void => {
       if (--waiting > 0) return;
-      answer({ kind: "conflicts-listed", more, counts, conflicts: conflicts.filter((each) => each !== undefined) });
+      answer({ kind: "conflicts-listed", ...numbers, conflicts: conflicts.filter((each) => each !== undefined) });
     };
     for (const [at, candidate] of page.entries()) {
       describe(node, candidate, (conflict) => {
@@ -44,11 +50,10 @@ export function listConflicts(node: ServiceParts, request: Request, answer: (mes
 }
 
 interface Candidate extends Place {
-  readonly partition: number;
   readonly entry: Uint8Array;
 }
 
-interface Selected extends Pick<ListedConflicts, "more" | "counts"> {
+interface Selected extends Pick<ListedConflicts, "more" | "counts" | "leftOut"> {
   readonly page: readonly Candidate[];
 }
 
@@ -56,15 +61,21 @@ interface Selected extends Pick<ListedConflicts, "more" | "counts"> {
  * The entries lie in the order of keys, and the counts know their total. For another order, or with a filter, this looks at
  * each entry of the bucket once. Only those that may be on the page are sorted.
  */
-function select(node: ServiceParts, request: Request, done: (selected: Selected | undefined) => void): void {
+function select(
+  node: ServiceParts,
+  verdicts: ConflictVerdicts,
+  request: Request,
+  done: (selected: Selected | undefined) => void,
+): void {
   const { primitives, stats, clock, order, placements } = node;
-  const { bucket, limit, afterId, afterMs, deletes, scope, hashes, untilMs } = request;
-  const isFiltered = scope === "only" || hashes.length > 0 || untilMs < Number.MAX_SAFE_INTEGER;
+  const { bucket, limit, afterId, afterMs, deletes, scope, hashes, untilMs, merges } = request;
+  const isFiltered = merges !== undefined || scope === "only" || hashes.length > 0 || untilMs < Number.MAX_SAFE_INTEGER;
   const isDirect = request.order === "key" && !isFiltered && stats.ofEntries.isWhole();
   const compare = placesInOrder(request.order);
   const after = afterId.length === 0 ? undefined : { id: afterId, sinceMs: afterMs };
-  const candidateOf = filterOf(node, request);
+  const [isWanted, judge, nowMs] = [filterOf(node, request), verdicts.forList(), clock.wallMs()];
   const counts = new Map<number, number>();
+  const [others, unchecked] = [new Map<number, number>(), new Map<number, number>()];
   // One more than the page, which tells that there are more.
   let page: Candidate[] = [];
   const all = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
@@ -72,14 +83,25 @@ function select(node: ServiceParts, request: Request, done: (selected: Selected 
     span: isDirect ? restOf(all, openSpan(openKinds.conflict, afterId).from) : all,
     range: (span, most, read) => order.read(order.base, span, most, read),
     onStep: (goOn, entries) => {
-      const last = page[limit];
-      for (const each of entries.map(candidateOf)) {
-        if (each === undefined) continue;
-        counts.set(each.partition, (counts.get(each.partition) ?? 0) + 1);
-        if ((!after || compare(each, after) > 0) && (!last || compare(each, last) < 0)) page.push(each);
-      }
-      page = page.sort(compare).slice(0, limit + 1);
-      goOn(!isDirect || page.length <= limit);
+      const keys = entries.map((entry) => disputedIn(entry, nowMs)).filter(isWanted);
+      const take = (judged?: readonly Verdict[]): void => {
+        const last = page[limit];
+        for (const [at, { entry, open, conflict }] of keys.entries()) {
+          const verdict = judged?.[at];
+          const each = { id: open.id, sinceMs: verdict ?? conflict.sinceMs, entry };
+          if (judged && verdict === undefined) addOne(unchecked, open.partition);
+          else if (each.sinceMs > untilMs) continue;
+          else if (judged && (verdict === null) !== merges) addOne(others, open.partition);
+          else {
+            addOne(counts, open.partition);
+            if ((!after || compare(each, after) > 0) && (!last || compare(each, last) < 0)) page.push(each);
+          }
+        }
+        page = page.sort(compare).slice(0, limit + 1);
+        goOn(!isDirect || page.length <= limit);
+      };
+      if (merges === undefined) take();
+      else judge(keys, take);
     },
   };
   new PacedScan(clock).inOrder(walk, (isRead) => {
@@ -87,22 +109,27 @@ function select(node: ServiceParts, request: Request, done: (selected: Selected 
     const more = page.length > limit;
     const hasSeenAll = !isDirect || (after === undefined && !more);
     const totals = hasSeenAll ? counts : stats.conflicts((each) => placements.isOwner(each), deletes, bucket);
-    done({ page: page.slice(0, limit), more, counts: [...totals].map(([partition, count]) => ({ partition, count })) });
+    const rest = merges !== undefined && { leftOut: { others: listOf(others), unchecked: listOf(unchecked) } };
+    done({ page: page.slice(0, limit), more, counts: listOf(totals), ...rest });
   });
 }
 
-function filterOf(node: ServiceParts, request: Request): (entry: Uint8Array) => Candidate | undefined {
-  const { primitives, placements, stats } = node;
-  const { untilMs, scope, deletes } = request;
-  const [names, hashes, nowMs] = [new BucketNames(primitives), new Set(request.hashes), node.clock.wallMs()];
-  return (entry) => {
-    const { id, partition, versions } = openIn(entry);
-    const conflict = conflictAt(versions, nowMs);
-    if (!isConflict(conflict, deletes) || conflict.sinceMs > untilMs) return undefined;
-    if (!placements.isOwner(partition) || !stats.showsConflicts(names.of(id))) return undefined;
+function addOne(counts: Map<number, number>, partition: number): void {
+  counts.set(partition, (counts.get(partition) ?? 0) + 1);
+}
+
+function listOf(counts: ReadonlyMap<number, number>): ListedConflicts["counts"] {
+  return [...counts].map(([partition, count]) => ({ partition, count }));
+}
+
+function filterOf({ primitives, placements, stats }: ServiceParts, request: Request): (key: Disputed) => boolean {
+  const { scope, deletes } = request;
+  const [names, hashes] = [new BucketNames(primitives), new Set(request.hashes)];
+  return ({ open: { id, partition }, conflict }) => {
+    if (!isConflict(conflict, deletes)) return false;
+    if (!placements.isOwner(partition) || !stats.showsConflicts(names.of(id))) return false;
     const isNamed = hashes.size > 0 && hashes.has(hashOfId(primitives, id));
-    if (scope !== "all" && isNamed !== (scope === "only")) return undefined;
-    return { id, sinceMs: conflict.sinceMs, partition, entry };
+    return scope === "all" || isNamed === (scope === "only");
   };
 }
 

@@ -7,6 +7,7 @@ import type { Message, MessageOf } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { excerptOfRemembered } from "../receipts/release-0.2/recall.js";
 import { listConflicts } from "./conflict-page.js";
+import { ConflictVerdicts } from "./conflict-verdicts.js";
 import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
@@ -20,7 +21,11 @@ export type ReplicaRequest = MessageOf<
 >;
 
 export class ReplicaService {
-  constructor(readonly node: ServiceParts) {}
+  readonly verdicts: ConflictVerdicts;
+
+  constructor(readonly node: ServiceParts) {
+    this.verdicts = new ConflictVerdicts(node);
+  }
 
   /** `from`: the member that has sent the request. */
   handle(request: ReplicaRequest, answer: Answer, from = ""): void {
@@ -34,7 +39,7 @@ export class ReplicaService {
       case "inventory":
         return answer(this.#inventory());
       case "conflicts":
-        return listConflicts(this.node, request, answer);
+        return listConflicts(this.node, this.verdicts, request, answer);
       case "store-hint":
         return this.#storeHint(request, answer);
       case "peek":

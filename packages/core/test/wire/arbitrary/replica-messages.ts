@@ -98,6 +98,7 @@ export const replicaMessages = {
   }),
   conflicts: fc.record({
     kind: kind("conflicts"),
+    merges: fc.boolean(),
     bucket: text,
     order: fc.constantFrom(...conflictOrders),
     deletes: fc.boolean(),
@@ -110,6 +111,10 @@ export const replicaMessages = {
   }),
   "conflicts-listed": fc.record({
     kind: kind("conflicts-listed"),
+    leftOut: fc.record({
+      others: list(fc.record({ partition: u16, count: natural })),
+      unchecked: list(fc.record({ partition: u16, count: natural })),
+    }),
     more: fc.boolean(),
     counts: list(fc.record({ partition: u16, count: natural })),
     conflicts: list(

@@ -2,7 +2,7 @@
  * `keys` and `conflicts`: lists over the whole cluster, one page after another. If a page cannot be read, the command
  * fails: an incomplete list never looks complete.
  */
-import type { ConflictPage } from "@kvorum/core";
+import type { ConflictPage, ConflictViews } from "@kvorum/core";
 import { limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
@@ -15,6 +15,7 @@ import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
 import { resolveCommand, walkCommand } from "../resolve-command.js";
 import { bucketMeant, readableName, refuseTable } from "../table-names.js";
+import { ifFiltered, tellLeftOut, type LeftOut } from "../waiting-list.js";
 
 const CONTEXTS_AT_ONCE = 8;
 
@@ -26,6 +27,7 @@ interface KeysOptions extends ClientOptions {
 
 interface ConflictsOptions extends ClientOptions {
   readonly deletes?: boolean;
+  readonly questions?: boolean;
 }
 
 export function addListCommands(program: Command, cli: Cli): void {
@@ -38,8 +40,9 @@ export function addListCommands(program: Command, cli: Cli): void {
       cli.client(options, (api) => listKeys(cli, api, bucket, options)),
     );
 
-  addClientCommand(program, "conflicts", "list the keys with siblings that wait to be resolved")
+  addClientCommand(program, "conflicts", "list the keys with siblings, or those that wait for a decision")
     .argument("[bucket]")
+    .option("--questions", "only the keys that wait for a decision, and none that merge by themselves")
     .option("--deletes", "also the keys whose one value has raced a delete")
     .action((bucket: string | undefined, options: ConflictsOptions) =>
       cli.client(options, (api) => listConflicts(cli, api, bucket, options)),
@@ -75,20 +78,37 @@ async function listConflicts(
   options: ConflictsOptions,
 ): Promise<void> {
   const bucket = named === undefined ? undefined : await bucketMeant(api, named);
-  const { json, deletes } = options;
+  const { json, questions, deletes = questions } = options;
+  const merges = questions === true ? false : undefined;
+  let leftOut: LeftOut = {};
   const walk = walkCommand(cli, named, options);
   const found: (ConflictPage["conflicts"][number] & Name)[] = [];
   let total: number;
   let doubt = {};
   let cursor: string | null = null;
   do {
-    const page: ConflictPage = await api.conflicts({ bucket, deletes, limit: limits.listLimitDefault, cursor });
+    const page: ConflictViews = await api.conflicts({
+      bucket,
+      deletes,
+      merges,
+      limit: limits.listLimitDefault,
+      cursor,
+    });
     found.push(...page.conflicts);
     ({ total, cursor } = page);
+    // Keys that were unchecked for the first page may be missing from it.
+    const { others, unchecked = 0 } = page;
+    if (others !== undefined) leftOut = { others, unchecked: Math.max(unchecked, leftOut.unchecked ?? 0) };
     if ("partial" in page) doubt = { partial: true };
   } while (cursor !== null);
   warnIfPartial(cli, doubt);
+  const tellWaiting = (): void => {
+    const wait = `${plural(found.length, "key")} ${found.length === 1 ? "waits" : "wait"} for a decision`;
+    cli.say(found.length === 0 ? wait : `${wait}; ${walk} goes through them`);
+    tellLeftOut(cli, leftOut, "the list without --questions has all");
+  };
   if (found.length === 0 && json !== true) {
+    if (questions === true) return tellWaiting();
     cli.say("no key has siblings");
     return await tellOfDeletes(cli, api, bucket, walk);
   }
@@ -102,7 +122,7 @@ async function listConflicts(
     }
   });
   const conflicts = found.map((each) => ({ ...each, context: contexts.get(each) ?? null }));
-  if (json === true) return await cli.printJson({ conflicts, cursor, total, ...doubt });
+  if (json === true) return await cli.printJson({ conflicts, cursor, total, ...leftOut, ...doubt });
   // The commands are for scripts. At a terminal they would break the lines, and `resolve` needs no context there.
   const isTerminal = cli.io.stdout.isTTY === true;
   const hasSorts = conflicts.map(readableName).some(({ sort }) => sort !== undefined);
@@ -126,8 +146,13 @@ async function listConflicts(
     ...(isTerminal ? [] : ["resolve with"]),
   ];
   await cli.print(columns(cli.colours, head, rows));
+  if (questions === true) return tellWaiting();
+  const waiting = await ifFiltered(api.conflicts({ bucket, deletes, merges: false, limit: 1 }));
   const what = deletes === true ? "siblings, or a change that raced a delete" : "siblings";
-  cli.say(`${plural(found.length, "key")} with ${what}; ${walk} goes through them`);
+  cli.say(
+    `${plural(found.length, "key")} with ${what}; ${walk} goes through ${waiting?.others ? "those with questions" : "them"}`,
+  );
+  tellLeftOut(cli, waiting ?? {}, "--questions lists only the others");
   if (deletes !== true) await tellOfDeletes(cli, api, bucket, walk);
 }
 

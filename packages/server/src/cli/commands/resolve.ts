@@ -22,17 +22,19 @@ interface ResolveOptions extends KeyOptions {
   readonly prefer?: "newest";
   readonly contentType?: string;
   readonly undo?: boolean;
+  readonly all?: boolean;
 }
 
 export function addResolveCommand(program: Command, cli: Cli): void {
   addClientCommand(
     program,
     "resolve",
-    "make one value of a key's siblings; without a key, go through all conflicts at a terminal",
+    "make one value of a key's siblings; without a key, go through all questions at a terminal",
   )
     .argument("[bucket]")
     .argument("[key]")
     .addOption(sortOption())
+    .option("--all", "without a key: also go through the keys that merge by themselves")
     .addOption(
       new Option(
         "--pick <n>",
@@ -54,6 +56,7 @@ export function addResolveCommand(program: Command, cli: Cli): void {
     )
     .action((bucket: string | undefined, key: string | undefined, options: ResolveOptions) => {
       checkOptions(options);
+      if (options.all === true && key !== undefined) throw usageError("--all goes through many keys: leave out KEY");
       if (bucket !== undefined && key !== undefined)
         return cli.client(options, async (api) => {
           const name = await namesMeant(api, { bucket, key, sort: options.sort });
@@ -62,7 +65,7 @@ export function addResolveCommand(program: Command, cli: Cli): void {
       checkWalk(cli, options);
       return cli.client(options, async (api) => {
         const meant = bucket === undefined ? undefined : await bucketMeant(api, bucket);
-        return (await import("../inbox/walk.js")).walkInbox(cli, api, meant);
+        return (await import("../inbox/walk.js")).walkInbox(cli, api, meant, options.all);
       });
     });
 }
@@ -125,8 +128,10 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     return exitCodes.done;
   }
   const isLate = context !== envelope.context;
+  // A program may replace the versions at any moment. With their state, the merge still holds.
+  const fresh = choice === "merge" && options.context === undefined ? await inbox.show(name) : undefined;
   const stored = await (choice === "merge"
-    ? inbox.merge(name, shown, context, prefer)
+    ? inbox.merge(name, shown, fresh?.state === undefined ? { context } : fresh, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
   if (pick === "delete") await told(cli, options, "resolved: deleted", stored, 0);

@@ -6,6 +6,7 @@ import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
 import { CliError } from "../exit.js";
 import { query, segment } from "../http/paths.js";
+import { ifFiltered, type LeftOut } from "../waiting-list.js";
 
 export interface Name {
   readonly bucket: string;
@@ -27,6 +28,8 @@ export interface Conflict extends Name {
   /** The oldest first. */
   readonly siblings: readonly Version[];
   readonly kind: ContentKind;
+  readonly state?: string;
+  readonly carried?: boolean;
   /** Null if only whole versions can be chosen. Release 0.1 leaves it out. */
   readonly merge?: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };
@@ -44,7 +47,7 @@ export interface PastDecision {
   readonly undone: object | null;
 }
 
-export interface ConflictList {
+export interface ConflictList extends LeftOut {
   readonly conflicts: readonly Name[];
   readonly cursor: string | null;
   readonly total: number;
@@ -56,6 +59,7 @@ export interface Decision {
   /** The versions among which the person chose, and the context that covers them. */
   readonly shown: readonly ShownVersion[];
   readonly context: string;
+  readonly state?: string | undefined;
   readonly choice: Choice;
   /** Instead of the type that follows from the choice. */
   readonly contentType?: string | undefined;
@@ -68,6 +72,8 @@ export interface Decided {
   readonly id: string;
   /** The number of versions that were written in the meantime, and remain. */
   readonly newer: number;
+  /** 0 if the key's versions merge now. */
+  readonly questions?: number;
   /** The context of the write, and the number of versions now. */
   readonly context: string;
   readonly siblings: number;
@@ -85,34 +91,41 @@ export class InboxApi {
   constructor(readonly api: KvorumApi) {}
 
   /** Conflicts that are not postponed, newest first, as in the console. */
-  list(bucket: string | undefined, cursor: string | null): Promise<ConflictList> {
+  async list(bucket: string | undefined, cursor: string | null, all: boolean): Promise<ConflictList> {
     const asked = { bucket, state: "open", order: "newest", deletes: true, cursor: cursor ?? undefined };
-    return this.api.json(`/v1/conflicts${query(asked)}`);
+    const page = (merges?: false): Promise<ConflictList> =>
+      this.api.json(`/v1/conflicts${query({ ...asked, merges })}`);
+    return (all ? undefined : await ifFiltered(page(false))) ?? (await page());
   }
 
   show(name: Name): Promise<Conflict> {
     return this.api.json(pathOf(name));
   }
 
-  async decide(name: Name, { shown, context, choice, contentType, how, isLate }: Decision): Promise<Decided> {
+  async decide(name: Name, { shown, context, state, choice, contentType, how, isLate }: Decision): Promise<Decided> {
     const result = writeBack(shown, choice);
     // Release 0.1 refuses an empty type.
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
     // Only the node knows the versions that have expired since.
     const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
-    return await this.#resolve(name, { context, ...result, ...typed, ...expiry, how });
+    return await this.#resolve(name, { context, state, ...result, ...typed, ...expiry, how });
   }
 
   /** Merges the versions that were shown. Returns why, if that leaves questions. */
   async merge(
     name: Name,
     shown: readonly SiblingView[],
-    context: string,
+    { context, state }: Pick<Conflict, "context" | "state">,
     prefer?: "newest",
   ): Promise<Decided | Unmerged> {
     const how = prefer === undefined ? "merged the changes" : "merged, and preferred the newest changes";
     try {
-      return await this.#resolve(name, { context, merge: prefer === undefined ? "exact" : "prefer-newest", how });
+      return await this.#resolve(name, {
+        context,
+        state,
+        merge: prefer === undefined ? "exact" : "prefer-newest",
+        how,
+      });
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       const { type, detail, paths } = error.problem;

@@ -7,6 +7,8 @@ import {
   isJsonList,
   isJsonObject,
   isQuestion,
+  labelled,
+  nameOfRow,
   parseJson,
   printJson,
   rowsOf,
@@ -50,9 +52,13 @@ export class MergeDisplay {
   change(row: Row, showsAll = true): string {
     const { part } = row;
     const { bold, dim } = this.differences.view.colours;
-    const head = `${this.#number(row)}${bold(printable(nameOf(row)))}  ${dim(this.#story(part))}`;
+    const head = `${this.#number(row)}${bold(printable(nameOfRow(row)))}  ${dim(this.#story(part))}`;
     const shown = showsAll || isQuestion(part) ? [...part.values.keys()] : part.changedBy;
-    const lines = this.differences.choices(part, this.merge.kind, shown.length === 0 ? [...part.values.keys()] : shown);
+    const lines = this.differences.choices(
+      withLabels(part),
+      this.merge.kind,
+      shown.length === 0 ? [...part.values.keys()] : shown,
+    );
     return `${head}\n${lines}`;
   }
 
@@ -93,7 +99,7 @@ export class MergeDisplay {
     const questions = this.changes.filter(({ part }) => isQuestion(part));
     const merged = this.changes.filter(({ part }) => !isQuestion(part));
     const shown = merged.slice(0, CHANGES_MAX);
-    const names = Math.min(NAME_COLUMNS_MAX, Math.max(0, ...shown.map((row) => columnsOf(printable(nameOf(row))))));
+    const names = Math.min(NAME_COLUMNS_MAX, Math.max(0, ...shown.map((row) => columnsOf(printable(nameOfRow(row))))));
     const writers = Math.max(0, ...shown.map(({ part }) => columnsOf(this.#writers(part, false))));
     const section = (title: string, lines: readonly string[], count: number): string[] =>
       count === 0 ? [] : [[`  ${bold(title)}`, ...lines, ...this.#leftOut(count)].join("\n")];
@@ -118,9 +124,9 @@ export class MergeDisplay {
   /** A change that is no question: on one line, if it fits. */
   #brief(row: Row, names: number, writers: number): string {
     const { part } = row;
-    const name = padded(printable(nameOf(row)), names);
+    const name = padded(printable(nameOfRow(row)), names);
     const gap = " ".repeat(writers - columnsOf(this.#writers(part, false)));
-    const what = printable(whatOf(part).slice(0, 2 * this.differences.view.width));
+    const what = printable(whatOf(withLabels(part)).slice(0, 2 * this.differences.view.width));
     const taken = columnsOf(`${this.#number(row)}${name}  `) + writers + 2;
     // The beginning tells what was added or removed, but not what was changed.
     const isEdit = part.result !== null && part.ancestor !== null;
@@ -168,8 +174,14 @@ export class MergeDisplay {
 /** Equal lines stand below the values of a change. */
 const TEXT_INDENT = " ".repeat(11);
 
-function nameOf({ part, within }: Row): string {
-  return [...within, part.name].join(" › ") || "the value";
+function withLabels(part: Part): Part {
+  const { values, ancestor, result } = part;
+  return {
+    ...part,
+    values: values.map((value) => labelled(part, value)),
+    ...(ancestor !== undefined && { ancestor: labelled(part, ancestor) }),
+    ...(result !== undefined && { result: labelled(part, result) }),
+  };
 }
 
 function whatOf({ ancestor, result = null, rule }: Part): string {

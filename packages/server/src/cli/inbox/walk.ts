@@ -2,7 +2,7 @@
  * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
-import { letterOf, shownNames } from "@kvorum/core/checks";
+import { answersOf, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import type { KvorumApi } from "../api.js";
@@ -10,6 +10,7 @@ import type { Cli } from "../cli.js";
 import { widthOf } from "../io.js";
 import { coloursFor, formatTime, plural, printable, type Colours } from "../output.js";
 import { readableName } from "../table-names.js";
+import { tellLeftOut } from "../waiting-list.js";
 import { Answers } from "./answers.js";
 import { dialogView, wholeVersions, writersOf } from "./compare.js";
 import { Deciding, numbersOf, type Chosen } from "./deciding.js";
@@ -21,11 +22,11 @@ import { MergeDisplay } from "./merge-display.js";
 const DAY_MS = 24 * 3_600_000;
 
 /** `what`: a bucket, undefined for all, or a key. Only that key is shown then, unless the person wants to go on. */
-export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | undefined): Promise<void> {
+export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | undefined, all = false): Promise<void> {
   const answers = new Answers(cli.io);
   try {
     const walk = new Walk(cli, new InboxApi(api), answers);
-    await (typeof what === "object" ? walk.from(what) : walk.through(what));
+    await (typeof what === "object" ? walk.from(what) : walk.through(what, all));
   } finally {
     answers.close();
   }
@@ -61,15 +62,19 @@ class Walk {
     }
   }
 
-  async through(bucket: string | undefined): Promise<void> {
-    let page = await this.inbox.list(bucket, null);
-    if (page.conflicts.length === 0) return this.cli.say("no key waits for a decision");
-    this.cli.say(`${plural(page.total, "key")} ${page.total === 1 ? "waits" : "wait"} for a decision.`);
+  /** `all`: also the keys that merge by themselves. */
+  async through(bucket: string | undefined, all = false): Promise<void> {
+    let page = await this.inbox.list(bucket, null, all);
+    tellLeftOut(this.cli, page, "--all shows such keys too");
+    if (page.conflicts.length === 0)
+      return this.cli.say(`no ${page.unchecked ? "other " : ""}key waits for a decision`);
+    const wait = `${page.total === 1 ? "waits" : "wait"} for a decision`;
+    this.cli.say(`${plural(page.total, "key")} ${all ? "with several versions" : wait}.`);
     let step: Step = "next";
     const listed = [...page.conflicts];
     while (step !== "quit") {
       if (listed.length === 0 && page.cursor !== null) {
-        page = await this.inbox.list(bucket, page.cursor);
+        page = await this.inbox.list(bucket, page.cursor, all);
         listed.push(...page.conflicts);
         continue;
       }
@@ -125,9 +130,9 @@ class Walk {
     this.cli.say(`\n${bold(titleOf(conflict))}\n${view.plain(`${reason.summary} ${reason.detail}`, "")}`);
     if (last !== undefined) this.cli.say(this.#colours.dim(decidedBefore(last)));
     if (assigned !== null) this.cli.say(`For ${printable(assigned.to)}: ${printable(assigned.note)}`);
-    this.cli.say(`\n${writersOf(conflict, view)}\n`);
+    this.cli.say(conflict.carried === true && conflict.merge ? "" : `\n${writersOf(conflict, view)}\n`);
     const merge = conflict.merge === undefined ? viewHere(siblings) : (conflict.merge ?? undefined);
-    const display = merge && new MergeDisplay(merge, siblings, view);
+    const display = merge && new MergeDisplay(merge, namedVersions(conflict), view);
     this.cli.say(`${display?.overview() ?? wholeVersions(conflict, view)}\n`);
     if (merge?.questions === 0) this.cli.say(`${display?.result(new Map())}\n`);
     return display;
@@ -136,9 +141,10 @@ class Walk {
   async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<Step> {
     const { siblings } = conflict;
     const deciding = display && new Deciding(display, this.answers, conflict.table !== undefined);
+    const carried = conflict.carried === true ? display?.merge : undefined;
     const ways = [
       ...(display === undefined ? [] : waysToMerge(display)),
-      `${siblings.map((_, at) => letterOf(at)).join(", ")} take it whole`,
+      `${siblings.map((_, at) => letterOf(at)).join(", ")} ${carried ? "take all its answers" : "take it whole"}`,
       ...["s skip", "p postpone until tomorrow"],
       ...(this.#decided.length === 0 ? [] : ["u undo the last"]),
       "q quit",
@@ -147,7 +153,13 @@ class Walk {
       const answer = await this.answers.choose(ways);
       if (answer === undefined || answer === "q") return "quit";
       const from = versionNamed(answer, siblings.length);
-      if (from !== undefined) return await this.#decide(conflict, { choice: { kind: "take", from }, how: "" });
+      if (from !== undefined) {
+        const choice = (carried && choiceOfPicks(carried, answersOf(carried, from), siblings)) ?? {
+          kind: "take",
+          from,
+        };
+        return await this.#decide(conflict, { choice, how: `took the answers of version ${letterOf(from)}` });
+      }
       if (answer === "s") return "next";
       if (answer === "p") return await this.#postpone(conflict);
       if (answer === "u" && this.#decided.length > 0) return await this.#undo(conflict);
@@ -159,12 +171,18 @@ class Walk {
   }
 
   async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<Step> {
-    const { bucket, key, sort, table, siblings: shown, context } = conflict;
+    const { bucket, key, sort, table, siblings: shown, context, state } = conflict;
     const name = { bucket, key, sort, table };
     const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
-    const { id, newer } = await this.inbox.decide(name, { shown, context: context ?? "", choice, how });
+    const { id, newer, questions } = await this.inbox.decide(name, {
+      shown,
+      context: context ?? "",
+      state,
+      choice,
+      how,
+    });
     this.#decided.push({ name, id });
-    if (newer === 0) {
+    if (newer === 0 || questions === 0) {
       this.cli.say(`Saved ${titleOf(name)}.`);
       return "next";
     }

@@ -5,7 +5,7 @@ import { KeyTitle } from "../../../parts/key-name.js";
 import { Loaded } from "../../../parts/states.js";
 import { clockTime } from "../../../parts/time.js";
 import { readKey, readVersions } from "../actions.js";
-import { SeveralVersions } from "../key-view.js";
+import { SeveralVersions, versionRead } from "../several-versions.js";
 import { Replicas } from "../replicas.js";
 import { TracedRead } from "../traced-read.js";
 import type { StoredKey } from "../types.js";
@@ -24,7 +24,12 @@ export function ItemView({ table, name }: { readonly table: Table; readonly name
         <KeyTitle of={withTable(name, table, itemIn(siblings))} />
       </header>
       <Loaded of={stored} what="the item">
-        {(found) => <Attributes table={table} of={found} />}
+        {(found) => (
+          <>
+            {found.siblings.length > 1 && <SeveralVersions of={found} />}
+            <Attributes table={table} of={found} />
+          </>
+        )}
       </Loaded>
       <Replicas name={name} of={stored} />
       <TracedRead name={name} />
@@ -33,9 +38,10 @@ export function ItemView({ table, name }: { readonly table: Table; readonly name
 }
 
 function Attributes({ table, of: stored }: { readonly table: Table; readonly of: StoredKey }) {
-  const [only, other] = stored.siblings;
-  if (only === undefined) return <p class="about dim">There is no such item.</p>;
-  if (other !== undefined) return <SeveralVersions of={stored} />;
+  const only = versionRead(stored);
+  if (stored.siblings.length === 0) return <p class="about dim">There is no such item.</p>;
+  if (only === undefined)
+    return stored.reading && <p class="about dim">SDKs see no item, because the delete came last.</p>;
   const item = itemIn([only]);
   return (
     <>

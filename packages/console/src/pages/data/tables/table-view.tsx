@@ -1,9 +1,12 @@
 /** A DynamoDB table: its definition, and its items or those of one partition key. Programs change both through DynamoDB's API. */
+import { useRef } from "preact/hooks";
 import { link, linkTo, route } from "../../../app/router.js";
-import { Icon } from "../../../parts/icon.js";
+import type { KeyName } from "../../../data/names.js";
 import { readEntries, readRange, storedKey } from "../actions.js";
 import { keysIn } from "../bucket-view.js";
 import { PAGE_ROWS, Pages, QueryField, ReverseField } from "../paging.js";
+import { usePreviews } from "../previews.js";
+import { VersionsLink } from "../several-versions.js";
 import type { Bucket, Entry, Page } from "../types.js";
 import { columnsOf, listedItem, textOf } from "./attributes.js";
 import type { Index, KeySchema, Table } from "./types.js";
@@ -116,7 +119,7 @@ function Items({ table, entries }: { readonly table: Table; readonly entries: re
           </tr>
         </thead>
         <tbody>
-          {entries.map(({ key, sort, siblings, merged }, row) => (
+          {entries.map(({ key, sort, merged }, row) => (
             <tr key={JSON.stringify([key, sort])}>
               {columns.map((name, at) => {
                 const text = textOf(items[row]?.get(name)).slice(0, 200);
@@ -126,12 +129,7 @@ function Items({ table, entries }: { readonly table: Table; readonly entries: re
                 return (
                   <td key={name} class="mono" title={text}>
                     {at <= schema.range.length ? <a href={to}>{text}</a> : text}
-                    {isItem && merged !== undefined && (
-                      <a class="versions" href={linkTo("conflicts", { bucket, key, sort })}>
-                        <Icon shape="open" />{" "}
-                        {merged !== null && siblings.length > 1 ? `${siblings.length} versions` : "changed and deleted"}
-                      </a>
-                    )}
+                    {isItem && merged !== undefined && <Questions name={{ bucket, key, sort }} />}
                   </td>
                 );
               })}
@@ -140,5 +138,16 @@ function Items({ table, entries }: { readonly table: Table; readonly entries: re
         </tbody>
       </table>
     </div>
+  );
+}
+
+/** A page of items does not tell whether their versions merge. */
+function Questions({ name }: { readonly name: KeyName }) {
+  const place = useRef<HTMLSpanElement>(null);
+  const preview = usePreviews([name], place)(name);
+  return (
+    <span ref={place}>
+      <span>{preview && <VersionsLink name={name} of={preview} />}</span>
+    </span>
   );
 }

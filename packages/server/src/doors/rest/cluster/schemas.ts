@@ -128,6 +128,7 @@ export const risk = z.object({
     oldest: oldestTombstone.extend({ on: name }).nullable(),
   }),
   conflicts: count.nullable().meta({ description: "Keys with several values; null when that could not be told" }),
+  undecided: count.optional().meta({ description: "Of up to 500 conflicts: those that do not merge by themselves" }),
   collections: z
     .array(z.object({ bucket: name, key: z.string(), items: count }))
     .optional()

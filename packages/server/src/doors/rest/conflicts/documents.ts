@@ -5,19 +5,22 @@ import type { HistoryLine } from "../../../inbox/history.js";
 import type { InboxPage, ShownConflict } from "../../../inbox/inbox.js";
 import type { Name } from "../../../inbox/node-keys.js";
 import type { Note } from "../../../inbox/notes.js";
-import { reasonText } from "../../../inbox/reason-text.js";
+import { carriedText, reasonText } from "../../../inbox/reason-text.js";
 import type { Resolved } from "../../../inbox/resolve.js";
 import { RawJson } from "../../../json-pieces.js";
+import { valueDocument } from "../../../value-document.js";
 import { contextText, siblingDocument } from "../keys/envelope.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
-export function inboxDocument({ conflicts, cursor, total, postponed, partial }: InboxPage): Json {
+export function inboxDocument({ conflicts, cursor, total, postponed, others, unchecked, partial }: InboxPage): Json {
   return {
     conflicts: conflicts.map(({ note, ...view }) => ({ ...view, ...noteDocument(note) })),
     cursor,
     total,
     postponed,
+    others,
+    unchecked,
     ...(partial && { partial }),
   };
 }
@@ -29,7 +32,7 @@ export function noteDocument(note: Note | undefined): Json {
 }
 
 export function conflictDocument(primitives: Primitives, name: Name, shown: ShownConflict): Json {
-  const { story, context, kind, note, resolutions, restored, merge } = shown;
+  const { story, context, kind, note, resolutions, restored, merge, state, carried, reading } = shown;
   const { versions, bases, reason } = story;
   const second = versions[1];
   return {
@@ -44,7 +47,10 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
     })),
     since: second === undefined ? null : stampMs(second.stamp),
     kind,
-    reason: { code: reason, ...reasonText(story) },
+    reason: { code: reason, ...(carried && reason !== "delete" ? carriedText : reasonText)(story) },
+    carried,
+    state: state && Buffer.from(state).toString("base64"),
+    reading: reading && { ...reading, ...(reading.value && valueDocument(reading.value)) },
     bases,
     merge: merge === undefined ? null : new RawJson(merge),
     restored,

@@ -18,6 +18,9 @@ function inQuery(name: string, description: string, schema: Parameter["schema"])
 const filters: readonly Parameter[] = [
   inQuery("age", "Only conflicts that are at least so many seconds old", { type: "integer", minimum: 0 }),
   inQuery("deletes", "Also keys with one value that raced a delete", { type: "boolean" }),
+  inQuery("merges", "false: only keys that wait for a decision. true: only those that merge by themselves", {
+    type: "boolean",
+  }),
   inQuery("questions", "Merges each conflict of the page, and counts its questions", { type: "boolean" }),
   inQuery("order", "By name, or by when the conflict began", { type: "string", enum: conflictOrders }),
   inQuery("state", "With it each conflict has `postponed` and `assigned`; open leaves out what is put off", {
@@ -61,7 +64,7 @@ export const conflictOperations: readonly OperationDescription[] = [
     operationId: "getConflict",
     tags,
     summary: "The versions of a key side by side, their merge, why there are several, and what was decided before",
-    parameters: [...keyInPath, parameters.timeout],
+    parameters: [...keyInPath, inQuery("reading", "Adds what programs read", { type: "boolean" }), parameters.timeout],
     responses: { "200": json("Conflict", "The versions"), ...problems(...read) },
   },
   {

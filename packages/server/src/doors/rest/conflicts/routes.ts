@@ -23,21 +23,11 @@ import { undo } from "../../../inbox/undo.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { hasAll, requireAll, scoped } from "../credentials.js";
 import * as documents from "./documents.js";
-import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, undoOrder } from "./schemas.js";
+import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, STATE_CHARS_MAX, undoOrder } from "./schemas.js";
 import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { keysOf, order, SMALL, work } from "../keys/key-work.js";
-import {
-  checkedBucket,
-  checkedNames,
-  flag,
-  keyNamesOf,
-  oneOf,
-  onlyTimeoutOf,
-  pageOf,
-  timeoutOf,
-  wholeNumber,
-} from "../parameters.js";
+import { checkedBucket, checkedNames, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import { exportSiblings } from "./export-siblings.js";
 import { putSiblings } from "./put-siblings.js";
@@ -73,13 +63,25 @@ const BULK_BYTES_MAX = 4 * 1024 * 1024;
 
 function list(exchange: Exchange, target: Target): void {
   const { door } = exchange;
-  const names = ["bucket", "age", "state", "deletes", "questions", "order", "limit", "cursor", "timeout"] as const;
+  const names = [
+    "bucket",
+    "age",
+    "state",
+    "deletes",
+    "merges",
+    "questions",
+    "order",
+    "limit",
+    "cursor",
+    "timeout",
+  ] as const;
   const query = parseQuery(target.query, names);
   const scope = scoped(exchange, ["list"], bucketIn(query).bucket);
   const paging: ConflictQuery = {
     ...pageOf(door, query),
     ageMs: ageOf(query),
     deletes: flag(query, "deletes", false),
+    ...(query.get("merges") && { merges: flag(query, "merges", false) }),
     order: oneOf(query, "order", conflictOrders, "key"),
   };
   const timeoutMs = timeoutOf(exchange, query);
@@ -89,10 +91,12 @@ function list(exchange: Exchange, target: Target): void {
   const asked = bucketMeant(exchange, keys, scope).then((bucket) => ({ ...paging, ...(bucket && { bucket }) }));
   if (query.get("state") === undefined && !asksQuestions) {
     const page = asked.then((all) => keys.conflicts(all)).then(known);
-    return work(exchange, page, ({ conflicts, cursor, total, partial }) => ({
+    return work(exchange, page, ({ conflicts, cursor, total, others, unchecked, partial }) => ({
       conflicts: conflicts.map((each) => withTable(keys, each)),
       cursor,
       total,
+      others,
+      unchecked,
       partial,
     }));
   }
@@ -112,21 +116,24 @@ function known<Page extends ConflictViews>(page: Page): Page {
 function show(exchange: Exchange, target: Target): void {
   const { door } = exchange;
   const name = keyNamesOf(door, target);
-  const timeoutMs = onlyTimeoutOf(exchange, target);
-  const keys = keysOf(exchange, timeoutMs);
-  work(exchange, showConflict(keys, name), (shown) =>
-    documents.conflictDocument(door.primitives, withTable(keys, name), shown),
-  );
+  const query = parseQuery(target.query, ["reading", "sort", "timeout"]);
+  const keys = keysOf(exchange, timeoutOf(exchange, query));
+  work(exchange, showConflict(keys, name, flag(query, "reading", false)), (shown) => ({
+    ...documents.conflictDocument(door.primitives, withTable(keys, name), shown),
+    mayConfigure: exchange.caller.may("configure", name.bucket),
+  }));
 }
 
 function decide(exchange: Exchange, target: Target): void {
   const { limits } = exchange.door;
   const name = keyNamesOf(exchange.door, target);
   // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
-  order(exchange, target, resolveOrder, SMALL + 6 * limits.valueBytesMax, async (keys, asked, by) => {
-    const { context, how = "" } = asked;
+  const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
+  order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
+    const { context, how = "", document: isDocument } = asked;
+    const state = asked.state === undefined ? undefined : Buffer.from(asked.state, "base64");
     const decision = { context: Buffer.from(context ?? "", "base64url"), result: resultOf(asked), how, by };
-    return documents.resolvedDocument(await resolve(keys, name, decision));
+    return documents.resolvedDocument(await resolve(keys, name, { ...decision, state, isDocument }));
   });
 }
 
@@ -200,6 +207,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
       previewed,
       bucket: await bucketMeant(exchange, keys, allowed(named)),
       ageMs,
+      merges: asked.merges,
       limit: most,
       cursor: cursor ?? undefined,
       dryRun,

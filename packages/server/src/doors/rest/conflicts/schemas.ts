@@ -56,6 +56,10 @@ export const conflictPage = z.object({
   ),
   cursor,
   total: count,
+  others: count.optional().meta({ description: "With `merges`: the keys that it has left out" }),
+  unchecked: count
+    .optional()
+    .meta({ description: "With `merges`: further keys, which their owners have not merged yet; ask again later" }),
   partial: z.literal(true).optional().meta({ description: "Too few members have answered, so there may be more" }),
   postponed: count.optional().meta({ description: "With `state`: how many of them are put off" }),
 });
@@ -93,6 +97,7 @@ const placed = {
   id: z.string().meta({ description: "Unique in the merge. In JSON it is the path" }),
   name: z.string(),
   identity: z.string().optional().meta({ description: "Of an element of a list, as JSON" }),
+  label: z.string().optional().meta({ description: "Of an element: its title, name or text" }),
 };
 
 const mergePart = z.object({
@@ -107,6 +112,13 @@ const mergePart = z.object({
   result: partValue.optional().meta({ description: "Left out for a question" }),
   rule: z.string().optional(),
   isOrder: z.literal(true).optional().meta({ description: "Its values are lists of identities" }),
+  labels: z.record(z.string(), z.string()).optional().meta({ description: "For an order: labels by identity" }),
+  newest: count.optional().meta({ description: "For a question: the place of the value that a document shows" }),
+  setAt: z.array(timestamp.nullable()).optional().meta({ description: "For a question: when each candidate was set" }),
+  rulePath: z
+    .string()
+    .optional()
+    .meta({ description: "For a question about a timestamp: the path for the rule `newest`" }),
   joined: z.string().optional().meta({ description: "For a question about lists: their elements, each once" }),
 });
 
@@ -141,6 +153,21 @@ export const conflict = z.object({
     .array(z.object({ versions: z.array(count), after: z.array(count), blind: z.boolean() }))
     .meta({ description: "What the writers had seen. `after`: the bases that this one contains" }),
   merge: merge.nullable().meta({ description: "Null if only whole versions can be chosen" }),
+  carried: z.boolean().meta({
+    description: "Later writes have carried the candidates into these versions, with their own times and writers",
+  }),
+  state: z.string().optional().meta({ description: "Opaque. Send it back with a decision" }),
+  reading: z
+    .object({
+      value: z.string().optional().meta({ description: "Left out if programs get no single value" }),
+      encoding: z.enum(["utf8", "base64"]).optional(),
+      contentType: z.string(),
+      isDocument: z.boolean(),
+      questions: count,
+    })
+    .optional()
+    .meta({ description: "With `reading=true`, of several versions: what programs read" }),
+  mayConfigure: z.boolean().meta({ description: "Whether the caller may set the bucket's rules" }),
   restored: z
     .boolean()
     .meta({ description: "An undo put the versions back; they are shown as they were first written" }),
@@ -155,8 +182,17 @@ const shownContext = z
   .nullable()
   .meta({ description: "Of what was shown; null for a key that was never written" });
 
+export const STATE_CHARS_MAX = 4 * Math.ceil(limits.shownStateBytesMax / 3);
+
 export const resolveOrder = z.strictObject({
   context: shownContext,
+  state: words(STATE_CHARS_MAX)
+    .optional()
+    .meta({ description: "As it came with the context. With it, the decision merges with all that was written since" }),
+  document: z
+    .boolean()
+    .optional()
+    .meta({ description: "The value is an edit of the document: questions whose paths it leaves alone stay open" }),
   value: z.string().optional(),
   encoding: z.enum(["utf8", "base64"]).optional(),
   contentType: words(limits.contentTypeBytesMax).optional().meta({ description: "Left out: that of the versions" }),
@@ -176,6 +212,7 @@ export const resolved = z.object({
   resolution,
   context: z.string(),
   siblings: count,
+  questions: count.optional().meta({ description: "What the key still asks; 0 if its versions merge" }),
   newer: count.meta({ description: "Versions that were written meanwhile. They stay" }),
   overwritten: count.meta({
     description:
@@ -221,6 +258,7 @@ export const bulkOrder = z.strictObject({
   rule,
   bucket: z.string().optional(),
   age: count.optional().meta({ description: "Seconds: only conflicts at least so old" }),
+  merges: z.boolean().optional().meta({ description: "As in the list of conflicts" }),
   dryRun: z.boolean().optional().meta({ description: "Shows what would be written, and writes nothing" }),
   keys: z
     .array(z.strictObject({ bucket: z.string(), key: z.string(), sort, seen: z.string().max(64) }))

@@ -1,25 +1,39 @@
 /** The documents that the console receives as events, by name. A page gets each one when it opens. */
 import { withKeyHidden, type NodeApi } from "@kvorum/core";
-import { countOpen } from "../../../inbox/inbox.js";
+import { countOpen, type OpenCounts } from "../../../inbox/inbox.js";
 import { NodeKeys, type KeysOptions } from "../../../inbox/node-keys.js";
 import type { EventSource } from "../events.js";
 
 /** How long the count waits for a member that seems to be up, and does not answer. */
-const COUNT_MS = 1_000;
+const COUNT_MS = 4_000;
+const REST = { factor: 10, msPerKey: 0.2 };
 
 export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly<Record<string, EventSource>> {
-  const { node, clock, log } = options;
+  const { node, clock } = options;
   return {
     cluster: () => clusterOf(node, clock.wallMs()),
     ring: () => ringOf(node),
-    counts: () =>
-      countOpen(new NodeKeys({ ...options, timeoutMs: COUNT_MS })).then(
-        (conflicts) => ({ conflicts }),
-        (error: unknown) => {
-          log("debug", "the conflicts were not counted", { why: String(error) });
-          return undefined;
-        },
-      ),
+    counts: counter(options),
+  };
+}
+
+/** Each member looks at all its keys with siblings for a count, and merges those that have changed. So counts rest (I640). */
+function counter(options: Omit<KeysOptions, "timeoutMs">): EventSource {
+  const { clock, log } = options;
+  let last: OpenCounts | undefined;
+  let dueAtMs = 0;
+  return async () => {
+    const begunMs = clock.monotonicMs();
+    if (begunMs < dueAtMs) return last;
+    try {
+      last = await countOpen(new NodeKeys({ ...options, timeoutMs: COUNT_MS }));
+      const restMs = Math.min(COUNT_MS, REST.factor * (clock.monotonicMs() - begunMs));
+      dueAtMs = begunMs + restMs + last.conflicts * REST.msPerKey;
+      return last;
+    } catch (error) {
+      log("debug", "the conflicts were not counted", { why: String(error) });
+      return undefined;
+    }
   };
 }
 

@@ -1,6 +1,7 @@
 /** A line about each of some keys, for a table of them. The values stay in the cluster: only their beginnings are sent. */
 import {
   compareAge,
+  conflictStory,
   contentKindOf,
   limits,
   stampMs,
@@ -9,6 +10,8 @@ import {
   type Primitives,
   type Sibling,
 } from "@kvorum/core";
+import { lastExpiry } from "@kvorum/core/checks";
+import { readAsPrograms } from "../../../inbox/inbox.js";
 import { eachOf } from "../../../inbox/at-once.js";
 import { type NodeKeys } from "../../../inbox/node-keys.js";
 import { NodeFailure } from "../../../node-failure.js";
@@ -17,11 +20,19 @@ import type { Preview } from "../console/overview-schemas.js";
 /** A key that can't be read says so itself, and the others are shown. */
 export function previewsOf(keys: NodeKeys, names: readonly KeyNames[]): Promise<Preview[]> {
   return eachOf(names, async (name) => {
-    const { bucket: _bucket, ...named } = name;
+    const { bucket, ...named } = name;
     try {
-      const versions = valued((await keys.read(name)).state).toSorted(compareAge);
+      const { state } = await keys.read(name);
+      const versions = valued(state).toSorted(compareAge);
       const newest = versions.at(-1);
-      return { ...named, siblings: versions.length, ...(newest && { newest: described(newest, keys.primitives) }) };
+      if (newest === undefined) return { ...named, siblings: 0 };
+      const preview = { ...named, siblings: versions.length, newest: described(newest, keys.primitives) };
+      const reading = await readAsPrograms(keys, bucket, conflictStory(bucket, state, keys.nowMs()).versions);
+      if (reading === undefined) return preview;
+      const { value, contentType, questions } = reading;
+      const expires = lastExpiry(versions.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));
+      const merged = value && { ...described({ ...newest, value, contentType }, keys.primitives), expires };
+      return { ...preview, merged, questions };
     } catch (error) {
       if (!(error instanceof NodeFailure)) throw error;
       return { ...named, siblings: 0, problem: error.message };

@@ -1,0 +1,54 @@
+/** Offers the rule `newest` for a question about a timestamp, which would otherwise come back with every race. */
+import type { MergeRule } from "@kvorum/core/checks";
+import { useState } from "preact/hooks";
+import { pausingUndo, tell } from "../../app/undo.js";
+import { Trouble } from "../../parts/states.js";
+import { readConfig, setBucket } from "../data/actions.js";
+
+interface Props {
+  readonly bucket: string;
+  readonly path: string;
+  readonly mayConfigure: boolean;
+  readonly ruled: () => Promise<void>;
+}
+
+export function AlwaysNewest({ bucket, path, mayConfigure, ruled }: Props) {
+  const [error, setError] = useState<Error>();
+  const [isBusy, setBusy] = useState(false);
+  const press = (): void => {
+    setBusy(true);
+    setError(undefined);
+    void takeNewest(bucket, path)
+      .then(ruled)
+      .catch(setError)
+      .finally(() => setBusy(false));
+  };
+  return (
+    <div class="always-newest">
+      <button type="button" class="btn" disabled={isBusy || !mayConfigure} onClick={press}>
+        Always take the newest
+      </button>
+      <small>
+        Sets this bucket's rule for <code>{path}</code>.
+        {!mayConfigure && " Your token lacks the right to configure this bucket."}
+      </small>
+      {error !== undefined && <Trouble error={error} />}
+    </div>
+  );
+}
+
+function takeNewest(bucket: string, path: string): Promise<void> {
+  return pausingUndo(async () => {
+    await replaceRule(bucket, path, undefined, "newest");
+    const undo = (): Promise<void> => replaceRule(bucket, path, "newest", undefined);
+    tell({ done: `Set the rule newest for ${path} in ${bucket}.`, undo });
+  });
+}
+
+/** The rules are one setting, so they are read just before they are written. */
+async function replaceRule(bucket: string, path: string, from?: MergeRule, to?: MergeRule): Promise<void> {
+  const { [path]: now, ...others } = (await readConfig(bucket)).merge ?? {};
+  if (now === to) return;
+  if (now !== from) throw new Error(`${path} has got another rule meanwhile`);
+  await setBucket(bucket, { merge: to === undefined ? others : { ...others, [path]: to } });
+}

@@ -1,0 +1,51 @@
+/** Guesses what the parts of a document mean to people: what an element is called, and which fields are timestamps. */
+import { isJsonNumber, isJsonObject, pointerOf, type Json, type OpenPath, type Step } from "@kvorum/core";
+
+const NAMING_FIELDS = ["title", "name", "text"];
+const LABEL_CHARS_MAX = 60;
+/** The name of a member in an object that is used as a collection: a number, a UUID, or a similar id. */
+const GENERATED = /^(\d+|(?=(\D*\d){3})[\w-]{16,64})$/;
+const TIME_NAME = /[a-z]At$|(^|[_-])(at|ts)$|([uU]pdated|[mM]odified|[sS]een|[tT]imestamp|mtime)(_on|On)?$/;
+const ISO_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d/;
+
+function isElement(step: Step): boolean {
+  return typeof step !== "string" || (step.length <= 64 && GENERATED.test(step));
+}
+
+/** The labels of a group's children. Equal ones get a number. `values`: the result's first. */
+export function labelsOf(
+  children: readonly { readonly step: Step; readonly values: readonly (Json | undefined)[] }[],
+): (string | undefined)[] {
+  const used = new Map<string, number>();
+  return children.map(({ step, values }) => {
+    const label = isElement(step) ? values.map(labelOf).find(Boolean) : undefined;
+    if (label === undefined) return undefined;
+    const count = (used.get(label) ?? 0) + 1;
+    used.set(label, count);
+    return count === 1 ? label : `${label} (${count})`;
+  });
+}
+
+function labelOf(element: Json | undefined): string | undefined {
+  if (!isJsonObject(element)) return undefined;
+  const texts = NAMING_FIELDS.map((field) => element[field]).filter((text) => typeof text === "string");
+  return texts.map(onOneLine).find(Boolean);
+}
+
+/** Marks that change the direction of text would turn the label's neighbours round, too. */
+function onOneLine(text: string): string {
+  const plain = text.slice(0, 8 * LABEL_CHARS_MAX).replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ");
+  const letters = Array.from(plain.trim());
+  return letters.length > LABEL_CHARS_MAX ? `${letters.slice(0, LABEL_CHARS_MAX - 1).join("")}…` : letters.join("");
+}
+
+/** If the question is about a timestamp, the path of a rule for it in every element. No rule decides what is `unknown`. */
+export function timestampPath({ steps, kind, candidates }: OpenPath): string | undefined {
+  const name = steps.at(-1);
+  if (kind !== "conflict" || typeof name !== "string" || isElement(name) || steps.includes("*")) return undefined;
+  const isNamed = TIME_NAME.test(name);
+  const isTime = (value: Json | undefined): boolean =>
+    typeof value === "string" ? (isNamed ? /\d/ : ISO_TIME).test(value) : isNamed && isJsonNumber(value);
+  if (!candidates.every(({ value }) => isTime(value))) return undefined;
+  return pointerOf(steps.map((step) => (isElement(step) ? "*" : step)));
+}
