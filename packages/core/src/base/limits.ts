@@ -115,9 +115,11 @@ export const sharedLimits = {
   jsonDepthMax: 256,
   /** The merge rules of a bucket, as JSON. */
   mergeRulesBytesMax: 3072,
-  /** A change record takes this, or a quarter of its value. Counters and the elements of sets have the second beside it. */
+  /** A change record takes the size of its value and the first. Counters, sets, open questions and recent edits of tiny fields may add the second. */
   changesBytes: 512,
   changesCountedBytesMax: 128 * 1024,
+  /** A value and its record together, so that two of the largest fit into a key's state. */
+  changesWithValueBytesMax: 19 * 1024 * 1024,
   /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
   vectorBytesMax: 5_000,
   /**
@@ -141,12 +143,8 @@ export const limits = /* @__PURE__ */ (() =>
     transactionPatienceMaxMs: 5_000,
     /** A waiter that holds no key aborts only the transactions that began at least this much later. */
     transactionCourtesyMs: 100,
-    /**
-     * A coordinator makes the change record of a write that brings none, if the new value and the values that its writer
-     * had read are at most so large.
-     */
-    recordedValueBytesMax: 64 * 1024,
-    recordedReadBytesMax: 256 * 1024,
+    /** Among how many replaced states of a key a coordinator looks for what a writer had read. */
+    recentStatesSearchedMax: 4_096,
     /** By how much a write's change record may be larger than its value. Only counters come near it, with their totals and receipts. */
     changesBytesBeyondValue: 288 * 1024,
     /**

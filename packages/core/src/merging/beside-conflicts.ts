@@ -6,7 +6,7 @@ import { applyAnswers } from "./answers.js";
 import { printJson, sameJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
 import { Cursor } from "./record/cursor.js";
-import type { ChangeNode, MarkedCandidate, Question } from "./record/record.js";
+import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "./record/record.js";
 import { ORDER, Trail } from "./record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
@@ -90,12 +90,6 @@ function choicesFor(questions: readonly Question[]): Choice[] {
       return candidates[place < candidates.length - 1 ? place : 0];
     });
   });
-}
-
-/** Recording and fitting change the nodes. */
-function copyOf(node: ChangeNode): ChangeNode {
-  const { children } = node;
-  return { ...node, children: children && new Map([...children].map(([token, child]) => [token, copyOf(child)])) };
 }
 
 /** The draft of a merge with other candidates, in one pass however many they are. */

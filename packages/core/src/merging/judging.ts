@@ -2,9 +2,11 @@
 import type { Ancestors } from "./ancestors.js";
 import { sameJson, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
+import { birthOf } from "./record/births.js";
 import { carriedBy, carriesAny, marksOfChanges } from "./record/carried.js";
 import { coversAll, sameMarks, type Marks } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
+import { mayBeShortened } from "./values.js";
 
 export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
 
@@ -105,7 +107,14 @@ export class Judge {
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
     const old = this.ancestors.between(this.site, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
+    if (old === undefined && hasNeverHad(side, other)) return "unchanged";
     // A list of identities differs already when an element is added.
     return old === "open" || (old === "other" && this.site.way?.isOrder !== true) ? "changed" : undefined;
   }
+}
+
+/** A side cannot have removed a path that was created by a write which it has not seen (I626). */
+function hasNeverHad({ at, version: { clock } }: Side, other: Side): boolean {
+  const birth = at.value === undefined ? birthOf(other.at.entry) : undefined;
+  return birth !== undefined && !birth.some((dot) => clock.covers(dot)) && !mayBeShortened(clock);
 }

@@ -2,10 +2,10 @@
 import { addDecimals } from "./decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
 import { assignedTally } from "./record/assignments.js";
+import { birthKeeper } from "./record/births.js";
 import { carriedEntry } from "./record/carried.js";
 import { checksumOf } from "./record/codec.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
-import { recordBytesMax } from "./record/fitting.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "./record/marks.js";
 import { ABSENT, NO_EARLIER, leafOf } from "./record/record.js";
 import type {
@@ -19,6 +19,7 @@ import type {
   Question,
   Tally,
 } from "./record/record.js";
+import { recordBytesMax } from "./record/room.js";
 import { seal } from "./record/sealing.js";
 import { bounded } from "./record/tally.js";
 import { ORDER, Trail } from "./record/trail.js";
@@ -65,11 +66,12 @@ export class Recorder {
     const children = old.node?.children ?? new Map<string, ChangeNode>();
     const above = old.forParts;
     const hasOpen = old.node?.open !== undefined;
+    const withBirth = birthKeeper(old.node);
     const compare = (key: string, was: Json | undefined, is: Json | undefined, index?: number): void => {
       if (!hasOpen && sameJson(was, is, this.#unequal)) return;
       const below = trail.below(stepTo(shape, key, was === undefined ? (is as Json) : was));
       const child = this.changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
-      if (child !== undefined) children.set(below.token, child);
+      if (child !== undefined) children.set(below.token, withBirth(child, children.get(below.token)));
     };
     let index = 0;
     for (const [key, was] of before) compare(key, was, after.get(key), index++);

@@ -3,11 +3,13 @@ import { equalBytes } from "../base/bytes.js";
 import { mergeForWrite } from "./merge.js";
 import { receiptsIn, withReceipts } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
+import { isBirth } from "./record/births.js";
 import { Cursor } from "./record/cursor.js";
 import { fitted } from "./record/fitting.js";
+import { withoutValues } from "./record/forgetting.js";
 import { addIdleCounters } from "./record/idle-counters.js";
 import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
-import { NO_EARLIER, creationOf } from "./record/record.js";
+import { creationOf } from "./record/record.js";
 import type { ChangeNode } from "./record/record.js";
 import { thinReceipts } from "./record/receipts.js";
 import { Trail } from "./record/trail.js";
@@ -62,7 +64,7 @@ export function encodedRecord(
     text,
     beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
   });
-  return record !== undefined && hasReceipts ? withReceipts(root, record) : record;
+  return hasReceipts ? withReceipts(root, record) : record;
 }
 
 function changedRecord(
@@ -98,8 +100,8 @@ function changedRecord(
 
 /** Also those that earlier writes kept under another setting. */
 export function forgetValues(node: ChangeNode): void {
-  if (node.entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open") === true) {
-    node.entry = { ...node.entry, earlier: NO_EARLIER };
-  }
+  const { entry } = node;
+  if (entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open" && !isBirth(kept)) === true)
+    node.entry = withoutValues(entry);
   node.children?.forEach(forgetValues);
 }

@@ -127,7 +127,7 @@ describe("long histories", () => {
     key.series(start, 100, (n) => list(100, n));
     expect(key.result()).toEqual(list(0, 200));
     for (const { changes, value } of key.state.siblings) {
-      expect(changes?.length).toBeLessThanOrEqual(Math.max(512, value.length / 4));
+      expect(changes?.length).toBeLessThanOrEqual(value.length + 512);
     }
   });
 

@@ -76,7 +76,7 @@ describe("a record", () => {
       value = Object.fromEntries(Object.entries(value).filter(() => rng.chance(0.9)));
       for (let left = rng.pick([1, 1, 30]); left > 0; left--) value[`f${rng.below(200)}`] = "x".repeat(rng.below(40));
       const [{ changes, value: bytes }] = key.put(value, key.read(), { node: rng.below(40) }).versions as [Sibling];
-      if (n > 0) expect(changes?.length).toBeLessThanOrEqual(Math.max(512, bytes.length / 4));
+      if (n > 0) expect(changes?.length).toBeLessThanOrEqual(bytes.length + 512);
     }
   });
 

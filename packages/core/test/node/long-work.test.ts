@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { computedHere, NOT_COMPUTED } from "../../src/base/computation.js";
 import type { Outcome } from "../../src/base/failure.js";
 import type { Offload } from "../../src/base/primitives.js";
+import { mergeVersions } from "../../src/merging/merge.js";
 import type { PutCommand, PutDone } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
 import { TestCluster } from "./cluster.js";
@@ -11,7 +12,7 @@ import { AS_PATCH, codeOf, INCREMENT, tag, valueOf } from "./consensus/register-
 const LARGE = `{"pad":"${"x".repeat(70_000)}","n":0}`;
 const JSON_TYPE = { contentType: "application/json" };
 
-function setUp(consistency: "consistent" | "available", members = 4) {
+function setUp(consistency: "consistent" | "available", members = 4, limits = {}) {
   const worker = { takesMs: 20, runs: 0, throws: false };
   const offload: Offload = (computation, input, done) => {
     worker.runs++;
@@ -24,7 +25,7 @@ function setUp(consistency: "consistent" | "available", members = 4) {
       cancel = cluster.timeline.after(0, () => done({ ok: false, failure: NOT_COMPUTED }));
     };
   };
-  const cluster = TestCluster.of(members, 1, {}, { primitives: { ...testPrimitives, offload } });
+  const cluster = TestCluster.of(members, 1, limits, { primitives: { ...testPrimitives, offload } });
   const settings = consistency === "consistent" ? { consistency } : { merge: { "/n": "sum" } as const };
   cluster.wait((done) => cluster.node("n1").setBucketConfig("b", settings, done));
   cluster.timeline.run(1_000);
@@ -82,4 +83,19 @@ it("a put that replaces large siblings gets its record from elsewhere, or goes o
     return cluster.stateOf(cluster.get("n1", "k")).siblings.map(({ changes }) => changes !== undefined);
   };
   expect([recordAfter(20), recordAfter(60_000), worker.runs]).toEqual([[true], [false], 2]);
+});
+
+it.each<[string, Partial<PutCommand>]>([
+  ["a put", {}],
+  ["a put of a document", { document: { action: "put" } }],
+])("%s finds the large value that it had read, after more writes than the memory has room for (I627)", (_, more) => {
+  const { cluster, worker, put } = setUp("available", 1, { recentStatesBytesMax: 100_000 });
+  const write = (value: object, context: Uint8Array, how = {}) =>
+    valueOf(put(JSON.stringify(value), { ...JSON_TYPE, context, ...how })).context;
+  const pad = "x".repeat(140_000);
+  const stale = write({ a: 0, b: 0, pad }, new Uint8Array());
+  for (let a = 1, context = stale; a <= 200; a++) context = write({ a, b: 0, pad }, context);
+  write({ a: 0, b: 1 }, stale, more);
+  const { siblings } = cluster.stateOf(cluster.get("n1", "k"));
+  expect([mergeVersions(siblings, {}, testPrimitives).value, worker.runs]).toEqual([{ a: 200, b: 1 }, 201]);
 });

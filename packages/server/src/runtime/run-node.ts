@@ -152,7 +152,11 @@ async function startOn(
     ...{ log, faults },
     limits: {
       ...transportMemory(memory.limits),
-      clientFrameBytesMax: Math.max(limits.clientFrameBytesMax, 2 * config.valueBytesMax),
+      // A value comes with its change record, its key and its context.
+      clientFrameBytesMax: Math.max(
+        limits.clientFrameBytesMax,
+        2 * (config.valueBytesMax + limits.changesBytesBeyondValue),
+      ),
     },
     handler: {
       admit: (hello, certified, own) => starter.admit(hello, certified, own),

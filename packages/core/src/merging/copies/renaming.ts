@@ -7,7 +7,8 @@ import { compareActors, COPIED_INSTANCE, formatActor, isStartOfCopy } from "../.
 import type { Actor, Dot, Lifetime } from "../../versions/actor.js";
 import { vectorBytes } from "../../versions/vector-codec.js";
 import { VersionVector } from "../../versions/version-vector.js";
-import { encodeRecord, withReceipts } from "../record/codec.js";
+import { withReceipts } from "../record/codec.js";
+import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { eachEntry, type ChangeNode, type Entry } from "../record/record.js";
 import { forgetValues } from "../recording.js";
@@ -65,7 +66,7 @@ export function renamed(
     if (!keepsValues) forgetValues(root);
     const copy = names.node(root, true);
     const valueBytes = (versions[at] as MergeVersion).value.length;
-    const record = encodeRecord(copy, { newest: newestIn(copy), valueBytes, text });
+    const record = encodedWhole(copy, { newest: newestIn(copy), valueBytes, text });
     return { past: pasts[at] as VersionVector, changes: withReceipts(copy, record) };
   });
 }

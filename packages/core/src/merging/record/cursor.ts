@@ -11,7 +11,10 @@ import { boundOf, eachEntry, leafOf, type ChangeNode, type Entry, type Tally } f
 export interface Above {
   /** The nearest of them. */
   readonly entry: Entry;
+  /** Covers the removals of the paths below it. */
   readonly removals: Marks;
+  /** Covers the removal of the path itself, where `removals` do not. */
+  readonly gone?: Marks;
 }
 
 export class Cursor {
@@ -38,7 +41,7 @@ export class Cursor {
   get ownMarks(): Marks {
     const { value, above } = this;
     const own = this.node?.entry;
-    if (value === undefined) return own?.marks ?? above.removals;
+    if (value === undefined) return own?.marks ?? above.gone ?? above.removals;
     if (this.isWhole || own?.isExact === true || (!isJsonObject(value) && !isJsonList(value))) return this.entry.marks;
     return unionOf([this.entry.marks, own?.removals ?? NO_MARKS, above.removals]);
   }
@@ -61,7 +64,11 @@ export class Cursor {
   /** What this path says about its parts. */
   get forParts(): Above {
     const own = this.node?.entry;
-    return own === undefined ? this.above : { entry: own, removals: unionOf([this.above.removals, own.removals]) };
+    const { entry, removals, gone } = this.above;
+    if (own === undefined) return gone === undefined ? this.above : { entry, removals };
+    const all = unionOf([removals, own.removals]);
+    if (own.isShallow !== true) return { entry: own, removals: all };
+    return { entry: own, removals: unionOf([removals, own.marks]), gone: all };
   }
 
   /** The cursor for taking the value apart in this shape. Entries of another shape count as one bound. */

@@ -1,192 +1,194 @@
-/** Keeps a record within its limit. What is dropped joins the entry above it, so a record says less, and nothing false. */
-import type { TextCodec } from "../../base/bytes.js";
+/**
+ * Keeps a record within its limit (I275, I625). Its outline comes first: which write has last changed each path that has a
+ * value. The room that is left goes to details, the newest first: earlier values, and the names of removed paths.
+ */
 import { sharedLimits } from "../../base/limits.js";
 import { carriedBy } from "./carried.js";
-import { encodeRecord } from "./codec.js";
-import { NO_MARKS, OWN, OWN_STAMP, unionOf, type Marks } from "./marks.js";
-import { NO_EARLIER, boundOf, type ChangeNode, type Earlier, type Entry, type KeptValue } from "./record.js";
+import { encodeRecord, type Encoding } from "./codec.js";
+import { compactNodesMax } from "./compact.js";
+import { earlierBytes, keepDetails, type Detailed } from "./details.js";
+import { keptOf, MARKS_MAX, shortenMarks, withEarlier, withoutValues } from "./forgetting.js";
+import { OWN, type Marks } from "./marks.js";
+import { NO_EARLIER, type ChangeNode, type Entry } from "./record.js";
+import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from "./room.js";
 
-/** Longer lists of marks are replaced by the dots of the versions that were read. */
-const MARKS_MAX = 16;
-const TALLY_MARKS_MAX = 64;
-/** A record that is too large is cut to this part of its limit, so that the next writes need not cut again. */
-const CUT_TO = 7 / 8;
+/** Stamps are written as distances. In a large record these stay the same for hours, so that its versions differ in few bytes. */
+const STEADY = { valueBytes: 16 * 1024, stamps: 2 ** 34 };
 
-export interface Fitting {
-  /** The dots of the versions that were read, and their largest stamp. */
+export interface Fitting extends Encoding {
+  /** The dots of the versions that were read. */
   readonly read: Marks;
-  readonly newest: number;
-  readonly valueBytes: number;
-  readonly text: TextCodec;
-  /** Is called once if the record is too large. It may add entries, and returns whether it did. */
-  readonly beforeCut?: (() => boolean) | undefined;
+  /** Is called once if the record is too large. It may add entries. */
+  readonly beforeCut?: (() => unknown) | undefined;
 }
 
-export function recordBytesMax(valueBytes: number): number {
-  return Math.max(sharedLimits.changesBytes, valueBytes >>> 2);
-}
-
-/** Encodes the record, which it changes. Undefined if not even its root fits. */
-export function fitted(root: ChangeNode, fitting: Fitting): Uint8Array | undefined {
-  const limit = recordBytesMax(fitting.valueBytes);
-  for (let { beforeCut } = fitting; ; beforeCut = undefined) {
-    const { bytes, sizes } = encoded(root, fitting);
-    if (bytes.length <= limit) return bytes;
-    const places = placesIn(root, sizes);
-    const counted = places.reduce((sum, { isCounted, size }) => sum + (isCounted ? size.all - size.earlier : 0), 0);
-    const over = bytes.length - Math.min(counted, sharedLimits.changesCountedBytesMax) - limit;
-    if (over <= 0) return bytes;
-    if (beforeCut?.() === true) continue;
-    if (!cut(places, over + limit * (1 - CUT_TO), limit, counted > sharedLimits.changesCountedBytesMax))
-      return undefined;
-  }
-}
-
-function encoded(root: ChangeNode, fitting: Fitting, isShortened = false): { bytes: Uint8Array; sizes: number[] } {
+/** Encodes the record, which it changes. */
+export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
+  const { valueBytes, newest } = asked;
+  const fitting =
+    valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };
   const measures = { sizes: [], marksMax: 0 };
-  const bytes = encodeRecord(root, fitting, measures);
-  if (isShortened || measures.marksMax <= MARKS_MAX) return { bytes, sizes: measures.sizes };
-  shortenMarks(root, fitting.read);
-  return encoded(root, fitting, true);
-}
-
-function shortenMarks(node: ChangeNode, read: Marks): void {
-  const { entry } = node;
-  if (entry !== undefined && hasLongMarks(entry)) {
-    const short = (marks: Marks, most: number): Marks =>
-      marks.length <= most ? marks : read.length <= most ? read : OWN;
-    const { marks, removals, earlier, tally } = entry;
-    const isKept = marks.length <= MARKS_MAX;
-    node.entry = {
-      ...entry,
-      marks: short(marks, MARKS_MAX),
-      removals: short(removals, MARKS_MAX),
-      isExact: entry.isExact && isKept,
-      earlier: isKept && earlier.every(({ since }) => since.length <= MARKS_MAX) ? earlier : NO_EARLIER,
-      tally: tally && { ...tally, base: short(tally.base, Math.max(TALLY_MARKS_MAX, read.length)) },
-    };
+  let bytes = encodeRecord(root, fitting, false, measures);
+  if (measures.marksMax > MARKS_MAX) {
+    shortenMarks(root, fitting.read);
+    measures.sizes = [];
+    bytes = encodeRecord(root, fitting, false, measures);
   }
-  node.children?.forEach((child) => shortenMarks(child, read));
+  if (bytes.length <= recordBytesMax(valueBytes)) return bytes;
+  if (bytes.length <= limitOf(root, measures.sizes, fitting)) return bytes;
+  fitting.beforeCut?.();
+  return new Cut(root, fitting).bytes();
 }
 
-function hasLongMarks({ marks, removals, earlier, tally }: Entry): boolean {
-  return (
-    Math.max(marks.length, removals.length) > MARKS_MAX ||
-    earlier.some(({ since }) => since.length > MARKS_MAX) ||
-    (tally?.base.length ?? 0) > TALLY_MARKS_MAX
-  );
+/** For a record that has fitted before, and must lose nothing. */
+export function encodedWhole(root: ChangeNode, encoding: Encoding): Uint8Array {
+  const bytes = encodeRecord(root, encoding);
+  const most = recordBytesMax(encoding.valueBytes) + sharedLimits.changesCountedBytesMax;
+  return bytes.length <= most ? bytes : encodeRecord(root, encoding, true);
 }
 
-interface Place {
-  readonly node: ChangeNode;
-  readonly parent: Place | undefined;
-  readonly token: string;
-  readonly depth: number;
-  /** Its bytes without its children, and how many of them are earlier values. */
-  readonly size: { readonly all: number; readonly earlier: number };
+interface Part extends Detailed {
+  readonly below: Part[];
   /** The last change at or below it. */
   stamp: number;
-  /** Whether it is, or leads to, a counter, a carried candidate or an element of a set. These have room beside the limit. */
+  /** Whether it is, or leads to, a change of this write. */
+  isOwn: boolean;
+  /** The same for a candidate that this write carries. */
+  isCarried: boolean;
+  /** The same for an entry that {@link isCounted}. */
   isCounted: boolean;
 }
 
-function placesIn(root: ChangeNode, sizes: readonly number[]): Place[] {
-  const places: Place[] = [];
-  const visit = (node: ChangeNode, parent: Place | undefined, token: string): Place => {
-    const { entry } = node;
-    const isCarried = carriedBy(entry) !== undefined;
-    const isCounted =
-      isCarried || entry?.tally !== undefined || (parent?.node.shape === "[]" && entry?.isAbsent === false);
-    const depth = (parent?.depth ?? 0) + 1;
-    const size = {
-      all: sizes[2 * places.length] as number,
-      earlier: isCarried ? 0 : (sizes[2 * places.length + 1] as number),
+class Cut {
+  /** Children before their parents, without the root. */
+  readonly #parts: Part[] = [];
+  readonly #top: Part;
+  #isCompact = false;
+
+  constructor(
+    private readonly root: ChangeNode,
+    private readonly fitting: Fitting,
+  ) {
+    this.#top = this.#outline(root, "", false);
+  }
+
+  bytes(): Uint8Array {
+    const { changesCountedBytesMax } = sharedLimits;
+    const usual = recordBytesMax(this.fitting.valueBytes);
+    const measures = { sizes: [], marksMax: 0 };
+    const outline = keptOf(this.#top);
+    let size = encodeRecord(outline, this.fitting, false, measures).length;
+    let limit = limitOf(outline, measures.sizes, this.fitting, true);
+    if (size > limit - DETAILS_BYTES_MIN)
+      size = this.#shrink(size, limit - DETAILS_BYTES_MIN, usual + changesCountedBytesMax);
+    if (this.#isCompact) limit = Math.min(limit, Math.max(usual, size + DETAILS_BYTES_MIN));
+
+    // Some room stays free, so that the next writes need not cut again.
+    const spare = Math.min(limit / 8, (limit - size) / 4);
+    const parts = [...this.#parts, this.#top];
+    for (let room = limit - size, tries = 1; ; tries++) {
+      const used = keepDetails(parts, room, spare);
+      const kept = keptOf(this.#top);
+      const bytes = encodeRecord(kept, this.fitting, this.#isCompact);
+      if (bytes.length <= limit || room < 0) {
+        Object.assign(this.root, kept);
+        return bytes;
+      }
+      room = Math.min(used, room) - (bytes.length - limit) * 4 ** (tries - 1);
+    }
+  }
+
+  #outline(node: ChangeNode, token: string, isInSet: boolean): Part {
+    const { entry: full } = node;
+    const isCandidate = carriedBy(full) !== undefined;
+    const isRemoved = node !== this.root && full?.isAbsent === true && !isCandidate && node.children === undefined;
+    const isOwn = full?.marks === OWN;
+    // An element of a set needs no birth: its addition wins anyway.
+    const entry =
+      full === undefined || isCandidate ? full : isInSet ? withEarlier(full, NO_EARLIER) : withoutValues(full);
+    const part: Part = {
+      node,
+      token,
+      below: [],
+      entry,
+      outline: isCandidate ? undefined : entry,
+      isRemoved,
+      isDropped: isRemoved,
+      stamp: full?.stamp ?? 0,
+      isOwn,
+      isCarried: isOwn && isCandidate,
+      isCounted: isCounted(full, isInSet),
     };
-    const place: Place = { node, parent, token, depth, size, stamp: entry?.stamp ?? 0, isCounted };
-    places.push(place);
     node.children?.forEach((child, name) => {
-      const below = visit(child, place, name);
-      place.stamp = Math.max(place.stamp, below.stamp);
-      place.isCounted ||= below.isCounted;
+      const below = this.#outline(child, name, node.shape === "[]");
+      this.#parts.push(below);
+      part.below.push(below);
+      part.stamp = Math.max(part.stamp, below.stamp);
+      part.isOwn ||= below.isOwn;
+      part.isCarried ||= below.isCarried;
+      part.isCounted ||= below.isCounted;
     });
-    return place;
-  };
-  visit(root, undefined, "");
-  return places;
-}
-
-/** Takes the first of these steps that is possible, for about `bytes` bytes. False if none is. */
-function cut(places: readonly Place[], bytes: number, limit: number, mayDropCounted: boolean): boolean {
-  // Earlier values judge the writers that have no record. This write's may have half of the room, and older ones what is
-  // left of a quarter.
-  let room = limit / 2;
-  const isSpare = ({ size, node }: Place): boolean => {
-    if (size.earlier > room - (node.entry?.stamp === OWN_STAMP ? 0 : limit / 4)) return true;
-    room -= size.earlier;
-    return false;
-  };
-  const keeping = places.filter(({ size }) => size.earlier > 0).sort(newestEntryFirst);
-  const spare = keeping.filter(isSpare).reverse();
-  // Children come before their parents, because none is newer and each is deeper.
-  const entries = places
-    .filter(({ parent }) => parent !== undefined)
-    .sort((a, b) => (a.stamp === b.stamp ? b.depth - a.depth : a.stamp - b.stamp));
-  const uncounted = entries.filter(({ isCounted }) => !isCounted);
-  const old = uncounted.filter(({ size, node }) => size.earlier === 0 && node.children === undefined);
-
-  const some = (list: readonly Place[], saving: (place: Place) => number): readonly Place[] => {
-    let left = bytes;
-    return list.filter((place) => left > 0 && ((left -= saving(place)), true));
-  };
-  const thin = (list: readonly Place[]): boolean =>
-    some(list, ({ size }) => size.earlier / 2).map(({ node }) => thinEarlier(node)).length > 0;
-  const drop = (list: readonly Place[]): boolean => dropEntries(some(list, ({ size }) => size.all));
-  return (
-    thin(spare) ||
-    drop(old) ||
-    thin(keeping.toReversed()) ||
-    drop(mayDropCounted && uncounted.length === 0 ? entries : uncounted)
-  );
-}
-
-function newestEntryFirst(a: Place, b: Place): number {
-  const [x, y] = [(a.node.entry as Entry).stamp, (b.node.entry as Entry).stamp];
-  return x === y ? a.size.earlier - b.size.earlier : y - x;
-}
-
-/** Drops the older of two earlier values, or else the shares, or else the value. */
-function thinEarlier(node: ChangeNode): void {
-  const entry = node.entry as Entry;
-  const [first, second] = entry.earlier as [Earlier, Earlier?];
-  const { kept } = first;
-  const hasShare = (part: { readonly kind: string }): boolean => "share" in part && part.share !== undefined;
-  const bare = <Part extends { readonly kind: string }>(part: Part): Part | KeptValue =>
-    hasShare(part) ? { ...part, share: undefined } : part;
-  let earlier = NO_EARLIER;
-  if (second !== undefined) earlier = [first];
-  else if (hasShare(kept)) earlier = [{ ...first, kept: bare(kept) }];
-  else if (kept.kind === "lines" && kept.lines.some(hasShare)) {
-    earlier = [{ ...first, kept: { kind: "lines", lines: kept.lines.map(bare) } }];
+    // A bound for a single removal would take as much room as its entry.
+    const removed = part.below.filter((below) => below.isRemoved);
+    if (removed.length === 1 && full?.isShallow !== true)
+      Object.assign(removed[0] as Part, { isRemoved: false, isDropped: false });
+    return part;
   }
-  node.entry = { ...entry, earlier };
-}
 
-/** Each of the places has no children, or they come before it. */
-function dropEntries(places: readonly Place[]): boolean {
-  for (const { node, token, parent } of places) {
-    const holder = (parent as Place).node;
-    holder.children?.delete(token);
-    if (holder.children?.size === 0) holder.children = undefined;
-    if (node.entry === undefined) continue;
-    const { marks, removals, isAbsent, stamp } = node.entry;
-    let nearest = parent as Place;
-    while (nearest.node.entry === undefined) nearest = nearest.parent as Place;
-    const old = nearest.node.entry;
-    holder.entry = boundOf(
-      isAbsent ? old.marks : unionOf([old.marks, marks]),
-      unionOf([holder.entry?.removals ?? NO_MARKS, isAbsent ? marks : removals]),
-      Math.max(old.stamp, stamp),
-    );
+  /** Makes the outline of `size` bytes fit into `room`, or into `roomMax` if the write's own entries need more. Returns its size. */
+  #shrink(size: number, room: number, roomMax: number): number {
+    // The sort is stable and no child ranks behind its parent, so children are dropped first.
+    const rank = ({ isOwn, isCounted }: Part): number => 2 * Number(isOwn) + Number(isCounted);
+    const all = this.#parts
+      .filter(({ isRemoved, isCarried }) => !isRemoved && !isCarried)
+      .sort((a, b) => rank(a) - rank(b) || (a.stamp === b.stamp ? 0 : a.stamp - b.stamp));
+    const old = all.filter(({ isOwn }) => !isOwn);
+    const ancient = old.filter(({ stamp, isCounted }) => !isCounted && stamp < this.fitting.newest - RECENT);
+    const plain = this.#dropOldest(ancient, size, room);
+    if (plain !== undefined) return plain;
+
+    const compact = encodeRecord(keptOf(this.#top), this.fitting, true).length;
+    const withoutGain = compact > size * 0.85 ? this.#dropOldest(old, size, room) : undefined;
+    if (withoutGain !== undefined) return withoutGain;
+    const nodes = this.#parts.reduce((sum, { isDropped }) => sum + Number(!isDropped), 1);
+    this.#isCompact = nodes < compactNodesMax(this.fitting.valueBytes + compact / 2);
+    const withAncestors = this.#dropOldest(old, this.#isCompact ? compact : size, room);
+    if (withAncestors !== undefined) return withAncestors;
+
+    this.#thinAncestors();
+    const thin = this.#size();
+    return this.#dropOldest(old, thin, room) ?? this.#dropOldest(all, thin, roomMax) ?? thin;
   }
-  return places.length > 0;
+
+  /** Drops parts from the start of the list until the outline fits, and returns its size. Drops none if all are not enough. */
+  #dropOldest(parts: readonly Part[], size: number, room: number): number | undefined {
+    if (size <= room) return size;
+    const sizeWithout = (count: number): number => {
+      parts.forEach((part, at) => (part.isDropped = at < count));
+      return count === 0 ? size : this.#size();
+    };
+    const least = sizeWithout(parts.length);
+    if (least > room) return void sizeWithout(0);
+    const goal = room - (room - least) / 16;
+    for (let count = 0, left = size; ;) {
+      count += Math.ceil(((parts.length - count) * (left - goal)) / (left - least));
+      if ((left = sizeWithout(count)) > room) continue;
+      // Their details must not come back.
+      for (const part of parts.slice(0, count)) for (const each of [part, ...part.below]) each.outline = undefined;
+      return left;
+    }
+  }
+
+  /** The smallest stay. */
+  #thinAncestors(): void {
+    const carried = this.#parts.concat(this.#top).filter(({ entry }) => carriedBy(entry) !== undefined);
+    const bytesOf = ({ entry }: Part): number => earlierBytes(entry as Entry);
+    let room = sharedLimits.changesCountedBytesMax / 8;
+    for (const part of carried.sort((a, b) => bytesOf(a) - bytesOf(b)))
+      if ((room -= bytesOf(part)) < 0) part.entry = withoutValues(part.entry as Entry);
+  }
+
+  #size(): number {
+    return encodeRecord(keptOf(this.#top), this.fitting, this.#isCompact).length;
+  }
 }

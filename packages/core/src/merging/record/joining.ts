@@ -1,7 +1,9 @@
 /** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Shape } from "../shapes.js";
+import { birthOf, bornAt, commonBirth } from "./births.js";
 import { Cursor, type Above } from "./cursor.js";
+import { coveringDeep } from "./forgetting.js";
 import { NO_MARKS, coversAll, sameMarks, unionOf } from "./marks.js";
 import { NO_EARLIER, boundOf, type ChangeNode, type Entry } from "./record.js";
 import { ORDER } from "./trail.js";
@@ -30,7 +32,8 @@ export function takenAmong(
 export function entryFrom({ entry }: Above): Entry {
   const { marks, stamp, earlier } = entry;
   const isCreated = earlier[0]?.kept.kind === "absent";
-  return isCreated ? { ...entry, earlier: earlier.slice(0, 1) } : boundOf(marks, NO_MARKS, stamp);
+  if (isCreated) return { ...entry, earlier: earlier.slice(0, 1) };
+  return { ...boundOf(marks, NO_MARKS, stamp), earlier: bornAt(birthOf(entry)) };
 }
 
 /** The entry of a value that was made of all these values as wholes. */
@@ -42,7 +45,7 @@ export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): Entry
   const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
   const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
   const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
-  return { marks, removals, isExact, isAbsent, stamp, earlier: NO_EARLIER, tally: undefined };
+  return { marks, removals, isExact, isAbsent, stamp, earlier: commonBirth(cursors), tally: undefined };
 }
 
 /**
@@ -113,10 +116,11 @@ function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
   if (entries.every((entry) => entry === undefined)) return undefined;
   const isExact = entries.every((entry) => entry?.isExact === true);
   if (isExact && entries.every((entry) => sameMarks((entry as Entry).marks, (first as Entry).marks))) return first;
+  const isShallow = entries.some((entry) => entry?.isShallow);
   const bound = boundOf(
-    unionOf(cursors.map(({ entry }) => entry.marks)),
+    unionOf(cursors.map(({ entry, node }) => (isShallow && node?.entry ? coveringDeep(entry) : entry.marks))),
     unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
     Math.max(...cursors.map(({ entry }) => entry.stamp)),
   );
-  return isExact ? { ...bound, isExact } : bound;
+  return { ...bound, isExact, isShallow, earlier: commonBirth(cursors) };
 }

@@ -33,12 +33,14 @@ export interface Entry {
   readonly marks: Marks;
   /** The last changes of those that have none, together with the `removals` of the entries above. */
   readonly removals: Marks;
+  /** Whether `removals` concern only the parts of this value. Those further down are then covered by `marks`. */
+  readonly isShallow?: boolean;
   /** Whether the writes in `marks` did change this path. Otherwise they are an upper bound. */
   readonly isExact: boolean;
   /** Whether the path was removed. */
   readonly isAbsent: boolean;
   readonly stamp: number;
-  /** The newest first. Only an exact entry of one write has them. */
+  /** The newest first. Only an exact entry of one write has them, but any may end with its birth (births.ts). */
   readonly earlier: readonly Earlier[];
   readonly tally: Tally | undefined;
 }
@@ -124,4 +126,11 @@ export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS)
 export function eachEntry(node: ChangeNode | undefined, visit: (entry: Entry) => void): void {
   if (node?.entry !== undefined) visit(node.entry);
   node?.children?.forEach((child) => eachEntry(child, visit));
+}
+
+/** For a record that is used twice: recording and fitting change the nodes. */
+export function copyOf(node: ChangeNode): ChangeNode {
+  const copy = { ...node };
+  copy.children &&= new Map(Array.from(copy.children, ([token, child]) => [token, copyOf(child)]));
+  return copy;
 }

@@ -59,7 +59,7 @@ export class FastWrites {
     context: CausalContext,
     mode: ConflictMode,
     expiresAtMs: number | undefined,
-    extend?: (held: () => KeyState) => Extension,
+    extend?: (held: () => KeyState) => Extension | undefined,
   ): FastWrite | undefined {
     const { self, actors, buckets, membership, replica, states } = this.#options;
     const record = replica.glance(key);
@@ -74,6 +74,7 @@ export class FastWrites {
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
     const extension = extend?.(() => (record === "absent" ? EMPTY_STATE : states.decode(bodyIn(record))));
+    if (extend !== undefined && extension === undefined) return undefined;
     const writer = this.#writer;
     writer.reset();
     const vector = before.write(writer, {

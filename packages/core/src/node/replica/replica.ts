@@ -68,7 +68,7 @@ export class Replica {
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    this.recent = new RecentStates(options.recentStatesBytesMax);
+    this.recent = new RecentStates(options.primitives, options.recentStatesBytesMax);
     this.#writer = new RecordWriter(options, this.recent, this.#damaged);
     this.writer = this.#writer;
     this.#fast = new FastMerge(options.actors, options.injectedBugs);

@@ -1,7 +1,6 @@
 /** Gives a new version its change record, and marks it as a touch (decision 63). */
-import { computedHere } from "../../base/computation.js";
+import { computedHere, isOffloaded } from "../../base/computation.js";
 import type { Stamp } from "../../base/hlc.js";
-import { limits } from "../../base/limits.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/patching.js";
 import type { CausalContext } from "../../versions/context.js";
 import type { KeyState } from "../../versions/key-state.js";
@@ -11,6 +10,7 @@ import { parseTouch } from "../../versions/touch.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
+import type { RecentState } from "../replica/recent-states.js";
 import type { ExtensionParts } from "./collaborators.js";
 import type { WritePlan } from "./write-plan.js";
 
@@ -28,59 +28,74 @@ export function hasExtension({ stateFormat }: ExtensionParts, { command, plan }:
   return isWanted && stateFormat.isKnownToAll;
 }
 
-/** Only for a write that {@link hasExtension}. `held` returns this node's state of the key before the write. */
-export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension {
+/**
+ * Only for a write that {@link hasExtension}. `held` returns this node's state of the key before the write. Undefined if the
+ * record is long work, which must be done ahead.
+ */
+export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {
   const { changes } = write.plan;
-  return { changes: changes === "compare" ? compared(node, write, held()) : changes, touch: touchOf(node, write) };
+  const touch = touchOf(node, write);
+  if (changes !== "compare") return { changes, touch };
+  const input = comparisonOf(node, write, held());
+  if (input !== undefined && isLongWork(node, input)) return undefined;
+  const record = input && computedHere(node.states.primitives, RECORD_CHANGES, input);
+  return { changes: record?.ok === true ? record.value : undefined, touch };
 }
 
-function touchOf({ injectedBugs }: ExtensionParts, { command, context }: Extended): Touch | undefined {
+/** To compare with one version costs half as much as a merge. */
+export function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
+  return isOffloaded(states.primitives, RECORD_CHANGES.weightOf(input) / (input.versions.length < 2 ? 2 : 1));
+}
+
+export function touchOf({ injectedBugs }: ExtensionParts, { command, context }: Extended): Touch | undefined {
   if (command.touch === undefined || injectedBugs.has("touch-is-a-write")) return undefined;
   const { repeats, stamp } = parseTouch(command.touch);
   // Only the context is signed. With a stamp beyond it, the value would win over later writes.
   return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };
 }
 
-function compared(node: ExtensionParts, write: Extended, held: KeyState): Uint8Array | undefined {
-  const input = comparisonOf(node, write, held);
-  const record = input && computedHere(node.states.primitives, RECORD_CHANGES, input);
-  return record?.ok === true ? record.value : undefined;
-}
-
 /** The new value, and what its writer had read. Without those versions there is no record, and never a guess. */
 export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, command, context } = write;
   const { value, contentType } = command;
-  const read = versionsRead(node, request.key.hash, context.vector, [held]);
+  const read = versionsRead(node, request.key.hash, context.vector, [held], () => node.states.encode(held));
   if (read === undefined || value === undefined) return undefined;
-  if (read.reduce((bytes, version) => bytes + version.value.length, 0) > limits.recordedReadBytesMax) return undefined;
   const { merge = NO_RULES, changes } = node.buckets.configOf(command.id);
   return { versions: read, written: { value, contentType }, rules: merge, changes };
 }
 
-/** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. */
+/** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. `stored` returns the state in this node's record. */
 export function versionsRead(
   node: ExtensionParts,
   hash: bigint,
   seen: VersionVector,
   held: readonly KeyState[],
+  stored: () => Uint8Array | undefined,
 ): readonly Sibling[] | undefined {
-  const read = seenVersions(seen, knownStates(node, hash, held));
+  const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
   // Nothing tells whether a value that has expired by now was still shown to the writer.
   const nowMs = node.clock.wallMs();
   return read?.some((version) => isExpired(version, nowMs)) === true ? undefined : read;
 }
 
-/** The held states, and then as many earlier ones as one write may spend time on. */
+/** The held states, and then those replaced ones that add a version which the writer has seen (I627). */
 function* knownStates(
-  { replica, states }: ExtensionParts,
-  hash: bigint,
+  seen: VersionVector,
   held: readonly KeyState[],
+  recent: Iterable<RecentState>,
 ): Iterable<KeyState> {
   yield* held;
-  let bytesLeft = limits.recordedReadBytesMax;
-  for (const body of replica.recent.of(hash)) {
-    yield states.decode(body);
-    if ((bytesLeft -= body.length) < 0) return;
+  const covered = ({ siblings }: KeyState): Sibling[] => siblings.filter(({ dot }) => seen.covers(dot));
+  const found = held.flatMap(covered);
+  for (const { outline, restore } of recent) {
+    const isNew = ({ dot }: Sibling): boolean => !found.some(({ clock }) => clock.covers(dot));
+    if (outline.vector.equals(seen) || covered(outline).some(isNew)) {
+      const state = restore();
+      if (state === undefined) return;
+      found.push(...covered(state));
+      yield state;
+    }
+    // The writer has seen the writes that replaced all earlier states.
+    if (seen.dominates(outline.vector)) return;
   }
 }

@@ -150,8 +150,7 @@ function changesOf({
   // These writes replace more than their context covers, so no record could describe them.
   if (value === undefined || replacesOwn === true || ifAbsent || isCurrentContext(context)) return undefined;
   if (changes !== undefined) return changes.length > 0 ? changes : undefined;
-  const isCheap = context.length > 0 && value.length <= limits.recordedValueBytesMax;
-  return isCheap && isJsonOrText(contentType) && !isOfSystem(id) ? "compare" : undefined;
+  return context.length > 0 && isJsonOrText(contentType) && !isOfSystem(id) ? "compare" : undefined;
 }
 
 /** A lower limit is meant for clients' values: the records for undo and the history must still fit. So must a table's item, whose JSON can be several times its 400 KB. */

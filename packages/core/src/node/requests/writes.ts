@@ -17,7 +17,7 @@ import { operationsMissing, operationsOf } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
-import { compute, isOffloaded } from "../../base/computation.js";
+import { compute } from "../../base/computation.js";
 import { RECORD_CHANGES } from "../../merging/patching.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
@@ -25,7 +25,7 @@ import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
-import { comparisonOf, extensionOf, hasExtension } from "./extensions.js";
+import { comparisonOf, extensionOf, hasExtension, isLongWork, touchOf } from "./extensions.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import { PutDriver } from "./put-driver.js";
 import { siblingProblem } from "./sibling-bounds.js";
@@ -178,8 +178,8 @@ export class Writes {
   }
 
   /**
-   * The record of a write that replaces siblings needs their merge, which may take long. It depends only on the
-   * context, so the key need not be held. After half of its time, the write goes on without a record.
+   * The record of a large value, or of a write that replaces siblings, may take long. It depends only on the
+   * context, so the key need not be held. After three quarters of its time, the write goes on without a record.
    */
   #recordAhead(order: WriteOrder, then: (order: WriteOrder) => void): void {
     const { clock, replica, states } = this.node;
@@ -195,14 +195,13 @@ export class Writes {
       giveUp?.();
       then({ ...order, plan: { ...plan, changes } });
     };
-    const deadline = this.node.putting.deadlines.at((clock.monotonicMs() + request.deadlineAtMs) / 2, () =>
+    const deadline = this.node.putting.deadlines.at((clock.monotonicMs() + 3 * request.deadlineAtMs) / 4, () =>
       goOn(undefined),
     );
     replica.read(request.key, (held) => {
       const record = isOver ? undefined : recordOf(held);
       const input = record && comparisonOf(this.node, order, states.decode(record.body));
-      if (input === undefined || input.versions.length < 2 || !isOffloaded(primitives, RECORD_CHANGES.weightOf(input)))
-        return goOn("compare");
+      if (input === undefined || !isLongWork(this.node, input)) return goOn("compare");
       giveUp = compute(primitives, RECORD_CHANGES, input, (made) => goOn(made.ok ? made.value : undefined));
     });
   }
@@ -294,7 +293,9 @@ export class Writes {
     const stamp = this.node.membership.stamp(
       Math.max(stampFloor(state, context), this.node.buckets.floorOf(order.request.key.id)) as Stamp,
     );
-    const extension = hasExtension(this.node, order) ? extensionOf(this.node, order, () => state) : undefined;
+    const extension = hasExtension(this.node, order)
+      ? (extensionOf(this.node, order, () => state) ?? { changes: undefined, touch: touchOf(this.node, order) })
+      : undefined;
     const written = write(state, {
       mode,
       instance: identity.instance,

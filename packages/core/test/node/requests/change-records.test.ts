@@ -2,10 +2,8 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
-import { ampleMemory } from "../../../src/base/memory-shares.js";
 import { recordChanges } from "../../../src/merging/recording.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
-import { RecentStates } from "../../../src/node/replica/recent-states.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
 import type { Sibling } from "../../../src/versions/sibling.js";
 import { NO_CHANGES } from "../../../src/wire/put-messages.js";
@@ -86,9 +84,7 @@ describe("the coordinator", () => {
     ];
     for (const [at, more] of others.entries())
       expect(created(cluster, `k${at}`)("n1", PAID, more).made).toBeUndefined();
-    const large = JSON.stringify({ status: "x".repeat(limits.recordedValueBytesMax) });
-    expect(created(cluster, "large")("n1", large).made).toBeUndefined();
-    expect(created(cluster, "brought")("n1", large, { changes: RECORD }).made).toEqual(RECORD);
+    expect(created(cluster, "brought")("n1", PAID, { changes: RECORD }).made).toEqual(RECORD);
 
     for (const change of [{ changes: "off" }, { changes: "digests", conflicts: "lww" }] as const) {
       configure(cluster, change);
@@ -172,27 +168,4 @@ test("each read brings the bucket's rules, through any member, and other setting
   configure(cluster, { merge: null, changes: "digests" });
   expectTold(undefined);
   expect(cluster.node("n2").bucketConfig("b")).toEqual({ n: 3, r: "quorum", w: "all", conflicts: "siblings" });
-});
-
-test("the memory for replaced states is bounded, and only keys with records use it", () => {
-  const recent = new RecentStates();
-  const [state, withRecord] = [new Uint8Array(100_000), Uint8Array.of(3)];
-  recent.replaced(1n, state, Uint8Array.of(1));
-  expect([...recent.of(1n)]).toEqual([]);
-  for (let write = 0; write < 200; write++) recent.replaced(1n, state, withRecord);
-  const bytes = [...recent.of(1n)].length * state.length;
-  expect(bytes).toBeGreaterThan(ampleMemory.recentStatesBytesMax / 2);
-  expect(bytes).toBeLessThan(ampleMemory.recentStatesBytesMax + 2 * state.length);
-});
-
-test("replaced states come back whole, the newest first, also after their memory has been used several times", () => {
-  const recent = new RecentStates();
-  // These share a slot.
-  const hashes = [7n, 7n + 2n ** 20n];
-  const stateOf = (write: number) => new Uint8Array(30_000 + ((write * 7919) % 50_000)).fill(write % 251);
-  for (let write = 0; write < 600; write++)
-    recent.replaced(hashes[write % 2] as bigint, stateOf(write), Uint8Array.of(3));
-  const kept = [...recent.of(7n)];
-  expect(kept.length).toBeGreaterThan(60);
-  expect(kept.every((state, age) => Buffer.compare(state, stateOf(598 - 2 * age)) === 0)).toBe(true);
 });

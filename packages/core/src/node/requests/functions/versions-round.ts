@@ -58,6 +58,7 @@ const NO_RESULT = new Uint8Array();
 export class VersionsRound {
   #state: KeyState;
   readonly #firstState: KeyState;
+  readonly #stored: Uint8Array | undefined;
   /** Undefined while the key has no record. */
   #change: Change | undefined;
   /** The dot of the last version that this round has made, and the receipts that it must carry, the newest first. */
@@ -81,6 +82,7 @@ export class VersionsRound {
       found &&
       (settled?.states ?? []).reduce((all, each) => states.join(key, all, each, buckets.modeOf(key.id)), found);
     const own = recordOf(held);
+    this.#stored = own?.body;
     const known = joined ?? (own && states.parse(own.body));
     this.#change = known && writes.join(key, known, held);
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
@@ -182,11 +184,13 @@ export class VersionsRound {
     if (vector.isEmpty) return [];
     const sent = body && this.node.states.receive(body)?.state;
     if (sent?.vector.equals(vector) === true) return versionsOf(sent);
-    return versionsRead(this.writes.node, this.key.hash, vector, [
-      this.#state,
-      this.#firstState,
-      ...(sent ? [sent] : []),
-    ]);
+    return versionsRead(
+      this.writes.node,
+      this.key.hash,
+      vector,
+      [this.#state, this.#firstState, ...(sent ? [sent] : [])],
+      () => this.#stored,
+    );
   }
 
   #contextOfRepeat(call: Call): CausalContext {

@@ -1,0 +1,118 @@
+/** The compact format of a record, for writes of many small fields: equal nodes and entries are written once. */
+import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
+import { Writer, type Reader, type TextCodec } from "../../base/bytes.js";
+import { sharedLimits } from "../../base/limits.js";
+import { check, type Decoder } from "./decoder.js";
+import { Encoder } from "./encoder.js";
+import { CHILDREN, ENTRY } from "./layout.js";
+import { copyOf, type ChangeNode, type Entry } from "./record.js";
+import { DIGEST_BYTES } from "./sealing.js";
+
+/** A flag of a node without `ENTRY`: the number of an earlier entry follows. */
+const REPEATS = 2;
+const DIGEST_TOKEN = /^#[\w-]{10}[AEIMQUYcgkosw048]$/;
+
+/** A node whose equal children are grouped. Equal nodes have one id, and so have equal entries. */
+interface Grouped {
+  readonly id: number;
+  readonly node: ChangeNode;
+  readonly entryId: number;
+  readonly groups: readonly Group[];
+}
+
+interface Group {
+  readonly child: Grouped;
+  readonly areDigests: boolean;
+  readonly tokens: string[];
+}
+
+export function writeCompact(writer: Writer, root: ChangeNode, newest: number, text: TextCodec): void {
+  const encoder = new Encoder(writer, newest);
+  const written = new Map<number, number>();
+  const write = ({ node: { entry, shape }, entryId, groups }: Grouped): void => {
+    const repeated = written.get(entryId);
+    if (repeated === undefined) {
+      encoder.entry(entry, groups.length > 0);
+      if (entry !== undefined) written.set(entryId, written.size);
+    } else {
+      writer.u8(REPEATS | (groups.length > 0 ? CHILDREN : 0));
+      writer.uvarint(repeated);
+    }
+    if (groups.length === 0) return;
+    writer.string(shape as string);
+    writer.uvarint(groups.length);
+    for (const { child, areDigests, tokens } of groups) {
+      write(child);
+      writer.uvarint(2 * tokens.length + Number(areDigests));
+      for (const token of tokens) {
+        if (areDigests) writer.raw(decodeBase64url(token.slice(1)) as Uint8Array);
+        else writer.string(token);
+      }
+    }
+  };
+  write(grouped(root, newest, text));
+}
+
+function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
+  const scratch = new Writer(text);
+  const encoder = new Encoder(scratch, newest);
+  const [entries, nodes] = [new Map<string, number>(), new Map<string, Grouped>()];
+  const idOf = (entry: Entry): number => {
+    const { tally } = entry;
+    scratch.reset();
+    encoder.entry(entry, false);
+    // Receipts stand outside the record, in the order of their entries. So those entries equal no other.
+    const isAlone = tally?.receipt !== undefined || tally?.totals.some(({ receipts }) => receipts.length > 0) === true;
+    const key = isAlone ? `#${entries.size}` : encodeBase64url(scratch.view());
+    return entries.get(key) ?? entries.set(key, entries.size + 1).size;
+  };
+  const visit = (node: ChangeNode): Grouped => {
+    const entryId = node.entry === undefined ? 0 : idOf(node.entry);
+    const groups = node.children && new Map<number, Group>();
+    let key = `${entryId}${groups === undefined ? "" : JSON.stringify(node.shape)}`;
+    node.children?.forEach((below, token) => {
+      const [child, areDigests] = [visit(below), DIGEST_TOKEN.test(token)];
+      const id = 2 * child.id + Number(areDigests);
+      if (groups?.get(id)?.tokens.push(token) === undefined) groups?.set(id, { child, areDigests, tokens: [token] });
+      key += `${id} ${token.length} ${token}`;
+    });
+    if (!nodes.has(key)) nodes.set(key, { id: nodes.size, node, entryId, groups: [...(groups?.values() ?? [])] });
+    return nodes.get(key) as Grouped;
+  };
+  return visit(root);
+}
+
+export function readCompact(reader: Reader, decoder: Decoder, valueBytes: number): ChangeNode {
+  const entries: Entry[] = [];
+  const most = compactNodesMax(valueBytes + reader.remaining);
+  let nodes = 0;
+  const read = (depth: number): ChangeNode => {
+    check(depth <= sharedLimits.jsonDepthMax + 1);
+    nodes++;
+    const flags = reader.u8();
+    let entry: Entry | undefined;
+    if (flags & ENTRY) entries.push((entry = decoder.entry(flags)));
+    else if (flags & REPEATS) check((entry = entries[reader.uvarint()]) !== undefined);
+    if (!(flags & CHILDREN)) return { entry, shape: undefined, children: undefined };
+    const shape = decoder.shape();
+    const children = new Map<string, ChangeNode>();
+    for (let groups = reader.count(3); groups > 0; groups--) {
+      const before = nodes;
+      const child = read(depth + 1);
+      const head = reader.uvarint();
+      const count = Math.floor(head / 2);
+      check(count > 0 && (nodes = before + (nodes - before) * count) <= most);
+      for (let at = 0; at < count; at++) {
+        const token = head % 2 === 1 ? `#${encodeBase64url(reader.raw(DIGEST_BYTES))}` : reader.string();
+        children.set(token, at === 0 ? child : copyOf(child));
+      }
+    }
+    return { entry, shape, children };
+  };
+  return read(0);
+}
+
+/** Groups within groups multiply, so a faulty record could fill the memory. `bytes`: of the value and the nodes together. */
+export function compactNodesMax(bytes: number): number {
+  return bytes + 65_536;
+}

@@ -1,0 +1,69 @@
+/** Chooses the earlier values and the removed paths that a full record keeps. */
+import { withLastValue, type Place } from "./forgetting.js";
+import { OWN_STAMP } from "./marks.js";
+import type { Copy, Entry, Kept } from "./record.js";
+
+export interface Detailed extends Place {
+  /** Its entry without details; undefined if there is nothing to choose. */
+  outline: Entry | undefined;
+  /** Whether the whole entry is a detail. */
+  isRemoved: boolean;
+}
+
+/** The usual sizes in format 1. The caller measures the result. */
+const DOT_BYTES = 3;
+const ENTRY_BYTES = 10;
+const SEALED_BYTES = 10;
+
+/** Adds details of about `room` bytes to the outline, and returns that estimate. Only the write's own may use the last `spare` bytes. */
+export function keepDetails(all: readonly Detailed[], room: number, spare: number): number {
+  const choices = [];
+  for (const place of all) {
+    const full = place.node.entry as Entry;
+    if (place.outline === undefined || (!place.isRemoved && full.earlier.length === 0)) continue;
+    place.entry = place.outline;
+    place.isDropped = place.isRemoved;
+    choices.push({ place, full, bytes: earlierBytes(full) });
+  }
+  choices.sort((a, b) => (a.full.stamp === b.full.stamp ? a.bytes - b.bytes : b.full.stamp - a.full.stamp));
+  const own = choices.filter(({ full }) => full.stamp === OWN_STAMP);
+  const old = choices.slice(own.length);
+
+  let used = 0;
+  const add = (some: typeof own, most: number, form = (full: Entry) => full): void => {
+    for (const { place, full } of some) {
+      if (used >= most) return;
+      if (place.entry === full && !place.isDropped) continue;
+      const entry = form(full);
+      const had = place.isDropped ? -ENTRY_BYTES - place.token.length : earlierBytes(place.entry as Entry);
+      const more = earlierBytes(entry) - had;
+      if (used + more > most) continue;
+      used += more;
+      place.entry = entry;
+      place.isDropped = false;
+    }
+  };
+  add(own, room, withLastValue);
+  add(own, room);
+  // A last value judges a writer that has no record, and costs little. The rest only shows the ancestor of a conflict.
+  const present = old.filter(({ place }) => !place.isRemoved);
+  add(old, used + (room - spare - used) / 4, withLastValue);
+  add(present, used + (room - spare - used) / 2, withLastValue);
+  add(present, room - spare);
+  add(old, room - spare);
+  add(old, room - spare, withLastValue);
+  return used;
+}
+
+export function earlierBytes({ earlier }: Entry): number {
+  let bytes = Math.min(1, earlier.length);
+  for (const { since, kept } of earlier) bytes += 2 + DOT_BYTES * since.length + keptBytes(kept);
+  return bytes;
+}
+
+function keptBytes(kept: Kept | Copy): number {
+  if (kept.kind === "plain") return 2 + kept.json.length;
+  if (kept.kind === "sealed") return SEALED_BYTES + (kept.share?.length ?? 0);
+  if (kept.kind === "lines") return kept.lines.reduce((sum, line) => sum + keptBytes(line), 2);
+  return kept.kind === "copy" ? 4 : 1;
+}

@@ -1,0 +1,162 @@
+/** Writes the nodes and entries of a change record. */
+import type { Writer } from "../../base/bytes.js";
+import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
+import { storedTotals } from "./assignments.js";
+import {
+  CHILDREN,
+  EARLIER,
+  ENTRY,
+  EXACT,
+  KINDS,
+  OTHER_REMOVALS,
+  PLACEHOLDERS,
+  REMOVALS,
+  REMOVED,
+  TALLY,
+} from "./layout.js";
+import { OWN, OWN_PAST, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
+import { NO_RECEIPTS, withReceipt } from "./receipts.js";
+import type { ChangeNode, Copy, Earlier, Entry, Kept, Tally } from "./record.js";
+
+/** What the encoder has seen on its way, which spares others a walk through the record. */
+export interface Measures {
+  /** For each node, parents first: the bytes that it takes without its children. */
+  readonly sizes: number[];
+  /** The length of the longest list of marks. */
+  marksMax: number;
+}
+
+/** Its dot and amount are filled in by the reader. */
+export function ownReceiptOf({ receipt }: Tally): Uint8Array {
+  return receipt === undefined ? NO_RECEIPTS : withReceipt(NO_RECEIPTS, receipt, 0, 0);
+}
+
+export class Encoder {
+  readonly #actors: Actor[] = [];
+  readonly #instances: number[] = [];
+
+  constructor(
+    private readonly writer: Writer,
+    private readonly newest: number,
+    private readonly measures: Measures = { sizes: [], marksMax: 0 },
+  ) {}
+
+  node(node: ChangeNode, start: number): void {
+    const { writer } = this;
+    const { entry, shape, children } = node;
+    const hasChildren = shape !== undefined && children !== undefined && children.size > 0;
+    this.entry(entry, hasChildren);
+    if (hasChildren) {
+      writer.string(shape);
+      writer.uvarint(children.size);
+    }
+    this.measures.sizes.push(writer.length - start);
+    if (hasChildren) children.forEach(this.#child);
+  }
+
+  /** With the flags of its node. */
+  entry(entry: Entry | undefined, hasChildren: boolean): void {
+    const flags = (entry === undefined ? 0 : flagsOf(entry)) | (hasChildren ? CHILDREN : 0);
+    this.writer.u8(flags);
+    if (entry === undefined) return;
+    this.#marks(entry.marks);
+    if (flags & OTHER_REMOVALS) this.#marks(entry.removals);
+    this.#stamp(entry.stamp);
+    if (entry.tally !== undefined) this.#tally(entry.tally);
+    if (flags & EARLIER) this.#earlier(entry.earlier);
+  }
+
+  readonly #child = (child: ChangeNode, token: string): void => {
+    const start = this.writer.length;
+    this.writer.string(token);
+    this.node(child, start);
+  };
+
+  #list<T>(items: readonly T[], write: (item: T) => void): void {
+    this.writer.uvarint(items.length);
+    for (const item of items) write(item);
+  }
+
+  #marks(marks: Marks): void {
+    if (marks === OWN || marks === OWN_PAST) return this.writer.uvarint(marks === OWN ? 0 : 1);
+    this.writer.uvarint(marks.length + PLACEHOLDERS);
+    this.measures.marksMax = Math.max(this.measures.marksMax, marks.length);
+    for (const dot of marks) this.#dot(dot);
+  }
+
+  /** Actors and instances are numbered as they appear, and written in full only the first time. */
+  #dot({ actor, n }: Dot): void {
+    const { writer } = this;
+    const actors = this.#actors;
+    let known = actors.length - 1;
+    while (known >= 0 && actors[known] !== actor && compareActors(actors[known] as Actor, actor) !== 0) known--;
+    writer.uvarint(known + 1);
+    if (known < 0) {
+      actors.push(actor);
+      const instance = this.#instances.indexOf(actor.instance);
+      writer.uvarint(instance + 1);
+      if (instance < 0) {
+        this.#instances.push(actor.instance);
+        writer.u48(actor.instance);
+      }
+      writer.uvarint(actor.boot);
+      writer.uvarint(actor.birth);
+      writer.uvarint(actor.chain);
+    }
+    writer.uvarint(n);
+  }
+
+  #stamp(stamp: number): void {
+    this.writer.uvarint(stamp === OWN_STAMP ? 0 : 1 + Math.max(0, this.newest - stamp));
+  }
+
+  #tally(tally: Tally): void {
+    const { base, own } = tally;
+    this.#marks(base);
+    this.#list(storedTotals(tally), ({ dot, from, sum, stamp, receipts }) => {
+      this.#dot(dot);
+      this.writer.uvarint(from);
+      this.writer.string(String(sum));
+      this.#stamp(stamp);
+      this.writer.uvarint(receipts.length);
+    });
+    this.writer.string(String(own ?? ""));
+    this.writer.uvarint(ownReceiptOf(tally).length);
+  }
+
+  #earlier(all: readonly Earlier[]): void {
+    this.writer.uvarint(all.length);
+    for (const { since, at, kept } of all) {
+      this.#marks(since);
+      this.writer.uvarint(at === undefined ? 0 : at + 1);
+      this.#kept(kept);
+    }
+  }
+
+  #kept(kept: Kept | Copy): void {
+    const { writer } = this;
+    writer.u8(KINDS.indexOf(kept.kind));
+    if (kept.kind === "plain") writer.string(kept.json);
+    else if (kept.kind === "lines") this.#list(kept.lines, (line) => this.#kept(line));
+    else if (kept.kind === "sealed") {
+      writer.raw(kept.digest);
+      if (kept.share === undefined) writer.uvarint(0);
+      else writer.blob(kept.share);
+    } else if (kept.kind === "copy") {
+      writer.uvarint(kept.from);
+      writer.uvarint(kept.count);
+    }
+  }
+}
+
+function flagsOf({ marks, removals, isExact, isAbsent, isShallow, earlier, tally }: Entry): number {
+  const deep = removals.length === 0 ? 0 : sameMarks(removals, marks) ? REMOVALS : REMOVALS | OTHER_REMOVALS;
+  return (
+    ENTRY |
+    (isExact ? EXACT : 0) |
+    (isAbsent ? REMOVED : 0) |
+    (isShallow === true ? OTHER_REMOVALS : deep) |
+    (earlier.length > 0 ? EARLIER : 0) |
+    (tally === undefined ? 0 : TALLY)
+  );
+}

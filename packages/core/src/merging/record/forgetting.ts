@@ -1,0 +1,116 @@
+/** Makes a record say less, and nothing false: an entry that is dropped joins the one above it, as an upper bound. */
+import { birthOf, bornAt } from "./births.js";
+import { carriedBy } from "./carried.js";
+import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
+import { NO_EARLIER, type ChangeNode, type Earlier, type Entry } from "./record.js";
+
+/** Longer lists of marks are replaced by the dots of the versions that were read. */
+export const MARKS_MAX = 16;
+const TALLY_MARKS_MAX = 64;
+
+/** A node of a record, and what is to be kept of it. */
+export interface Place {
+  readonly node: ChangeNode;
+  readonly token: string;
+  readonly below: readonly Place[];
+  entry: Entry | undefined;
+  /** Only together with all places below it. */
+  isDropped: boolean;
+}
+
+/** A new record of what is to be kept. `above`: the nearest entry above the place. */
+export function keptOf({ node, below, entry: own }: Place, above?: Entry): ChangeNode {
+  const nearest = (own ?? above) as Entry;
+  let children: Map<string, ChangeNode> | undefined;
+  let dropped: Entry[] | undefined;
+  for (const place of below) {
+    const child = keptOf(place, nearest);
+    if (!place.isDropped) (children ??= new Map()).set(place.token, child);
+    else if (child.entry !== undefined) (dropped ??= []).push(child.entry);
+  }
+  return { entry: dropped === undefined ? own : widened(own, nearest, dropped), shape: node.shape, children };
+}
+
+/** Removed parts make a shallow bound, which casts no doubt on the parts that have stayed. */
+function widened(own: Entry | undefined, nearest: Entry, dropped: readonly Entry[]): Entry {
+  const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
+  const marks = [isShallow && own !== undefined ? coveringDeep(own) : nearest.marks];
+  const removals = [own?.removals ?? NO_MARKS];
+  let { stamp } = nearest;
+  for (const entry of dropped) {
+    removals.push(entry.isAbsent ? entry.marks : entry.removals);
+    if (!entry.isAbsent) marks.push(entry.marks, isShallow ? entry.removals : NO_MARKS);
+    stamp = Math.max(stamp, entry.stamp);
+  }
+  const earlier = bornAt(birthOf(nearest));
+  return {
+    marks: unionOf(marks),
+    removals: unionOf(removals),
+    isExact: false,
+    isAbsent: false,
+    stamp,
+    earlier,
+    // The put that has set the counters below.
+    tally: nearest.tally?.assigned && nearest.tally,
+    isShallow,
+  };
+}
+
+/** The marks that an entry needs once its removals are shallow. */
+export function coveringDeep({ marks, removals, isShallow }: Entry): Marks {
+  return isShallow === true ? marks : unionOf([marks, removals]);
+}
+
+export function withEarlier(entry: Entry, earlier: readonly Earlier[]): Entry {
+  if (entry.isShallow === true) return { ...entry, earlier };
+  const { marks, removals, isExact, isAbsent, stamp, tally } = entry;
+  return { marks, removals, isExact, isAbsent, stamp, earlier, tally };
+}
+
+/** Keeps a birth. A carried candidate loses only its ancestor. */
+export function withoutValues(entry: Entry): Entry {
+  const [first] = entry.earlier;
+  if (first === undefined) return entry;
+  return withEarlier(entry, carriedBy(entry) ? [first, { ...first, at: undefined }] : bornAt(birthOf(entry)));
+}
+
+/** Keeps a birth, and enough of the last earlier value to recognise it in a sibling. */
+export function withLastValue(entry: Entry): Entry {
+  const [first, second] = entry.earlier;
+  if (first === undefined) return entry;
+  const { since, kept, at } = first;
+  const bare = <Part extends { readonly kind: string }>(part: Part): Part =>
+    "share" in part && part.share !== undefined ? { ...part, share: undefined } : part;
+  const short = kept.kind === "lines" ? { kind: kept.kind, lines: kept.lines.map(bare) } : bare(kept);
+  if (short === kept && second === undefined) return entry;
+  const birth = second === undefined ? NO_EARLIER : bornAt(birthOf(entry));
+  return withEarlier(entry, [{ since, kept: short, at }, ...birth]);
+}
+
+/** Changes the record. `read`: the dots of the versions that were read. */
+export function shortenMarks(node: ChangeNode, read: Marks): void {
+  const { entry } = node;
+  if (entry !== undefined && hasLongMarks(entry) && carriedBy(entry) === undefined) {
+    const short = (marks: Marks, most: number): Marks =>
+      marks.length <= most ? marks : read.length <= most ? read : OWN;
+    const { marks, removals, earlier, tally } = entry;
+    const isKept = marks.length <= MARKS_MAX;
+    node.entry = {
+      ...entry,
+      marks: short(marks, MARKS_MAX),
+      removals: short(removals, MARKS_MAX),
+      isExact: entry.isExact && isKept,
+      earlier: isKept && earlier.every(({ since }) => since.length <= MARKS_MAX) ? earlier : bornAt(birthOf(entry)),
+      tally: tally && { ...tally, base: short(tally.base, Math.max(TALLY_MARKS_MAX, read.length)) },
+    };
+  }
+  node.children?.forEach((child) => shortenMarks(child, read));
+}
+
+function hasLongMarks({ marks, removals, earlier, tally }: Entry): boolean {
+  return (
+    Math.max(marks.length, removals.length) > MARKS_MAX ||
+    earlier.some(({ since }) => since.length > MARKS_MAX) ||
+    (tally?.base.length ?? 0) > TALLY_MARKS_MAX
+  );
+}
