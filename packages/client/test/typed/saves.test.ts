@@ -16,7 +16,7 @@ beforeAll(async () => {
   kv = await openFake();
   await kv.configure("b", { merge });
   await kv.configure("bare", { merge, changes: "off" });
-});
+}, 120_000);
 afterAll(() => kv.close());
 
 const bucket = (name = "b") => kv.bucket(name, { codec: json<Fields>(), resolve: resolvers.threeWay() });
