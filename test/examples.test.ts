@@ -68,7 +68,7 @@ it("examples/shop: a name is given once, carts merge, the last lamps are sold on
   lines.on("line", (line) => line.startsWith("data: ") && Object.assign(page, JSON.parse(line.slice(6))));
   const shown = expect.poll(() => page, { timeout: 30_000 });
   await post("cart/two-devices", ada);
-  await shown.toMatchObject({ name: "ada", cart: { lines: { pencil: 2, ink: 1, notebook: 1 }, versions: 2 } });
+  await shown.toMatchObject({ name: "ada", cart: { pencil: 2, ink: 1, notebook: 1 } });
   await post("orders", ada);
   await post("cart", ada, { sku: "lamp", by: 1 });
   await post("orders", ada);
@@ -89,6 +89,7 @@ function programOf(page: string): { readonly program: string; readonly printed: 
 const migrations = ["from-redis.md", "from-dynamodb.md"];
 
 it.each([
+  "documents.md",
   "conflicts.md",
   "consistency.md",
   "sessions.md",
@@ -119,7 +120,7 @@ function addressOf(port: string): string {
 }
 
 it.each([
-  "conflicts.md",
+  "documents.md",
   "consistency.md",
   "http.md",
   "inbox.md",

@@ -1,13 +1,14 @@
 /** A counter for many programs at the same time, in which no step is lost. It is an ordinary number, whose changes the rule `sum` adds up. */
-import { json, resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
-const options = { codec: json<{ readonly likes: number }>(), resolve: resolvers.threeWay() };
+interface Post {
+  readonly likes: number;
+}
 
 await twoShops(async (here, there) => {
   await here.configure("posts", { merge: { "/likes": "sum" } });
   const key = freshKey("post");
-  const [east, west] = [here.bucket("posts", options), there.bucket("posts", options)];
+  const [east, west] = [here.documents<Post>("posts"), there.documents<Post>("posts")];
   const like = { increment: { "/likes": 1 } };
   await Promise.all(Array.from({ length: 10 }, () => [east.patch(key, like), west.patch(key, like)]).flat());
   // An update counts too.

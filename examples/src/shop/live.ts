@@ -17,7 +17,7 @@ export async function followStock({ stock }: Shop, show: Show, signal: AbortSign
 export async function followCart({ carts }: Shop, name: string, show: Show, signal: AbortSignal): Promise<void> {
   for await (const event of carts.watch({ key: name, signal })) {
     const cart = event.type !== "change" ? await carts.get(name) : event.deleted ? undefined : event;
-    show("cart", { lines: cart?.value ?? {}, versions: cart?.siblings ?? 0 });
+    show("cart", cart?.value ?? {});
   }
 }
 

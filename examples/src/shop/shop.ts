@@ -1,7 +1,7 @@
 /** The shop's data. Each kind is in the kind of bucket that suits it. */
-import { randomBytes, randomUUID, scrypt, timingSafeEqual } from "node:crypto";
+import { randomUUID, scrypt } from "node:crypto";
 import { promisify } from "node:util";
-import { ConditionFailedError, json, resolvers, type Kvorum } from "@kvorum/client";
+import { json, type Kvorum } from "@kvorum/client";
 import { catalogue } from "./catalogue.js";
 
 /** Quantities by sku. */
@@ -35,7 +35,7 @@ export class Shop {
   readonly accounts;
   /** Consistent: the last lamp is sold once. */
   readonly stock;
-  /** Available: any member takes a change, and changes at the same time are merged. */
+  /** Documents: they take changes during any fault, and changes at the same time all stay. */
   readonly carts;
   /** Ordered, with a collection for each customer. Also consistent, so that one transaction takes the stock and adds the order. */
   readonly orders;
@@ -43,7 +43,7 @@ export class Shop {
   private constructor(readonly kv: Kvorum) {
     this.accounts = kv.consistentBucket("shop-accounts", { codec: json<Account>() });
     this.stock = kv.consistentBucket("shop-stock", { codec: json<number>() });
-    this.carts = kv.bucket("shop-carts", { codec: json<Cart>(), resolve: resolvers.threeWay() });
+    this.carts = kv.documents<Cart>("shop-carts");
     this.orders = kv.consistentBucket("shop-orders", { codec: json<Order>(), ordered: true });
   }
 
@@ -78,8 +78,10 @@ export class Shop {
 
   /** What a phone and a laptop do that have both read the cart, and know nothing of each other. */
   async changeCartTwice(name: string, onPhone: Cart, onLaptop: Cart): Promise<void> {
-    const { value, context } = await this.carts.update(name, (cart) => cart ?? {});
-    await Promise.all([onPhone, onLaptop].map((change) => this.carts.put(name, added(value, change), { context })));
+    await this.carts.update(name, (cart) => cart ?? {});
+    const [phone, laptop] = await Promise.all([this.carts.get(name), this.carts.get(name)]);
+    await this.carts.put(name, added(phone?.value, onPhone), { context: phone?.context });
+    await this.carts.put(name, added(laptop?.value, onLaptop), { context: laptop?.context });
   }
 
   async checkOut(name: string): Promise<Order> {

@@ -3,7 +3,7 @@ const state = {
   catalogue: /** @type {{ sku: string, name: string, cents: number }[]} */ ([]),
   stock: {},
   name: null,
-  cart: { lines: {}, versions: 0 },
+  cart: {},
   orders: [],
 };
 const money = new Intl.NumberFormat("en", { style: "currency", currency: "EUR" });
@@ -83,7 +83,7 @@ function productOf(product) {
 }
 
 function showCart() {
-  const { lines, versions } = state.cart;
+  const lines = state.cart;
   const chosen = state.catalogue.filter(({ sku }) => lines[sku] > 0);
   const lineOf = (product) =>
     make(
@@ -98,7 +98,6 @@ function showCart() {
   fill("lines", chosen.map(lineOf), "Your cart is empty.");
   const total = chosen.reduce((sum, { sku, cents }) => sum + cents * lines[sku], 0);
   Object.assign($("order"), { hidden: total === 0, textContent: `Order for ${price(total)}` });
-  Object.assign($("merged"), { hidden: versions < 2, textContent: `merged from ${versions} versions` });
 }
 
 function orderOf({ at, lines, cents }) {
@@ -129,8 +128,7 @@ function listen() {
   live.onopen = () => Object.assign($("connection"), { textContent: "Live", className: "up" });
   live.onmessage = ({ data }) => {
     const part = JSON.parse(data);
-    if ("name" in part && part.name !== state.name)
-      Object.assign(state, { cart: { lines: {}, versions: 0 }, orders: [] });
+    if ("name" in part && part.name !== state.name) Object.assign(state, { cart: {}, orders: [] });
     Object.assign(state, part);
     show();
   };
