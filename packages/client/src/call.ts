@@ -2,7 +2,14 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import { FOREIGN_CLUSTER, refusalTexts, UNAUTHORIZED, type Failure, type Message } from "@kvorum/core/client";
+import {
+  FOREIGN_CLUSTER,
+  refusalTexts,
+  UNAUTHORIZED,
+  type Failure,
+  type Message,
+  type PutCommand,
+} from "@kvorum/core/client";
 import { laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,
@@ -29,6 +36,8 @@ export interface Question<T> {
   readonly writtenKey?: number | undefined;
   /** Whether it should go to the partition's proposer: a write of a register, or the read before one. */
   readonly isForProposer?: boolean;
+  /** Whether it should go to the first owner that works. */
+  readonly isOfDocument?: boolean | undefined;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
    * idempotency key (SPEC, I72).
@@ -77,7 +86,7 @@ export class Call<T> implements Waiter {
   #isForeign = true;
   #isUnauthorized = false;
   /** Set if a member was left out because its release does not know the request. */
-  #needsUpgrade: string | undefined;
+  #refusal: Pick<Failure, "code" | "detail"> | undefined;
   /** Whether a member of another cluster has refused the request, and whether one of ours has answered. */
   #metOther = false;
   #metOwn = false;
@@ -129,6 +138,7 @@ export class Call<T> implements Waiter {
   }
 
   expired(): void {
+    this.#shun();
     this.dispatcher.doubtRing();
     this.#mayHaveArrived = true;
     const { timeoutMs } = this.asked;
@@ -165,7 +175,8 @@ export class Call<T> implements Waiter {
   #isTooEarly(member: Member): boolean {
     const feature = member.isEarlier ? laterFeatureOf(this.#message) : undefined;
     if (feature === undefined) return false;
-    this.#needsUpgrade = `${feature} needs every member to run release 0.2 or later, and ${member.address} runs 0.1`;
+    const detail = `${feature} needs every member to run release 0.2 or later, and ${member.address} runs 0.1`;
+    this.#refusal = { code: "bad-parameter", detail };
     return true;
   }
 
@@ -174,6 +185,9 @@ export class Call<T> implements Waiter {
     this.#metOwn = true;
     // A conflict says nothing against the member, and only there does the retry keep its place in line.
     if (isPassing(failure) && failure.code !== "transaction-conflict") this.#member?.refused();
+    if (isPassing(failure) && failure.code !== "overloaded" && failure.code !== "transaction-conflict") this.#shun();
+    if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
+      return this.#passEarlierRelease(this.#message, failure);
     // These errors concern only the member that was asked, so another one may succeed.
     const elsewhere = failure.code === "not-owner" || failure.code === "stopping" || failure.code === "storage-failed";
     const sent = failure.effect === "unknown";
@@ -184,6 +198,21 @@ export class Call<T> implements Waiter {
     }
     this.dispatcher.doubtRing();
     this.#askElsewhere(`${this.#member?.address}: ${failure.detail}`, sent, error);
+  }
+
+  #shun(): void {
+    if (this.#member !== undefined) this.#member.failedAtMs = this.dispatcher.nowMs();
+  }
+
+  /** Release 0.2 takes every write of a document for one with a bad context. Only the program's own context can really be bad. */
+  #passEarlierRelease({ context, document }: PutCommand, failure: Failure): void {
+    const need = "documents need members of a later release than 0.2";
+    const isCertain = context.length === 0 || document?.action === "update";
+    if (isCertain) this.#shun();
+    this.#refusal = isCertain
+      ? { code: "bad-parameter", detail: `${need}: upgrade ${this.#member?.address}` }
+      : { code: "bad-context", detail: `${failure.detail} (also, ${need})` };
+    this.#askElsewhere(failure.detail, false, () => this.#unreachable());
   }
 
   #askElsewhere(reason: string, sent: boolean, lastError: () => KvorumError): void {
@@ -215,8 +244,7 @@ export class Call<T> implements Waiter {
   }
 
   #unreachable(): KvorumError {
-    if (this.#needsUpgrade !== undefined)
-      return new ValidationError("bad-parameter", this.#needsUpgrade, { effect: this.#effect() });
+    if (this.#refusal !== undefined) return errorOf({ ...this.#refusal, effect: this.#effect() });
     const reasons = this.#reasons === "" ? "" : `: ${this.#reasons}`;
     if (this.#reasons !== "" && this.#isForeign) {
       return new KvorumError("protocol", `no member is there${reasons}. \`kvorum members\` shows the peer ports`);

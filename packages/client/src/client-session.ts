@@ -173,7 +173,11 @@ export class ClientSession implements Dispatcher {
    * Writes of one key that overlap in time go to the same member, where each replaces the one before. At two coordinators
    * they would become siblings, although one program has written them.
    */
-  next({ partition, writtenKey, isForProposer }: Question<unknown>, tried: readonly Member[]): Member | undefined {
+  next(
+    { partition, writtenKey, isForProposer, isOfDocument }: Question<unknown>,
+    tried: readonly Member[],
+  ): Member | undefined {
+    if (isOfDocument === true) return this.#router.chooseEditor(partition, tried);
     if (isForProposer === true) return this.#router.chooseProposer(partition, tried);
     // Beside writes, a key is best read where it is written: the other owners are often a moment behind.
     if (writtenKey === undefined && this.#writing.size === 0) return this.#router.chooseReader(partition, tried);

@@ -107,7 +107,11 @@ export class RawClient implements Transport {
       const { r, sloppy = true, explain, lostForMs } = options;
       const message = { kind: "get", id, r, sloppy, local: false, lostForMs, hops: 0, explain } as const;
       const isForProposer = lostForMs !== undefined;
-      return this.session.ask({ message, partition, isForProposer, isRepeatable: true, accept: readResultOf }, options);
+      const { isOfDocument } = options;
+      return this.session.ask(
+        { message, partition, isForProposer, isOfDocument, isRepeatable: true, accept: readResultOf },
+        options,
+      );
     });
   }
 
@@ -270,9 +274,18 @@ export class RawClient implements Transport {
   #send({ id, hash, partition }: KeyId, write: Write, options: PutOptions): Promise<WriteResult> {
     const message = putCommandOf(this.session.primitives, id, write, options, this.session.writer);
     const isRepeatable = message.operation !== undefined;
-    const isForProposer = options.consistent === true || options.document !== undefined;
+    const isOfDocument = options.document !== undefined;
+    const isForProposer = options.consistent === true || isOfDocument;
     const writtenKey = isForProposer ? undefined : writtenKeyOf(hash);
-    const question = { message, partition, writtenKey, isForProposer, isRepeatable, accept: writeResultOf };
+    const question = {
+      message,
+      partition,
+      writtenKey,
+      isForProposer,
+      isOfDocument,
+      isRepeatable,
+      accept: writeResultOf,
+    };
     const asked = this.session.ask(question, options);
     return options.patch === undefined ? asked : asked.catch(refusePatchOfEarlierRelease);
   }

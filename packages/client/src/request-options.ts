@@ -48,6 +48,8 @@ export interface TransactOptions extends CallOptions {
 export interface GetOptions
   extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
   readonly isOfDocument?: boolean | undefined;
+  /** Called before each retry, which counts as a loss for `lostForMs`. */
+  readonly onRetry?: (() => void) | undefined;
 }
 
 /** Without an idempotency key or an operation id, the client never repeats a write that may have arrived. */

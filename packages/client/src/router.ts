@@ -19,6 +19,8 @@ const PREFERENCE = 16;
 const SHARED_LOAD_MAX = 32;
 /** After its reads have filled a member, a client counts as busy for this many messages. */
 const BUSY_MESSAGES = 64;
+/** An owner that is cut off from the others costs a call half of its time, so it is not tried again soon. */
+const SHUNNED_MS = 30_000;
 
 export class Router {
   readonly #members = new Map<Address, Member>();
@@ -86,6 +88,22 @@ export class Router {
       else if (!owner.refuses && !tried.includes(owner)) return owner;
     }
     return this.choose(partition, tried);
+  }
+
+  /**
+   * Like {@link chooseProposer}, for a document, but owners that have failed lately come last. That costs only a step: the next owner passes
+   * requests on to the first, if it reaches that.
+   */
+  chooseEditor(partition: number, tried: readonly Member[]): Member | undefined {
+    const sinceMs = this.peer.clock.monotonicMs() - SHUNNED_MS;
+    let best: Member | undefined;
+    for (const owner of this.#ownersOf(partition)) {
+      if (!owner.ready) owner.prepare();
+      else if (tried.includes(owner)) continue;
+      else if (owner.failedAtMs < sinceMs) return owner;
+      else if (best === undefined || owner.failedAtMs < best.failedAtMs) best = owner;
+    }
+    return best ?? this.choose(partition, tried);
   }
 
   /**

@@ -11,7 +11,7 @@ import type { Key } from "../key.js";
 import { recentRead, rememberRead } from "../merging/recent-reads.js";
 import { Saves } from "../merging/saves.js";
 import type { ReadResult } from "../read-result.js";
-import type { WriteResult } from "../request-options.js";
+import type { GetOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import type { Held, Target } from "../updating/target.js";
 import { after } from "../waits/after.js";
@@ -43,15 +43,15 @@ export class DocumentSteps<T> implements Target<T> {
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 
-  /** `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
+  /** `turn`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
   read(
     key: Key,
     { r, sloppy, hedge, explain }: ReadOptions,
     deadline: Deadline,
-    lostForMs?: number,
+    turn?: Pick<GetOptions, "lostForMs" | "onRetry">,
   ): Promise<ReadResult> {
     const each = { r, sloppy, hedge, explain, signal: deadline.ends.signal, timeout: deadline.left("read") };
-    const inTurn = lostForMs !== undefined && { lostForMs, hedgeMs: undefined, isNextStep: lostForMs > 0 };
+    const inTurn = turn && { ...turn, hedgeMs: undefined, isNextStep: turn.lostForMs !== 0 };
     return this.transport.get(this.name, key, { ...readingOf(each, this.options), isOfDocument: true, ...inTurn });
   }
 

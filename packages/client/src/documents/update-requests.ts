@@ -1,5 +1,6 @@
 /** The requests of a document's updates: a read, and a write that the first owner refuses if it has a further version (SPEC, I634). */
 import { afterPatch } from "../buckets/patch.js";
+import { JSON_TYPE } from "../codecs/json-codec.js";
 import { contextText } from "../context-text.js";
 import type { Key } from "../key.js";
 import { NO_RULES } from "../merging/rules.js";
@@ -14,6 +15,8 @@ import { documentOf, type View } from "./view.js";
 export class DocumentRequests implements Requests {
   readonly sharing: readonly unknown[];
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
+  /** Set from a read that holds up other writers, until its write. */
+  #turn: { readonly key: Key; readonly context: string } | undefined;
 
   constructor(
     readonly steps: DocumentSteps<unknown>,
@@ -27,8 +30,19 @@ export class DocumentRequests implements Requests {
   }
 
   async read({ key }: Leader, lostForMs: number, deadline: Deadline): Promise<Base> {
-    const read = await this.steps.read(key, this.#quorums, deadline, lostForMs);
-    return this.#baseOf(key, read, await this.steps.viewOf(read, deadline), lostForMs > 0);
+    let hasLost = lostForMs > 0;
+    const read = await this.steps.read(key, this.#quorums, deadline, { lostForMs, onRetry: () => (hasLost = true) });
+    if (hasLost) this.#turn = { key, context: read.contextText };
+    return this.#baseOf(key, read, await this.steps.viewOf(read, deadline), hasLost);
+  }
+
+  /** Ends a turn in which every change has thrown. If that fails, the turn lapses. */
+  release(): void {
+    if (this.#turn === undefined) return;
+    const { key, context } = this.#turn;
+    this.#turn = undefined;
+    const nothing = { action: "update", bytes: new Uint8Array(), contentType: JSON_TYPE } as const;
+    this.steps.write(key, nothing, { ...this.#quorums, context }, this.steps.deadline({})).catch(() => {});
   }
 
   #baseOf(key: Key, read: ReadResult, view: View | undefined, hasLost: boolean): Base {
@@ -37,6 +51,7 @@ export class DocumentRequests implements Requests {
       held: view,
       onlyFor: read.siblings.length > 1 ? steps.codec : undefined,
       write: async (held, options, deadline) => {
+        this.#turn = undefined;
         const edit = { ...held, action: "update", read: read.body, hasLost, only: view?.only } as const;
         const done = await steps.write(
           key,

@@ -42,7 +42,9 @@ const ATTEMPT_MIN_MS = 1_000;
 const TURN_WAIT_MS = 1_500;
 
 /** `attempt` and `ageMs` are only used by writes. */
-type Asked = CallOptions & Pick<DeleteOptions, "attempt" | "ageMs" | "consistent"> & Pick<GetOptions, "lostForMs">;
+type Asked = CallOptions &
+  Pick<DeleteOptions, "attempt" | "ageMs" | "consistent"> &
+  Pick<GetOptions, "lostForMs" | "onRetry">;
 type Attempt<T, O> = (options: O) => Promise<T>;
 
 /** The timeout of a whole call, and what it waits for. */
@@ -191,6 +193,7 @@ export class RetryingTransport extends TransportAround {
         // The age of an idempotency key of the caller is not known.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
+        options.onRetry?.();
         // It is patient, so that a member behind a very slow network can still answer.
         const time = { timeoutMs: attemptMs(leftMs), isImpatient: false };
         return await run({ ...options, ...time, attempt: counted, ageMs, lostForMs });

@@ -1,7 +1,8 @@
 /**
  * What a write does to a document. Append only: the wire encodes them by position.
  * - `put`: an edit of what its context covers. Without a context, it replaces the current value.
- * - `update`: an edit that fails with `condition-failed` if the key has a version beyond its context.
+ * - `update`: an edit that fails with `condition-failed` if the key has a version beyond its context. With an empty
+ *   value it always fails, and only ends its turn.
  * - `patch`: the value is a patch of the media type `contentType`.
  * - `decide`: the value is a JSON list of answers, each `[path, value]`, or `[path]` to remove what is there; or an object by path.
  * - `touch`: only the expiry changes, and the value is empty.

@@ -1,6 +1,6 @@
 /** How a client finds the owners of a key, and learns whether one of them is alive. */
 import { readList, writeList } from "./codec-parts.js";
-import { clientRequest, reply, unserved } from "./descriptor.js";
+import { clientRequest, reply } from "./descriptor.js";
 
 /** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
 export interface AskRing {
@@ -59,9 +59,11 @@ export const routingMessages = {
   ping: clientRequest<Ping>({
     number: 200,
     size: "small",
+    senders: ["client", "member"],
+    carries: "no-state",
     needs: "credential",
     write: () => {},
     read: () => ({ kind: "ping" }),
   }),
-  pong: unserved<Pong>({ number: 201, size: "small", write: () => {}, read: () => ({ kind: "pong" }) }),
+  pong: reply<Pong>({ number: 201, size: "small", write: () => {}, read: () => ({ kind: "pong" }) }),
 };

@@ -120,7 +120,7 @@ export interface ForwardingParts extends Pick<Environment, "self" | "identity" |
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;
-  readonly peers: Pick<Peers, "ask" | "abandon">;
+  readonly peers: Pick<Peers, "ask" | "askWithin" | "abandon">;
   readonly membership: Pick<Membership, "seemsAlive">;
 }
 

@@ -15,8 +15,10 @@ import { KeyLines } from "./key-lines.js";
 
 /** A call that takes the default time can lose once with a change of this length, and then win. */
 const TURN_MS_MAX = limits.requestTimeoutMs / 2;
-/** The part of its time for which a write waits. Less than a member that has forwarded it waits for its answer. */
-const WAITING_SHARE = 1 / 4;
+/** The part of its time for which a request waits. It needs the rest to run. */
+const WAITING_SHARE = 3 / 4;
+/** A member that has forwarded a plain patch asks the next owner after a third. */
+const PLAIN_WAITING_SHARE = 1 / 4;
 
 interface Busy {
   /** How many updates that have lost are in their turn, and the writes that wait for them. */
@@ -46,7 +48,7 @@ export class DocumentTurns {
       busy.turns++;
       let left = busy.writes.size;
       if (left === 0) return read(answer);
-      const start = this.#atLatest(request, () => read(answer));
+      const start = this.#atLatest(request, WAITING_SHARE, () => read(answer));
       for (const waiting of busy.writes) waiting.push(() => (--left === 0 ? start() : undefined));
     };
     const onEnd = (): void => {
@@ -61,8 +63,13 @@ export class DocumentTurns {
   write(request: Request, command: PutCommand, write: (reply: Reply<PutDone>) => void, reply: Reply<PutDone>): void {
     const { hash } = request.key;
     const { document, context, operation } = command;
-    const busy = this.#busyAt(hash);
     const isUpdate = document?.action === "update";
+    const endTurn = (): void => this.#lines.written(hash, (got) => equalBytes(got.context, context));
+    if (isUpdate && command.value?.length === 0) {
+      endTurn();
+      return reply(UPDATE_LOST);
+    }
+    const busy = this.#busyAt(hash);
     const run = (): void => {
       const waiting: (() => void)[] = [];
       busy.writes.add(waiting);
@@ -70,19 +77,23 @@ export class DocumentTurns {
         busy.writes.delete(waiting);
         reply(outcome);
         for (const goOn of waiting) goOn();
-        if (isUpdate) this.#lines.written(hash, (got) => equalBytes(got.context, context));
+        if (isUpdate) endTurn();
         this.#forget(hash, busy);
       });
     };
     // Only a search for its first attempt can tell whether a retry may be refused.
     if (busy.turns === 0 || (isUpdate && (document.hasLost === true || operation?.maybeRetry === true))) return run();
     if (isUpdate) return reply(UPDATE_LOST);
-    const start = this.#atLatest(request, () => (busy.parked.delete(start), run()));
+    const start = this.#atLatest(
+      request,
+      document === undefined ? PLAIN_WAITING_SHARE : WAITING_SHARE,
+      () => (busy.parked.delete(start), run()),
+    );
     busy.parked.add(start);
   }
 
   /** Runs `work` once: when the returned function is called, or when the request has waited long enough. */
-  #atLatest({ deadlineAtMs }: Request, work: () => void): () => void {
+  #atLatest({ deadlineAtMs }: Request, share: number, work: () => void): () => void {
     let isDone = false;
     const start = (): void => {
       if (isDone) return;
@@ -90,7 +101,7 @@ export class DocumentTurns {
       cancel();
       work();
     };
-    const cancel = this.clock.after(Math.max(0, (deadlineAtMs - this.clock.monotonicMs()) * WAITING_SHARE), start);
+    const cancel = this.clock.after(Math.max(0, (deadlineAtMs - this.clock.monotonicMs()) * share), start);
     return start;
   }
 

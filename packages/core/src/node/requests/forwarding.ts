@@ -21,6 +21,7 @@ import type { NoReply } from "../rpc/calls.js";
 import { tooBusy } from "../rpc/busy.js";
 import { isBlindDelete } from "./command-check.js";
 import type { ForwardingParts } from "./collaborators.js";
+import { SilentOwners } from "./silent-owners.js";
 
 /**
  * A repeatable request goes to the next owner when the first has not answered within this share of the remaining time.
@@ -46,12 +47,16 @@ interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly asFallback: boolean;
   /** Which of these owners to ask, and in which order. By default all in random order, so that they coordinate equally often. */
   readonly rank?: (owners: readonly string[]) => readonly string[];
-  /** Whether an overloaded owner's refusal is the answer, because the next owner would make a sibling. */
+  /** Whether it waits for a slow owner, and takes an overloaded one's refusal, because the next owner would make a sibling. */
   readonly staysWithBusy?: boolean;
 }
 
 export class Forwarding {
-  constructor(readonly node: ForwardingParts) {}
+  readonly #silent: SilentOwners;
+
+  constructor(readonly node: ForwardingParts) {
+    this.#silent = new SilentOwners(node);
+  }
 
   /** `here` coordinates the request on this node: if it turns out to be an owner, or `asFallback` if no owner answers. */
   get(request: Request, command: GetCommand, reply: Reply<Got>, here: () => void, asFallback: boolean): void {
@@ -116,7 +121,9 @@ export class Forwarding {
     const rank = (owners: readonly string[]): readonly string[] => {
       const { reads, all } = request.placement;
       const order = [...reads, ...all, self];
-      return owners.filter((owner) => order.indexOf(owner) < order.indexOf(self) && releases.isCurrent(owner));
+      return owners.filter(
+        (owner) => order.indexOf(owner) < order.indexOf(self) && releases.isCurrent(owner) && !this.#silent.has(owner),
+      );
     };
     return { rank, staysWithBusy: true };
   }
@@ -153,13 +160,14 @@ export class Forwarding {
         return reply(refusal ?? unreachable(new Set(owners).size, "none"));
       }
       const isLast = index === owners.length - 1 && !asFallback;
-      const patienceMs = isRepeatable && !isLast ? leftMs * FIRST_TRY_SHARE : leftMs;
+      const isWatched = isRepeatable && !isLast && passed.staysWithBusy === true;
+      const patienceMs = isRepeatable && !isLast && !isWatched ? leftMs * FIRST_TRY_SHARE : leftMs;
       let isPassed = false;
       this.#askOnce(
         request,
         owner,
         message(mayHaveBegun, owner),
-        { patienceMs, leftMs: isWrite ? leftMs : patienceMs },
+        { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched },
         (answer) => {
           if (answer.kind === wanted) return reply(ok(answer as T));
           // This owner was given up, and its late answer is an error: the next owner has been asked already.
@@ -202,14 +210,18 @@ export class Forwarding {
   }
 
   /**
-   * Calls `done` with "lost" after `patienceMs`, and a second time if the answer still comes within `leftMs`: an owner
+   * Calls `done` with "lost" after `patienceMs` or when a watched owner is silent, and a second time if the answer still comes within `leftMs`: an owner
    * that has started a write may need all the remaining time.
    */
   #askOnce(
     request: Request,
     owner: string,
     message: Message,
-    { patienceMs, leftMs }: { readonly patienceMs: number; readonly leftMs: number },
+    {
+      patienceMs,
+      leftMs,
+      isWatched,
+    }: { readonly patienceMs: number; readonly leftMs: number; readonly isWatched: boolean },
     done: (answer: Message | NoReply) => void,
   ): void {
     const { clock, deadlines } = this.node;
@@ -218,7 +230,9 @@ export class Forwarding {
     request.calls.push(call);
     let requestId = 0;
     let replied = false;
+    const unwatch = isWatched ? this.#silent.watch(owner, () => done({ kind: "lost" })) : undefined;
     let deadline = deadlines.at(nowMs + patienceMs, () => {
+      unwatch?.();
       const abandon = (): void => this.node.peers.abandon(requestId);
       if (leftMs > patienceMs) deadline = deadlines.at(nowMs + leftMs, abandon);
       else abandon();
@@ -226,6 +240,7 @@ export class Forwarding {
     });
     requestId = this.node.peers.ask(owner, message, leftMs * OWNER_SHARE, (answer) => {
       replied = true;
+      unwatch?.();
       deadline.cancel();
       call.endedAtMs = clock.monotonicMs();
       call.answer = outcomeOf(answer);

@@ -134,6 +134,7 @@ export const clientMessages = {
             r: quorum,
             read: optional(bytes()),
             hasLost: fc.boolean(),
+            only: optional(fc.string()),
           }),
         ),
         hops: byte7,
