@@ -55,9 +55,7 @@ describe.each(isLong ? [3, 4] : [3])("%i members", (members) => {
     await underFaults(faults, { total: UPDATES, clients: PROCESSES }, async (name) => {
       const client = idle.pop() as ChildProcess;
       client.send({ key, name, timeout: TIMEOUT });
-      const t = Date.now(); //DBG
       const [told] = (await once(client, "message")) as [{ error?: string; questions?: number }];
-      if (Date.now() - t > 2400) process.stderr.write(`${name}:${Date.now() - t} `); //DBG
       expect(told.error).toBeUndefined();
       questions += told.questions ?? 0;
       idle.push(client);

@@ -184,8 +184,10 @@ export class Call<T> implements Waiter {
     this.#isForeign = false;
     this.#metOwn = true;
     // A conflict says nothing against the member, and only there does the retry keep its place in line.
-    if (isPassing(failure) && failure.code !== "transaction-conflict") this.#member?.refused();
-    if (isPassing(failure) && failure.code !== "overloaded" && failure.code !== "transaction-conflict") this.#shun();
+    if (isPassing(failure) && failure.code !== "transaction-conflict") {
+      this.#member?.refused();
+      this.#shun();
+    }
     if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
       return this.#passEarlierRelease(this.#message, failure);
     // These errors concern only the member that was asked, so another one may succeed.

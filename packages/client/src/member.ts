@@ -29,7 +29,7 @@ export class Member {
   /** The order in which a busy client fills members with reads. It is random, so that many clients together use all alike. */
   readonly rank = Math.random();
   #refusedUntilMs = 0;
-  /** When it last failed a request for another reason than load. */
+  /** When it last failed a request that another member might have served. */
   failedAtMs = -Infinity;
 
   constructor(
