@@ -81,7 +81,7 @@ export { verdictLevels, type Verdict } from "./replication/verdict.js";
 export { assignmentProblem } from "./ring/assignment-check.js";
 export { decodeAssignments } from "./ring/assignment-codec.js";
 export type { CausalContext } from "./versions/context.js";
-export { asExpiring, asRestoring, isRestoring } from "./versions/operation.js";
+export { asExpiring, asRestoring } from "./versions/operation.js";
 export {
   conflictReasons,
   conflictStory,

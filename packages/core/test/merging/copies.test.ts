@@ -53,6 +53,10 @@ function randomKey(seed: number): Key {
     (v: typeof start) => ({ list: below(2) ? v.list.toReversed() : [...v.list.slice(1), { id: 3 + below(1e6) }] }),
     () => ({ token: below(4) ? `t-${below(100)}` : undefined }),
     () => ({ at: below(100) }),
+    () =>
+      Object.fromEntries(
+        Array.from({ length: 60 }, (_, at) => [`f${at}`, seed % 4 === 0 && below(3) ? below(2) : undefined]),
+      ),
   ];
   const key = new Key(seed % 3 === 0 ? {} : RULES);
   const reads = [key.put(start)];
@@ -80,6 +84,21 @@ test("a copy reads and exports as its original: in a new key, over the original,
     const [given, original] = [exported(key), about(key)];
     for (const target of [new Key(), key, key])
       expect(about(imported(given, target)), `seed ${seed}`).toEqual(original);
+  }
+});
+
+test("the same concurrent edits of a copy and of its original merge alike", () => {
+  for (let seed = 1; seed <= count(20, 5_000); seed++) {
+    const key = randomKey(seed);
+    if (key.state.siblings.length < 2) continue;
+    const copy = imported(exported(key), randomKey(seed));
+    const draft = key.merge().draft as { n: number };
+    for (const each of [key, copy])
+      each.race([
+        { ...draft, n: draft.n + 1, token: "t-a" },
+        { ...draft, n: draft.n + 2, token: "t-b", f1: undefined },
+      ]);
+    expect(copy.result(), `seed ${seed}`).toEqual(key.result());
   }
 });
 

@@ -160,7 +160,6 @@ test("I638: after an undo, a restored old value does not pass for a change", asy
   await expect(kv.bucket(bucket, { codec: json(), resolve: resolvers.threeWay() }).get("k")).resolves.toMatchObject({
     value: { status: "paid", note: "gift" },
   });
-  // The inbox still has the records of the versions as they were first written.
   await resolve("--merge");
   expect(JSON.parse(await value())).toEqual({ status: "paid", note: "gift" });
 });

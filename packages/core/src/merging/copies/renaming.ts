@@ -47,7 +47,9 @@ export function renamed(
   const clocks = versions.map(({ clock }) => clock);
   const common = clocks.reduce((a, b) => a.intersection(b));
   const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
-  if (haveAncestor && versions.every(({ changes }) => changes === undefined)) return undefined;
+  // A put that has read nothing sets its counters, which is known without a record.
+  const isPlain = ({ changes, origin }: MergeVersion): boolean => changes === undefined && origin?.context !== false;
+  if (haveAncestor && versions.every(isPlain)) return undefined;
   const roots = versions.map((version) => recordOf(version, text));
   const columns = columnsOf(versions, roots);
   if (columns === undefined) return undefined;

@@ -50,7 +50,8 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
     );
     const copies = copiesOf(values, { vector, keepsOthers, changes }, hashing);
     return ok({
-      versions: versions.map(({ history: _, ...each }, at) => {
+      versions: versions.map((version, at) => {
+        const { history: _, ...each } = version;
         const copy = each.value && copies.shift();
         return {
           ...each,
