@@ -201,15 +201,12 @@ export class Versions<T> {
     if (form === undefined || this.saves === undefined) return this.send(key, bytes, writing, basis);
     const { context, deadline } = form;
     const [contentType, rules] = [ownTypeOf(this.codec), resolverRules.get(this.options.resolve as object)];
-    return this.saves.send(
-      { target: this, context, bytes, contentType, rules, isOfDocument: false, deadline },
-      (instead) => {
-        const timeoutMs = deadline.left("write");
-        return instead === undefined
-          ? this.send(key, bytes, { ...writing, timeoutMs }, basis)
-          : this.send(key, bytes, { ...writing, timeoutMs, context: contextBytes(instead) }, recentRead(instead));
-      },
-    );
+    return this.saves.send({ target: this, context, bytes, contentType, rules, deadline }, (instead) => {
+      const timeoutMs = deadline.left("write");
+      return instead === undefined
+        ? this.send(key, bytes, { ...writing, timeoutMs }, basis)
+        : this.send(key, bytes, { ...writing, timeoutMs, context: contextBytes(instead) }, recentRead(instead));
+    });
   }
 
   #chosen(read: ReadResult, chosen: RawSibling): Current<T> | Promise<Current<T>> {

@@ -129,10 +129,7 @@ export class Editing<T> {
       steps.write(key, { action: "put", bytes, contentType: JSON_TYPE }, { ...options, context }, deadline);
     if (!steps.saves.isOfOneForm(options)) return send();
     const context = options.context as string;
-    return steps.saves.send(
-      { target: steps, context, bytes, contentType: JSON_TYPE, isOfDocument: true, deadline },
-      send,
-    );
+    return steps.saves.send({ target: steps, context, bytes, contentType: JSON_TYPE, deadline }, send);
   }
 
   get #hasSchema(): boolean {

@@ -21,7 +21,6 @@ export interface Save {
   readonly contentType: string;
   /** Those of the resolver. */
   readonly rules?: MergeRules | undefined;
-  readonly isOfDocument: boolean;
   readonly deadline: Deadline;
 }
 
@@ -110,7 +109,7 @@ export class Saves {
       : mergeVersions(basis?.read.versions ?? [], rules, { ...MERGING, decide: ({ candidates }) => candidates.at(-1) })
           .value;
     const values = [read, parsed(last.bytes), parsed(save.bytes)] as const;
-    return !values.includes(undefined) && continuesSave(values, rules, !save.isOfDocument);
+    return !values.includes(undefined) && continuesSave(values, rules);
   }
 
   readonly #count = (context: string, more = 1): void => {

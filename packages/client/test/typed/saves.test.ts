@@ -95,6 +95,14 @@ describe.each([
     expect(await documents().get(key)).toMatchObject({ value: { n: 9 }, questions: [{ path: "/light" }] });
   });
 
+  test("keeps two edits of different fields that both count and set the time", async () => {
+    const { key, get, save } = await started();
+    const { context } = await get();
+    await save(context, { n: 9, light: "on", updatedAt: at(1) });
+    await save(context, { n: 9, note: "x", updatedAt: at(2) });
+    expect((await documents().get(key))?.value).toMatchObject({ n: 8, light: "on", note: "x" });
+  });
+
   test("gives results that compare and print like plain objects", async () => {
     const found = await (await started()).get();
     deepStrictEqual(found, structuredClone(found));

@@ -14,16 +14,14 @@ type Finding = "added" | "undone" | "counted" | "repeated" | "advanced" | "rival
 
 /**
  * Whether the later save should replace the earlier. Saves that change different paths are separate edits, and rivals
- * make a question. `isCautious` leaves every doubtful pair to the merge too: programs with resolvers make siblings on purpose.
+ * make a question. A doubtful pair is left to the merge: it may be from two users, and to replace one would lose a change.
  */
-export function continuesSave(values: SavedValues, rules: MergeRules, isCautious: boolean): boolean {
+export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
   const found = new Set<Finding>();
   compare(values, RulesAt.root(rules), found, new Map());
-  if (found.has("counted")) return true;
-  // These two would merge well, but a third save could then replace only one of them.
-  if (!found.has("undone")) return found.has("repeated") && !found.has("rivals");
-  if (isCautious) return !found.has("added") && !found.has("rivals");
-  return !found.has("added") || found.has("repeated") || found.has("advanced") || found.has("rivals");
+  if (found.has("undone")) return !found.has("added") && !found.has("rivals");
+  // With a repeated value they would merge well, but a third save could then replace only one of them.
+  return found.has("counted") || (found.has("repeated") && !found.has("rivals"));
 }
 
 function compare(values: SavedValues, rules: RulesAt, found: Set<Finding>, unequal: Map<Json, Json>): void {
