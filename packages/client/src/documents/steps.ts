@@ -8,7 +8,7 @@ import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../context-text.js";
 import type { Key } from "../key.js";
-import { recentRead, rememberRead } from "../merging/recent-reads.js";
+import { recentState, rememberRead, rememberWrite } from "../merging/recent-reads.js";
 import { Saves } from "../merging/saves.js";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, WriteResult } from "../request-options.js";
@@ -56,7 +56,7 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   async write(key: Key, edit: Edit, options: PutOptions & Pick<ReadOptions, "r">, deadline: Deadline): Promise<Edited> {
-    const { bytes, contentType, action, hasLost, only, read = recentRead(options.context)?.read.body } = edit;
+    const { bytes, contentType, action, hasLost, only, read = recentState(options.context) } = edit;
     const fits = bytes.length + (read?.length ?? 0) + FRAME_SPARE_BYTES <= sharedLimits.clientFrameBytesMax;
     const each = { ...options, signal: deadline.ends.signal, timeout: deadline.left("write") };
     // A decision keeps the expiry.
@@ -68,7 +68,7 @@ export class DocumentSteps<T> implements Target<T> {
     })) as Edited;
     const context = contextText(done.context);
     // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
-    rememberRead({ read: done.after, rules: undefined }, context);
+    rememberWrite(done.after, done.context);
     if (action === "put" || action === "update") {
       rememberSource(this.codec, context, bytes);
       this.saves.noteWritten(context, bytes);

@@ -159,6 +159,24 @@ describe("I635: a returned context", () => {
     expect(await sums.get("k")).toMatchObject({ value: { n: 4, title: "later", note: "x" }, questions: [] });
   });
 
+  test("of a stale form serves a bucket too", async () => {
+    const first = await lists.put("mixed", { n: 0 });
+    await lists.patch("mixed", { note: "theirs" });
+    await lists.bucket.put("mixed", { n: 2 }, await lists.put("mixed", { n: 1 }, first));
+    expect(await lists.get("mixed")).toMatchObject({ value: { n: 2, note: "theirs" }, questions: [] });
+  });
+
+  test("of one update is not taken for that of another in the same write", async () => {
+    const [, a, b] = await Promise.all([
+      lists.update("two", count),
+      lists.update("two", count),
+      lists.update("two", count),
+    ]);
+    await lists.put("two", { ...a.value, title: "a" }, a);
+    await lists.put("two", { ...b.value, note: "b" }, b);
+    expect(await lists.get("two")).toMatchObject({ value: { n: 3, title: "a", note: "b" }, questions: [] });
+  });
+
   test("of a stale form does not cover what others wrote", async () => {
     const first = await lists.put("form", { n: 0 });
     await lists.patch("form", { note: "theirs" });
