@@ -3,7 +3,7 @@ import type { Ancestors } from "./ancestors.js";
 import { sameJson, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
 import { birthOf } from "./record/births.js";
-import { carriedBy, carriesAny, marksOfChanges } from "./record/carried.js";
+import { carriedBy, carriesAny, isDecision, marksOfChanges } from "./record/carried.js";
 import { coversAll, sameMarks, type Marks } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
 import { mayBeShortened } from "./values.js";
@@ -31,6 +31,14 @@ export function withoutDecided(sides: readonly Side[]): readonly Side[] {
   const carrying = sides.filter(({ at }) => carriesAny(at));
   if (carrying.length === 0) return sides;
   const changes = new Map(carrying.map((side) => [side, marksOfChanges(side.at)]));
+  // A decision about the object around this path has no entry here.
+  const hasDecidedAbove = ({ at: { node, entry }, version }: Side): boolean =>
+    node === undefined &&
+    isDecision(entry) &&
+    [...changes].every(
+      ([side, marks]) => coversAll(version.clock, marks) && !coversAll(side.version.clock, entry.marks),
+    );
+  if (sides.some(hasDecidedAbove)) return sides.filter((side) => !changes.has(side));
   // The versions of a question further down go together or not at all: each would supersede what the others carry.
   const below = carrying.filter(({ at }) => carriedBy(at.node?.entry) === undefined);
   const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];

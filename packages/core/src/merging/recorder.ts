@@ -3,7 +3,7 @@ import { addDecimals } from "./decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
 import { assignedTally } from "./record/assignments.js";
 import { birthKeeper } from "./record/births.js";
-import { carriedEntry } from "./record/carried.js";
+import { carriedEntry, leftEntry } from "./record/carried.js";
 import { checksumOf } from "./record/codec.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "./record/marks.js";
@@ -88,7 +88,7 @@ export class Recorder {
   #replaced(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode {
     const question = old.node?.question;
     const carried = (question && this.carrying?.(question, next, old.value)) ?? "decided";
-    if (carried === "left") return leafOf(old.entry);
+    if (carried === "left") return leafOf(leftEntry(old.entry, question as Question));
     if (carried !== "decided") {
       const { kind, ancestor } = question as Question;
       const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);

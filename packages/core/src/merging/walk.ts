@@ -5,9 +5,9 @@ import { combined, summed } from "./combining.js";
 import { carriedAncestor } from "./earlier.js";
 import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
 import { Judge, withoutDecided, withoutRepeatedOrders, withoutSuperseded, type Same } from "./judging.js";
-import { carriedBy, marksOfChanges, type Carried } from "./record/carried.js";
+import { CANDIDATE_MARKS_MAX, carriedBy, marksOfChanges, type Carried } from "./record/carried.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
-import { coversAll, sameMarks, unionOf, type Marks } from "./record/marks.js";
+import { coversAll, unionOf, type Marks } from "./record/marks.js";
 import { leafOf, type ChangeNode, type Question, type Tally } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
 import { inSameOrder, interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
@@ -30,8 +30,6 @@ export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> 
   /** Whether a write follows, which needs the record of the merged value. */
   readonly isRecorded: boolean;
 }
-
-const CANDIDATE_MARKS_MAX = 8;
 
 export class Walk {
   readonly open: OpenPath[] = [];
@@ -217,9 +215,9 @@ function comesOrGoes(element: readonly Side[], sides: readonly Side[]): boolean 
   });
 }
 
-/** Whether the side's own write has carried a candidate here, and not only inherited the entry. */
-function isCarrier({ at: { node }, version }: Side): boolean {
-  return carriedBy(node?.entry) !== undefined && sameMarks(node?.entry?.marks ?? [], [version.dot]);
+/** Whether the side's value is a carried candidate, of which no later write has changed a part. */
+function isCarrier({ at: { node } }: Side): boolean {
+  return carriedBy(node?.entry) !== undefined && node?.children === undefined;
 }
 
 function carriedAt(sides: readonly Side[]): Carried[] {

@@ -95,3 +95,31 @@ it("leaves an element in its place when a decision keeps it", () => {
   key.edit("decide", [["/todos/id=a", { id: "a", done: true }]]);
   expect(key.show()).toMatchObject({ value: list("Ac"), questions: [{ path: "/todos/id=b" }] });
 });
+
+it("closes one of two questions that have more candidates than an entry has marks", () => {
+  const key = new Asking(
+    {},
+    Array.from({ length: 18 }, (_, at) => ({ a: at, b: at })),
+  );
+  key.save({ a: "decided" });
+  expect(key.show()).toMatchObject({ value: { a: "decided" }, questions: [{ path: "/b" }] });
+});
+
+it("does not ask again about a field of an object that was decided as a whole", () => {
+  const key = new Asking({ o: { a: 0 } }, [{ o: { a: 1 } }, { o: { a: 2 } }]);
+  const form = key.read();
+  key.put({}, key.first);
+  key.edit("decide", [["/o", { a: 1 }]]);
+  key.save({ stale: 1 }, form);
+  expect(key.result()).toEqual({ o: { a: 1 }, stale: 1 });
+});
+
+it("remembers the decision to keep an object after a merge with an edit of it", () => {
+  const key = new Asking({ o: { a: 0 } }, [{}, { o: { a: 1 } }]);
+  const form = key.read();
+  key.edit("decide", [["/o", { a: 1 }]]);
+  key.save({ o: { a: 1 } }, key.first);
+  key.save({ other: 1 });
+  key.save({ stale: 1 }, form);
+  expect(key.candidates).toEqual([]);
+});

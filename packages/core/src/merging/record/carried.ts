@@ -6,7 +6,7 @@ import type { Json } from "../json.js";
 import type { OpenPath } from "../types.js";
 import type { Cursor } from "./cursor.js";
 import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
-import { eachEntry, type Entry, type Kept, type MarkedCandidate } from "./record.js";
+import { eachEntry, type Entry, type Kept, type MarkedCandidate, type Question } from "./record.js";
 
 export interface Carried {
   /** The writes that have set the candidate. */
@@ -15,6 +15,8 @@ export interface Carried {
   /** Of the question; `open` if it is not known. */
   readonly ancestor: Kept;
 }
+
+export const CANDIDATE_MARKS_MAX = 8;
 
 const OPEN: Kept = { kind: "open" };
 
@@ -34,10 +36,25 @@ export function carriedEntry(
   return { marks: OWN, removals, isExact: true, isAbsent, stamp, earlier, tally: undefined };
 }
 
+/**
+ * For a version that leaves the decision to another of its write. It has the draft's candidate, and gets the marks of that
+ * alone: those of many versions would be shortened to its own dot, which the decision does not cover.
+ */
+export function leftEntry(joined: Entry, { candidates }: Question): Entry {
+  const drafted = candidates.findLast(({ value }) => value !== undefined);
+  if (drafted === undefined || joined.marks.length <= CANDIDATE_MARKS_MAX) return joined;
+  return { ...joined, marks: drafted.marks, removals: drafted.marks };
+}
+
 export function carriedBy(entry: Entry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
   return { since: first.since, kind: first.at === undefined ? "conflict" : "unknown", ancestor: second.kept };
+}
+
+/** Whether the entry's write has closed a conflict at its path. */
+export function isDecision(entry: Entry | undefined): boolean {
+  return entry?.isExact === true && entry.earlier.length === 1 && entry.earlier[0]?.kept.kind === "open";
 }
 
 /** Whether a candidate is carried at this path or below it. */

@@ -2,6 +2,7 @@
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Shape } from "../shapes.js";
 import { birthOf, bornAt, commonBirth } from "./births.js";
+import { isDecision } from "./carried.js";
 import { Cursor, type Above } from "./cursor.js";
 import { coveringDeep } from "./forgetting.js";
 import { NO_MARKS, coversAll, sameMarks, unionOf } from "./marks.js";
@@ -122,5 +123,7 @@ function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
     unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
     Math.max(...cursors.map(({ entry }) => entry.stamp)),
   );
-  return { ...bound, isExact, isShallow, earlier: commonBirth(cursors) };
+  // A decision to keep an object stays a known change when it is merged with an edit of one of its parts.
+  const isKept = entries.some(isDecision) && cursors.every(({ entry }) => entry.isExact);
+  return { ...bound, isExact: isExact || isKept, isShallow, earlier: commonBirth(cursors) };
 }
