@@ -1,7 +1,12 @@
 /** A key that is written as a document, by the function that its owners run. */
 import type { DocumentAction } from "../../src/base/document-action.js";
+import { copiesOf } from "../../src/merging/copies/copies.js";
+import { historiesOf } from "../../src/merging/copies/history.js";
 import { EDIT_DOCUMENT } from "../../src/merging/document-edits.js";
 import { showDocument, type ShownDocument } from "../../src/merging/document.js";
+import { EMPTY_CONTEXT } from "../../src/versions/context.js";
+import { EMPTY_STATE } from "../../src/versions/key-state.js";
+import { compareAge } from "../../src/versions/sibling.js";
 import { bytesOf, hashing, Key, type Read } from "./support.js";
 
 export interface Editing {
@@ -16,6 +21,16 @@ export interface Editing {
 export class DocumentKey extends Key {
   show({ versions }: Read = this.read()): ShownDocument {
     return showDocument(versions, this.rules, hashing) as ShownDocument;
+  }
+
+  /** Exports the versions, and imports them into an empty key. */
+  replaceByCopy(): void {
+    const versions = this.state.siblings.toSorted(compareAge);
+    const histories = historiesOf(versions, hashing);
+    const given = versions.map(({ value, contentType }, at) => ({ value, contentType, history: histories[at] }));
+    this.state = EMPTY_STATE;
+    for (const [at, { past, changes }] of copiesOf(given, { ...EMPTY_STATE, keepsOthers: false }, hashing).entries())
+      this.store({ ...given[at]!, changes }, { ...EMPTY_CONTEXT, vector: past }, 1);
   }
 
   /** Returns the versions that the context in the answer covers, or the code of the refusal. */

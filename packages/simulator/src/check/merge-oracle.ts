@@ -1,27 +1,13 @@
-/**
- * Judges merges (I272). It knows every write of one key, what its writer had read, and the paths that it changed, and it
- * knows nothing of dots, clocks and records. The *heads* of a path are its changes that no other change of it has seen.
- */
+/** Judges the merges of one key by the full history of its paths (I272). Its writers decide every question that they read. */
 import type { Merge } from "@kvorum/core";
 import { leavesOf } from "../workload/documents.js";
-
-/** Sets of writes are bits. */
-type Writes = bigint;
-
-interface Change {
-  readonly write: number;
-  readonly value: unknown;
-}
+import { type Change, has, isWithin, PathHistory, valuesOf, type Writes } from "./path-history.js";
 
 const COUNTER = "/count";
 const NEWEST = "/seen";
 const MAX = "/best";
 
-const has = (writes: Writes, write: number): boolean => ((writes >> BigInt(write)) & 1n) === 1n;
-const isWithin = (path: string, outer: string): boolean =>
-  path.startsWith(outer) && (path.length === outer.length || path[outer.length] === "/");
 const hasRule = (path: string): boolean => path === MAX || path === NEWEST || isWithin(path, "/tags");
-const valuesOf = (changes: readonly Change[]): Set<unknown> => new Set(changes.map(({ value }) => value));
 
 export class MergeOracle {
   /** Merges of several versions, those among them that asked a question without need, and those that knew the ancestor. */
@@ -29,7 +15,7 @@ export class MergeOracle {
   /** For each write, itself and all that it has seen. */
   readonly #pasts: Writes[] = [];
   readonly #added: number[] = [];
-  readonly #changes = new Map<string, Change[]>();
+  readonly #history = new PathHistory();
   /** Paths about which the oracle can say no more, because a merge has used the property's exception there. */
   readonly #excused = new Set<string>();
 
@@ -51,10 +37,10 @@ export class MergeOracle {
     this.#pasts.push(past | (1n << BigInt(write)));
     const [before, after] = [leavesOf(merge?.value), leavesOf(document)];
     const open = merge?.open.filter(({ order }) => order === undefined) ?? [];
-    for (const path of new Set([...this.#changes.keys(), ...after.keys()])) {
-      const isDecided = open.some((each) => isWithin(path, each.path)) && this.#heads(path, past).length > 0;
+    for (const path of new Set([...this.#history.paths, ...after.keys()])) {
+      const isDecided = open.some((each) => isWithin(path, each.path)) && this.#history.heads(path, past).length > 0;
       if (!isDecided && before.get(path) === after.get(path)) continue;
-      this.#changes.set(path, [...(this.#changes.get(path) ?? []), { write, value: after.get(path) }]);
+      this.#history.add(path, { write, seen: past, value: after.get(path) });
     }
     if (open.some(({ path }) => path === COUNTER)) this.#excused.add(COUNTER);
     this.#added.push(Number(after.get(COUNTER)) - Number(before.get(COUNTER) ?? 0));
@@ -65,7 +51,7 @@ export class MergeOracle {
     if (read.length < 2) return;
     const past = this.#pastOf(read);
     const leaves = leavesOf(merge.value);
-    for (const path of this.#changes.keys()) {
+    for (const path of this.#history.paths) {
       const isOpen = merge.open.some((open) => open.order === undefined && isWithin(path, open.path));
       if (this.#isExcused(path)) continue;
       if (path === COUNTER) this.#judgeSum(read, isOpen ? undefined : leaves.get(path));
@@ -85,7 +71,7 @@ export class MergeOracle {
   }
 
   #judgePath(read: readonly number[], path: string, value: unknown): void {
-    const heads = this.#heads(path, this.#pastOf(read));
+    const heads = this.#history.heads(path, this.#pastOf(read));
     const lost = heads.filter((head) => head.value !== value);
     if (lost.length === 0 && (heads.length > 0 || value === undefined)) return;
     if (this.#isRuled(path, heads, value, read)) return;
@@ -101,8 +87,8 @@ export class MergeOracle {
     // Only by `newest` can a removal win.
     if (!hasRule(path) || (value === undefined && path !== NEWEST)) return false;
     // A version that holds the result of a rule has forgotten the losers. It still holds the winner if that is replaced.
-    const isRuledAgain = read.some((write) => this.#heads(path, this.#pastOf([write])).length > 1);
-    if (isRuledAgain) return valuesOf(this.#changes.get(path) ?? []).has(value);
+    const isRuledAgain = read.some((write) => this.#history.heads(path, this.#pastOf([write])).length > 1);
+    if (isRuledAgain) return valuesOf(this.#history.of(path)).has(value);
     return path === MAX ? value === Math.max(...heads.map((head) => Number(head.value))) : valuesOf(heads).has(value);
   }
 
@@ -118,44 +104,26 @@ export class MergeOracle {
 
   #judgeAncestor(read: readonly number[], leaves: ReadonlyMap<string, unknown>): void {
     const common = read.slice(0, 2).reduce((both, write) => both & this.#pastOf([write]), -1n);
-    for (const path of new Set([...this.#changes.keys(), ...leaves.keys()])) {
+    for (const path of new Set([...this.#history.paths, ...leaves.keys()])) {
       const value = leaves.get(path);
       const isRight = path === COUNTER ? (value ?? 0) === this.#sumOf(common) : this.#couldHold(path, common, value);
-      if (isRight || this.#isExcused(path) || (hasRule(path) && this.#heads(path, common).length > 1)) continue;
+      if (isRight || this.#isExcused(path) || (hasRule(path) && this.#history.heads(path, common).length > 1)) continue;
       this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`);
     }
   }
 
-  /** The heads of a path differ, or one removed what another has changed below it. */
   #isConflict(outer: string, past: Writes): boolean {
-    const removals = this.#heads(outer, past).filter(({ value }) => value === undefined);
-    return [...this.#changes.keys()].some((path) => {
-      if (!isWithin(path, outer)) return false;
-      const heads = this.#heads(path, past);
-      const isUnseen = ({ write }: Change): boolean =>
-        removals.some((removal) => !has(this.#pastOf([removal.write]), write));
-      return this.#isExcused(path) || (path === outer ? valuesOf(heads).size > 1 : heads.some(isUnseen));
-    });
+    const isExcused = this.#history.paths.some((path) => isWithin(path, outer) && this.#isExcused(path));
+    return isExcused || this.#history.isConflict(outer, past);
   }
 
   #couldHold(path: string, past: Writes, value: unknown): boolean {
-    const heads = this.#heads(path, past);
+    const heads = this.#history.heads(path, past);
     return heads.length === 0 ? value === undefined : valuesOf(heads).has(value);
   }
 
   #isExcused(path: string): boolean {
     return [...this.#excused].some((excused) => isWithin(path, excused));
-  }
-
-  #heads(path: string, past: Writes): Change[] {
-    const heads: Change[] = [];
-    let seen = 0n;
-    for (const change of this.#changes.get(path)?.toReversed() ?? []) {
-      if (!has(past, change.write) || has(seen, change.write)) continue;
-      heads.push(change);
-      seen |= this.#pastOf([change.write]);
-    }
-    return heads;
   }
 
   #sumOf(past: Writes): number {

@@ -69,6 +69,8 @@ export function leavesOf(value: unknown, path = "", leaves = new Map<string, unk
   leaves.set(path, typeof value === "object" ? "there" : value);
   if (path === "/tags") for (const tag of value as string[]) leaves.set(`${path}/${tag}`, "there");
   else if (path === "/lines") for (const line of value as Line[]) leavesOf(line, `${path}/sku=${line.sku}`, leaves);
+  else if (path === "/todos")
+    for (const todo of value as { id: string }[]) leavesOf(todo, `${path}/id=${todo.id}`, leaves);
   else if (typeof value === "object") {
     for (const [name, part] of Object.entries(value as object)) leavesOf(part, `${path}/${name}`, leaves);
   }

@@ -1,0 +1,188 @@
+/** Judges what readers of a todo list are shown, by what its writers were shown and have saved (I642). */
+import { isDeepStrictEqual } from "node:util";
+import type { OpenPath } from "../../../../core/src/checks.js";
+import { type Change, has, isWithin, PathHistory, valuesOf, type Writes } from "../../../src/check/path-history.js";
+import { leavesOf } from "../../../src/workload/documents.js";
+import type { TodoList } from "./todo-list.js";
+
+export interface View {
+  /** The writes that have reached the reader. */
+  readonly past: Writes;
+  readonly value: TodoList;
+  readonly questions: readonly OpenPath[];
+}
+
+const [COUNTER, TIME, LIST] = ["/count", "/updatedAt", "/todos"];
+
+const idsOf = ({ todos }: TodoList): string[] => todos.map(({ id }) => id);
+const common = (ids: unknown, others: unknown): string[] =>
+  (ids as string[]).filter((id) => (others as string[]).includes(id));
+const agree = (a: unknown, b: unknown): boolean => common(a, b).join() === common(b, a).join();
+
+export class DocumentOracle {
+  /** Merges of concurrent writes, those with a question, and those with a question that contains no conflict. */
+  readonly counts = { merges: 0, asking: 0, needless: 0 };
+  /**
+   * Changes to a value that a concurrent writer was shown at that path anyway, and has replaced. As in git, they may yield
+   * without a question (decision 62). No other change may.
+   */
+  readonly repeats = new Set<Change>();
+  readonly #shown: ReadonlyMap<string, unknown>[] = [];
+  /** For writes that have moved todos, the order before. */
+  readonly #unmoved = new Map<number, string[]>();
+  readonly #values = new PathHistory();
+  readonly #orders = new PathHistory();
+  /** A decision to keep a todo does not set its fields anew. For each such field, the write that has set it. */
+  readonly #origins = new Map<Change, number>();
+  readonly #added: number[] = [];
+  /** A decision sets the counter, so these writes leave no sum to compare with. */
+  #settingCounter: Writes = 0n;
+
+  constructor(
+    private readonly report: (invariant: string, what: string) => void,
+    private readonly how: { readonly isTimeRuled: boolean; readonly isAllRecorded: boolean },
+  ) {}
+
+  get next(): number {
+    return this.#added.length;
+  }
+
+  /** Notes a write, and returns it with the questions that it leaves open. `named`: the paths that it decides explicitly. */
+  wrote(read: View | undefined, saved: TodoList, named: readonly string[] = []): { bit: Writes; open: OpenPath[] } {
+    const [write, seen, questions] = [this.next, read?.past ?? 0n, read?.questions ?? []];
+    const bit = 1n << BigInt(write);
+    const [before, after] = [leavesOf(read?.value), leavesOf(saved)];
+    const paths = [...new Set([...this.#values.paths, ...after.keys()])];
+    const changed = paths.filter((path) => before.get(path) !== after.get(path));
+    const isMoved = read === undefined || !agree(idsOf(read.value), idsOf(saved));
+    const isChanged = ({ path, order }: OpenPath): boolean =>
+      order ? isMoved : changed.some((each) => isWithin(each, path) || isWithin(path, each));
+    const decided = questions.filter((question) => named.includes(question.path) || isChanged(question));
+    const isDecided = (path: string): boolean =>
+      decided.some((each) => !each.order && isWithin(path, each.path)) && this.#values.heads(path, seen).length > 0;
+
+    for (const path of new Set([...changed, ...paths.filter(isDecided)])) {
+      const change = { write, seen, value: after.get(path) };
+      const isKept = decided.some((each) => keepsPart(each, path, after));
+      const origin = this.#values.of(path).find((old) => has(seen, old.write) && old.value === change.value);
+      if (isKept) this.#origins.set(change, origin?.value === undefined ? 0 : this.#originOf(origin));
+      this.#values.add(path, change);
+    }
+    if (isMoved || decided.some(({ order }) => order)) this.#orders.add(LIST, { write, seen, value: idsOf(saved) });
+    if (isDecided(COUNTER)) this.#settingCounter |= bit;
+    if (read && isMoved) this.#unmoved.set(write, idsOf(read.value));
+    this.#shown.push(before);
+    this.#added.push(saved.count - (read?.value.count ?? 0));
+    return { bit, open: questions.filter((question) => !decided.includes(question)) };
+  }
+
+  /** After a write that had seen everything: the value is the saved one, and exactly the questions `open` remain. */
+  judgeWrite({ value, questions }: View, saved: TodoList, open: readonly OpenPath[]): void {
+    if (!isDeepStrictEqual(leavesOf(value), leavesOf(saved)) || !agree(idsOf(value), idsOf(saved)))
+      this.report("a-write-is-read-back", `${JSON.stringify(saved)} reads as ${JSON.stringify(value)}`);
+    for (const { path, order, candidates } of open) {
+      const kept = questions.find((each) => each.path === path)?.candidates ?? (order ? [{ value: idsOf(value) }] : []);
+      const same = order ? agree : isDeepStrictEqual;
+      for (const lost of candidates.filter((old) => !kept.some((each) => same(each.value, old.value))))
+        this.report("a-question-stays-open", `${path} has lost ${JSON.stringify(lost.value)}`);
+    }
+    for (const { path } of questions)
+      if (!open.some((each) => each.path === path)) this.report("a-decision-holds", `${path} is asked after the write`);
+  }
+
+  judge(view: View): void {
+    const shown = leavesOf(view.value);
+    const asked = view.questions.flatMap(({ path, order, candidates }) =>
+      order ? [] : { path, leaves: candidates.map(({ value }) => candidateLeaves(path, value)) },
+    );
+    for (const path of new Set([...this.#values.paths, ...shown.keys()])) {
+      const question = asked.find((each) => isWithin(path, each.path));
+      const offered = (question?.leaves ?? [shown]).map((leaves) => leaves.get(path));
+      if (!offered.includes(shown.get(path))) this.report("no-value-is-invented", `${path} shows no candidate`);
+      if (path === COUNTER) this.#judgeSum(view, question !== undefined);
+      else this.#judgePath(path, view.past, offered);
+    }
+    this.#judgeOrder(view);
+  }
+
+  /** Returns the paths of the needless questions. */
+  countMerge({ past, questions }: View): string[] {
+    const orders = this.#orders.heads(LIST, past);
+    const isConflict = (path: string): boolean =>
+      path !== COUNTER && !this.#isRuled(path) && this.#values.isConflict(path, past);
+    const isNeeded = ({ path, order }: OpenPath): boolean =>
+      order
+        ? orders.some((a) => orders.some((b) => !agree(a.value, b.value)))
+        : this.#values.paths.some((each) => isWithin(each, path) && isConflict(each));
+    const needless = questions.filter((question) => !isNeeded(question));
+    this.counts.merges++;
+    if (questions.length > 0) this.counts.asking++;
+    if (needless.length > 0) this.counts.needless++;
+    return needless.map(({ path }) => path);
+  }
+
+  #originOf(change: Change): number {
+    return this.#origins.get(change) ?? change.write;
+  }
+
+  #isRuled(path: string): boolean {
+    return isWithin(path, "/tags") || (path === TIME && this.how.isTimeRuled);
+  }
+
+  #judgePath(path: string, past: Writes, offered: readonly unknown[]): void {
+    const follows = (a: Change, b: Change): boolean =>
+      has(a.seen, this.#originOf(b)) && !has(b.seen, this.#originOf(a));
+    const heads = this.#values.heads(path, past).filter((head, _, all) => !all.some((other) => follows(other, head)));
+    // The latest time wins, and so does an addition to a set.
+    const winner = this.#isRuled(path) ? [...valuesOf(heads)].filter(Boolean).map(String).sort().at(-1) : undefined;
+    for (const head of heads) {
+      const { write, seen, value } = head;
+      if (offered.includes(value) || (winner !== undefined && value !== winner)) continue;
+      const replacesValue = (other: Change): boolean =>
+        has(past & ~seen, other.write) && other.value !== value && this.#shown[other.write]?.get(path) === value;
+      if (this.#values.of(path).some(replacesValue)) this.repeats.add(head);
+      else
+        this.report(
+          "no-change-is-lost",
+          `${path} has ${JSON.stringify(offered)}, without ${String(value)} of ${write}`,
+        );
+    }
+    const written = valuesOf(this.#values.of(path).filter(({ write }) => has(past, write)));
+    for (const value of offered)
+      if (value !== undefined && !written.has(value))
+        this.report("no-value-is-invented", `${path} has ${JSON.stringify(value)}`);
+  }
+
+  #judgeSum({ past, value }: View, isAsked: boolean): void {
+    const sum = this.#added.reduce((all, added, write) => all + (has(past, write) ? added : 0), 0);
+    if (isAsked ? this.how.isAllRecorded : value.count !== sum && (past & this.#settingCounter) === 0n)
+      this.report("a-sum-is-exact", `${isAsked ? "a question" : value.count} instead of ${sum}`);
+  }
+
+  /** Compares the todos that every writer had in its list. The others have no place in some of the orders. */
+  #judgeOrder({ past, value, questions }: View): void {
+    const lasting = idsOf(value).filter((id) =>
+      this.#values.of(`${LIST}/id=${id}`).every(({ write }) => write === 0 || !has(past, write)),
+    );
+    const offered = questions.find(({ order }) => order)?.candidates ?? [{ value: idsOf(value) }];
+    for (const head of this.#orders.heads(LIST, past)) {
+      const [ids, unmoved] = [common(head.value, lasting), this.#unmoved.get(head.write)];
+      if (!(unmoved && agree(ids, unmoved)) && !offered.some((each) => agree(ids, each.value)))
+        this.report("no-change-is-lost", `the order of ${head.write} is gone`);
+    }
+  }
+}
+
+/** Whether a decision leaves a path below its question as a candidate had it. */
+function keepsPart(
+  { path: outer, order, candidates }: OpenPath,
+  path: string,
+  after: ReadonlyMap<string, unknown>,
+): boolean {
+  if (order || path === outer || !isWithin(path, outer) || !after.has(outer)) return false;
+  return candidates.some(({ value }) => value !== undefined && leavesOf(value, outer).get(path) === after.get(path));
+}
+
+function candidateLeaves(path: string, value: unknown): ReadonlyMap<string, unknown> {
+  return path.startsWith("/tags/") && value !== undefined ? new Map([[path, "there"]]) : leavesOf(value, path);
+}
