@@ -93,13 +93,14 @@ export function measureSplits(splits: number): Record<string, string>[] {
         sizes,
       );
       const sides = [1, 2].map((instance) => week(workload, start, instance, rng, sizes));
-      const { open } = mergeVersions(
+      const { open, value } = mergeVersions(
         sides.map(({ version }) => version),
         { "/updatedAt": "newest" },
         primitives,
       );
       const paths = open.map(({ path }) => path.replace(/^\/items\/(id=)?/, ""));
       if (paths.some((path) => !sides.every(({ changed }) => changed.has(path)))) needless++;
+      checkNoneLost(value, sides);
     }
     return {
       "on each side": name,
@@ -142,4 +143,23 @@ function week(
     sizes.beyond = Math.max(sizes.beyond, changes.length - written.value.length);
   }
   return { items, changed, version: version as MergeVersion };
+}
+
+/** Few questions would prove nothing if the merge dropped changes. */
+function checkNoneLost(merged: unknown, sides: readonly ReturnType<typeof week>[]): void {
+  const { items: all } = merged as { items: { id: string }[] | Record<string, Item> };
+  const result: Items = new Map(
+    Array.isArray(all) ? all.map((todo): [string, Item] => [todo.id, todo]) : Object.entries(all),
+  );
+  for (const { items, changed } of sides) {
+    for (const path of changed) {
+      const [id = "", field] = path.split("/");
+      const at = (some: Items): unknown =>
+        field === undefined ? some.get(id) : (some.get(id) as Record<string, unknown> | undefined)?.[field];
+      const isRemoved = field !== undefined && sides.some((side) => !side.items.has(id));
+      if (isRemoved || sides.every((side) => side.changed.has(path))) continue;
+      if (JSON.stringify(at(result)) !== JSON.stringify(at(items)))
+        throw new Error(`the merge has lost a change of ${path}`);
+    }
+  }
 }

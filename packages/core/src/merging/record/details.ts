@@ -28,6 +28,7 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   choices.sort((a, b) => (a.full.stamp === b.full.stamp ? a.bytes - b.bytes : b.full.stamp - a.full.stamp));
   const own = choices.filter(({ full }) => full.stamp === OWN_STAMP);
   const old = choices.slice(own.length);
+  const present = old.filter(({ place }) => !place.isRemoved);
 
   let used = 0;
   const add = (some: typeof own, most: number, form = (full: Entry) => full): void => {
@@ -46,7 +47,6 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   add(own, room, withLastValue);
   add(own, room);
   // A last value judges a writer that has no record, and costs little. The rest only shows the ancestor of a conflict.
-  const present = old.filter(({ place }) => !place.isRemoved);
   add(old, used + (room - spare - used) / 4, withLastValue);
   add(present, used + (room - spare - used) / 2, withLastValue);
   add(present, room - spare);

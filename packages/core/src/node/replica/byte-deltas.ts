@@ -8,7 +8,10 @@ const BLOCK = 16;
 const BLOCKS_MAX = 2 ** 19;
 /** How far from its expected place a stretch is looked for, if the index does not know it. */
 const NEAR = 48;
-/** The elements of a list resemble each other, so the search may follow the wrong ones. After every few stretches it checks so many bytes against the index. */
+/**
+ * The elements of a list resemble each other, so the search may follow the wrong ones. After every few stretches it
+ * checks so many bytes against the index.
+ */
 const AHEAD = 256;
 const STRETCHES_UNCHECKED = 16;
 
