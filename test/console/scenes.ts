@@ -17,7 +17,12 @@ export interface Scene {
 
 export const scenes: readonly Scene[] = [
   { name: "cluster", at: "/cluster", shows: /B free/ },
-  { name: "conflict-json", at: "/conflicts/carts/customer-8812", shows: "1 question for you" },
+  {
+    name: "conflict-json",
+    at: "/conflicts/carts/customer-8812",
+    shows: "1 question for you",
+    first: (page) => page.locator(".rows a").first().waitFor({ state: "attached" }),
+  },
   { name: "todos-questions", at: "/conflicts/lists/summer-trip", shows: "Always take the newest", isExtra: true },
   { name: "todos-carried", at: "/conflicts/lists/moving", shows: "programs read this", isExtra: true },
   { name: "todos-merging", at: "/conflicts?merges=true&bucket=lists", shows: "need no decision", isExtra: true },

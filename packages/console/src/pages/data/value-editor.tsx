@@ -135,8 +135,8 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
           <input name="file" type="file" />
         </label>
       </div>
-      {error !== undefined && <Trouble error={error} />}
       <div class="save">
+        {error !== undefined && <Trouble error={error} />}
         <button type="submit" class="btn main" disabled={isSaving || (hasNews && isConsistent)}>
           {isSaving ? "Saving" : "Save"} <kbd>Ctrl ↵</kbd>
         </button>

@@ -134,8 +134,10 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     ? inbox.merge(name, shown, fresh?.state === undefined ? { context } : fresh, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
-  if (pick === "delete") await told(cli, options, "resolved: deleted", stored, 0);
-  else await told(cli, options, `resolved: ${shown.length} became one`, stored);
+  // With `questions`, it would be told as a write of a document, which is silent about other versions.
+  const { questions: _, ...written } = stored;
+  if (pick === "delete") await told(cli, options, "resolved: deleted", written, 0);
+  else await told(cli, options, `resolved: ${shown.length} became one`, written);
   return exitCodes.done;
 }
 
