@@ -6,6 +6,8 @@
 export const rarePaths = [
   "siblings read",
   "a merge was judged",
+  "a document had a question",
+  "an update of a document ran again",
   "retried",
   "sent again after it was done",
   "a write was retried after all members had restarted",

@@ -1,6 +1,7 @@
 /** Drives a workload of this folder. These use promises, as DynamoDB's door does, so each event is followed by all that waited for it. */
 import { nextTick } from "node:process";
 import type { Retried } from "../run/config.js";
+import { documents } from "./documents/workload.js";
 import { keys } from "./keys/workload.js";
 import { type RetryingWorkload, sleep, type Stage, Unanswered } from "./stage.js";
 import type { Doors } from "./tables/doors.js";
@@ -17,6 +18,8 @@ export const continuations = (): Promise<void> => Promise.resolve().then(() => n
 const workloads: Record<Retried, (stage: Stage, doors: Doors) => RetryingWorkload> = {
   keys: (stage) => keys(stage, false),
   "lax-keys": (stage) => keys(stage, true),
+  documents: (stage) => documents(stage, false),
+  "lax-documents": (stage) => documents(stage, true),
   "consistent-table": (stage, doors) => consistentTable(new Sdk(stage, doors)),
   "available-table": (stage, doors) => availableTable(new Sdk(stage, doors)),
   "table-changes": (stage, doors) => tableChanges(new Sdk(stage, doors)),

@@ -6,7 +6,15 @@ import type { Contention } from "../workload/consistent/programs.js";
 import { healerNames, type Healers } from "../world/healers.js";
 import type { WorldShape } from "../world/shape.js";
 
-export const retriedKinds = ["keys", "lax-keys", "consistent-table", "available-table", "table-changes"] as const;
+export const retriedKinds = [
+  "keys",
+  "lax-keys",
+  "documents",
+  "lax-documents",
+  "consistent-table",
+  "available-table",
+  "table-changes",
+] as const;
 export type Retried = (typeof retriedKinds)[number];
 
 export interface RunConfig extends WorldShape {

@@ -6,7 +6,7 @@ import { type Retried, retriedKinds, type RunConfig } from "./config.js";
 /** Of the runs that have room for them. */
 const SHARE_OF_RUNS = 0.75;
 const TINY_JOURNAL_SHARE = 0.3;
-const DRAWN: readonly Retried[] = [...retriedKinds, "keys", "keys", "consistent-table"];
+const DRAWN: readonly Retried[] = [...retriedKinds, "keys", "keys", "documents", "consistent-table"];
 /** A sole owner's torn record stays unreadable, and these clients demand every answer in the end. */
 const OWNERS_MIN = 3;
 /** Retries are recognised only while clocks differ by less than a minute. A run sets a clock at most twice. */
@@ -49,5 +49,5 @@ export function hasTables(retrying: Retried | undefined): boolean {
 
 /** Whether a single member, also a fallback, may acknowledge a write. */
 export function takesOneCopy(retrying: Retried | undefined): boolean {
-  return retrying === "lax-keys" || retrying === "available-table";
+  return retrying?.startsWith("lax-") === true || retrying === "available-table";
 }

@@ -3,6 +3,7 @@ import { acknowledgements } from "./acknowledgements.js";
 import { addresses } from "./addresses.js";
 import { clocks } from "./clocks.js";
 import { copies } from "./copies.js";
+import { documents } from "./documents.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
@@ -37,6 +38,7 @@ export const scenarios: readonly Scenario[] = [
   ...ranges,
   ...reaping,
   ...receipts,
+  ...documents,
   ...registerReceipts,
   ...registers,
   ...repair,

@@ -27,7 +27,9 @@ const BUGS = [
   ["keys", "journal-lost-at-restart", ["nothing-takes-effect-twice", "nothing-replaced-comes-back"]],
   ["keys", "refusals-not-kept", ["nothing-refused-takes-effect"]],
   ["consistent-table", "candidate-not-checked", ["an item of another key"]],
-  // These take more seeds.
+  // These take more seeds, or have a scenario.
+  ["documents", "candidates-not-carried", ["no-acknowledged-write-lost"]],
+  ["documents", "update-not-rebased", ["updates-rebase"]],
   ["keys", "journal-lost-at-restart", ["no-acknowledged-write-lost"]],
   ["keys", "start-raises-horizon", ["no-outcome-is-needlessly-unknown"]],
   ["consistent-table", "stream-page-overwritten", ["stream"]],

@@ -119,6 +119,9 @@ export const injectedBugs = {
     "an index keeps former entries, and a query shows their items without checking the index key (I415)",
   "partition-covered-twice": "an index query shows an item once for each member that names it (I417)",
   "partition-not-covered": "an index query believes the first members, whichever partitions they answer for (I417)",
+  "update-not-rebased": "an owner takes an update of a document although it has missed a version (I621)",
+  "doubtful-retry-refused": "a retried update is told to run again although its first attempt may be done (I621)",
+  "candidates-not-carried": "a write of a document keeps only the newest candidate of each question (I622)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

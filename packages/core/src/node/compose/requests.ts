@@ -92,6 +92,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
   };
   const { primitives } = environment;
   const running = {
+    injectedBugs,
     self,
     releases: parts.releases,
     settings,

@@ -100,7 +100,10 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
 }
 
 /** Functions on available keys, which read a key before they write it. */
-export interface FunctionParts extends Pick<Environment, "self" | "settings" | "clock" | "primitives"> {
+export interface FunctionParts extends Pick<
+  Environment,
+  "injectedBugs" | "self" | "settings" | "clock" | "primitives"
+> {
   readonly putting: PutParts;
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "gather">;

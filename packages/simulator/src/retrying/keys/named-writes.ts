@@ -18,7 +18,7 @@ export interface NamedWrite {
   readonly command: PutCommand;
   readonly firstMs: number;
   attempts: number;
-  /** `not-done`: each attempt has failed without effect. `refused`: the condition of a retry has failed, which is final (I349). */
+  /** `not-done`: each attempt has failed without effect. `refused`: the condition of a retry has failed, which is final (I349), or an update must run again. */
   outcome: "not-done" | "unknown" | "done" | "refused";
   /** An owner has taken the first attempt and acknowledged it. Any other write may have run on both sides of a split. */
   isSingle: boolean;
@@ -29,6 +29,7 @@ export interface NamedWrite {
 export interface Read {
   readonly versions: readonly Sibling[];
   readonly context: Uint8Array;
+  readonly body: Uint8Array;
 }
 
 const TIMEOUT_MS = 2_500;
@@ -108,7 +109,8 @@ export class NamedWrites {
     return this.#take(write, reply, number);
   }
 
-  async read(rng: Rng, { bucket, key }: Place, r?: QuorumArg): Promise<Read | undefined> {
+  /** `lostForMs`: for the read of a document's update. */
+  async read(rng: Rng, { bucket, key }: Place, r?: QuorumArg, lostForMs?: number): Promise<Read | undefined> {
     const { world, lens } = this.stage;
     const command: GetCommand = {
       kind: "get",
@@ -116,10 +118,12 @@ export class NamedWrites {
       r,
       sloppy: false,
       local: false,
+      lostForMs,
       hops: 0,
     };
     const reply = await this.#ask(this.anyMember(rng), command, TIMEOUT_MS);
-    return reply?.kind === "got" ? { versions: live(lens.state(reply.body), 0), context: reply.context } : undefined;
+    if (reply?.kind !== "got") return undefined;
+    return { versions: live(lens.state(reply.body), 0), context: reply.context, body: reply.body };
   }
 
   /** After the healing: what all owners have together. */
@@ -154,13 +158,17 @@ export class NamedWrites {
     const { code, effect } = reply?.kind === "failed" ? reply.failure : { code: undefined, effect: "unknown" };
     if (write.outcome === "not-done" && effect !== "none") write.outcome = "unknown";
     if (code === "exists" && number > 1) write.outcome = "refused";
+    const hasLost = code === "condition-failed" && write.command.document?.action === "update";
+    if (hasLost && write.outcome !== "done") write.outcome = "refused";
+    else if (hasLost && !mayHaveLostReceipts(world))
+      report("nothing-takes-effect-twice", `${described(write)} is done, and was told to run again`);
     if (code === "idempotency-mismatch") report("a-retry-is-the-same-write", `${described(write)} was told ${code}`);
     if (code === "outcome-unknown" && !mayHaveLostReceipts(world))
       report(
         "no-outcome-is-needlessly-unknown",
         `${described(write)}, attempt ${number}, although no receipt was lost`,
       );
-    return code === "exists" || code === "outcome-unknown";
+    return hasLost || code === "exists" || code === "outcome-unknown";
   }
 
   #owns(member: string, { bucket, key }: Place): boolean {

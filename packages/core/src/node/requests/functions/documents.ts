@@ -6,6 +6,7 @@ import { isCurrentContext } from "../../../versions/context-token.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
 import type { DocumentWrite } from "../../../wire/put-messages.js";
 import type { Reply } from "../../api/api.js";
+import type { InjectedBug } from "../../api/injected-bugs.js";
 import { checkPatch, sentPatch } from "../patch-check.js";
 import type { WriteDone } from "../put-driver.js";
 import type { WriteOrder } from "../writes.js";
@@ -22,7 +23,7 @@ export function startDocument(
   show: Show,
   reply: Reply<PutDone>,
 ): void {
-  const { primitives, buckets } = rounds.node;
+  const { primitives, buckets, injectedBugs } = rounds.node;
   const { id, operation, sloppy, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer } = command;
   const { action, r, read, only } = command.document as DocumentWrite;
   const bucket = buckets.configOf(id);
@@ -34,7 +35,7 @@ export function startDocument(
   };
   const call: Call = {
     request,
-    function: EDIT_DOCUMENT,
+    function: injectedBugs.size === 0 ? EDIT_DOCUMENT : withBugs(injectedBugs),
     argument,
     operation,
     receipt: operation && receiptOf(primitives, operation),
@@ -58,4 +59,15 @@ export function startDocument(
   if (patch === undefined) rounds.start(call, done);
   else if (!patch.ok) reply(patch);
   else rounds.start(call, done, (checked) => checkPatch(primitives, patch.value, buckets.nameOf(id), bucket, checked));
+}
+
+function withBugs(bugs: ReadonlySet<InjectedBug>): typeof EDIT_DOCUMENT {
+  return {
+    ...EDIT_DOCUMENT,
+    run(input, primitives) {
+      const mayBeDone = bugs.has("update-not-rebased") || (input.mayBeDone && !bugs.has("doubtful-retry-refused"));
+      const made = EDIT_DOCUMENT.run({ ...input, mayBeDone }, primitives);
+      return made.ok && bugs.has("candidates-not-carried") ? ok({ versions: made.value.versions.slice(-1) }) : made;
+    },
+  };
 }

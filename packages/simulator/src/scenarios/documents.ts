@@ -1,0 +1,76 @@
+/** Scenarios of documents: updates that run again, and questions that stay open (decision 84). */
+import { live, operationTag, showDocument } from "@kvorum/core";
+import type { DocumentAction, GetCommand, Got, Message, PutCommand } from "@kvorum/core";
+import { PATCHED } from "../world/world.js";
+import type { Scenario } from "./scenario.js";
+import { type Scene, WaitedInVain } from "./scene.js";
+
+function ask(scene: Scene, node: string, command: GetCommand | PutCommand): Message | undefined {
+  const replies: (Message | undefined)[] = [];
+  scene.world.request("editor", node, command, 5_000, (reply) => replies.push(reply));
+  scene.until("an answer", () => replies.length > 0);
+  return replies[0];
+}
+
+function read(scene: Scene, node: string): Got {
+  const { id } = scene.world.keyOf(PATCHED, "k");
+  const reply = ask(scene, node, { kind: "get", id, r: "all", sloppy: false, local: false, hops: 0 });
+  if (reply?.kind !== "got") throw new WaitedInVain("the document cannot be read");
+  return reply;
+}
+
+/** One copy is enough, and equal values are attempts of one write. Returns whether the client must run it again. */
+function write(scene: Scene, node: string, action: DocumentAction, value: object, from: Got, attempt = 1): boolean {
+  const { world } = scene;
+  const json = JSON.stringify(value);
+  const command = {
+    kind: "put",
+    id: world.keyOf(PATCHED, "k").id,
+    ...{ value: Uint8Array.from(json, (ascii) => ascii.charCodeAt(0)), contentType: "application/json" },
+    ...{ context: from.context, document: { action, read: from.body }, sloppy: false, ifAbsent: false, hops: 0 },
+    w: "one",
+  } as const;
+  const reply = ask(scene, node, { ...command, operation: operationTag(world.primitives, json, command, attempt) });
+  return reply?.kind === "failed" && reply.failure.code === "condition-failed";
+}
+
+export const documents: readonly Scenario[] = [
+  {
+    name: "of the updates of one read of a document, all but the first run again, through any member",
+    finds: ["update-not-rebased"],
+    play: (scene) => {
+      const first = read(scene, "n1");
+      const taken = scene.world.names.filter((node) => !write(scene, node, "update", { node }, first));
+      if (taken.length !== 1) scene.report("updates-rebase", `${taken.length} updates of one read were taken`);
+    },
+  },
+  {
+    name: "an update of a document that only a dead owner has taken does not run again",
+    finds: ["doubtful-retry-refused"],
+    play: (scene) => {
+      const [owner, other, third] = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
+      const first = read(scene, owner);
+      for (const node of [other, third]) scene.world.crash(node, "kill");
+      write(scene, owner, "update", { a: 1 }, first);
+      scene.world.crash(owner, "power");
+      for (const node of [other, third]) scene.world.start(node);
+      scene.until("the others are up", () => [other, third].every((node) => scene.seesDown(node, owner)));
+      write(scene, other, "update", { b: 1 }, first);
+      if (write(scene, other, "update", { a: 1 }, first, 2))
+        scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
+    },
+  },
+  {
+    name: "a question of a document outlives a write of another field",
+    finds: ["candidates-not-carried"],
+    play: (scene) => {
+      write(scene, "n1", "update", { title: "old" }, read(scene, "n1"));
+      const form = read(scene, "n1");
+      for (const title of ["a", "b"]) write(scene, "n2", "put", { title }, form);
+      write(scene, "n3", "update", { title: "b", n: 1 }, read(scene, "n3"));
+      const versions = live(scene.clients.lens.state(read(scene, "n1").body), 0);
+      if (showDocument(versions, {}, scene.world.primitives)?.questions[0]?.candidates.length !== 2)
+        scene.report("no-acknowledged-write-lost", "a title has gone without a decision");
+    },
+  },
+];
