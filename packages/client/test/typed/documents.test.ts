@@ -128,7 +128,9 @@ describe("I634: updates", () => {
       return count(list);
     });
     kv.clearFailures();
-    expect(await lists.get(how)).toMatchObject({ value: { n: 11 }, questions: [] });
+    // An attempt that has timed out may still be taken, so the change must not run again (I621).
+    const beside = { value: { n: 1 }, questions: [{ candidates: [{ value: 10 }, { value: 1 }] }] };
+    expect(await lists.get(how)).toMatchObject(how === "timeout" ? beside : { value: { n: 11 }, questions: [] });
   });
 
   test("give a new document the ttl, and keep the expiry of others", async () => {

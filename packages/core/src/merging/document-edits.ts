@@ -64,9 +64,14 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
   },
 };
 
-/** Its client will run the change again. That would apply it twice if an earlier attempt has taken effect (I621). */
-function hasLost({ argument, versions, seen, mayBeDone }: Input): boolean {
-  return argument.action === "update" && !mayBeDone && versions.some(({ dot }) => !seen?.context.vector.covers(dot));
+/**
+ * Its client will run the change again. So a retry never loses, even if no owner knows an earlier attempt: that may still
+ * wait at a slow owner, or be at a fallback (I621).
+ */
+function hasLost({ argument, versions, seen, attempt }: Input): boolean {
+  return (
+    argument.action === "update" && attempt === "first" && versions.some(({ dot }) => !seen?.context.vector.covers(dot))
+  );
 }
 
 class Editor {

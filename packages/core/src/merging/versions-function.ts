@@ -22,8 +22,6 @@ export interface FunctionInput<Argument> {
   readonly isFromQuorum: boolean;
   /** `done`: an earlier attempt has taken effect, so only the result is wanted. `retry`: one may still arrive. */
   readonly attempt: "first" | "retry" | "done";
-  /** Whether an earlier attempt may have taken effect where these versions do not show it. */
-  readonly mayBeDone: boolean;
   /** The context of a call that follows a read, and the versions of that read if they are still known. */
   readonly seen?: { readonly context: CausalContext; readonly versions: readonly Sibling[] | undefined } | undefined;
   /** Whether the versions of this call's {@link Made.isPreparation} are written. */

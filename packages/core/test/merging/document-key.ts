@@ -41,7 +41,7 @@ export class DocumentKey extends Key {
       argument: { action, value: bytesOf(JSON.stringify(value)), contentType, ifAbsent: false, operation: undefined },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
-      ...{ attempt: "first" as const, mayBeDone: false, isFromQuorum: true, isPrepared: false, nowMs: 0 },
+      ...{ attempt: "first" as const, isFromQuorum: true, isPrepared: false, nowMs: 0 },
       ...{ operation: undefined, receipt: undefined, settled: undefined, valueBytesMax: 2 ** 20 },
     };
     const made = EDIT_DOCUMENT.run(input, hashing);

@@ -41,8 +41,6 @@ export interface Searched {
   readonly receipts: readonly PastOperation[];
   /** False if too few owners have answered that have lost no recent receipt. */
   readonly isComplete: boolean;
-  /** Whether every owner has answered. An attempt that was not acknowledged may be at any one of them. */
-  readonly isFromAll?: boolean;
   /** Set if fewer owners have answered than for the read. A strict retry must then fail, unless its receipt was found. */
   readonly failure?: Outcome<never> | undefined;
 }
@@ -112,7 +110,6 @@ export class DotSearch {
       done({
         receipts,
         isComplete,
-        isFromAll: isComplete && answered === placement.all.length,
         failure: answered < reached && !isComplete ? unanswered(reached, answered) : undefined,
       });
     };

@@ -81,7 +81,7 @@ export class DocumentTurns {
         this.#forget(hash, busy);
       });
     };
-    // Only a search for its first attempt can tell whether a retry may be refused.
+    // A retry is never refused, because its first attempt may take effect.
     if (busy.turns === 0 || (isUpdate && (document.hasLost === true || operation?.maybeRetry === true))) return run();
     if (isUpdate) return reply(UPDATE_LOST);
     const start = this.#atLatest(

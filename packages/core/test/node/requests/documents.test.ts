@@ -66,14 +66,14 @@ test("every kind of write leaves a question open, until one decides it", () => {
   expect(document.read()).toMatchObject({ value: { title: "b", n: 3, stale: true }, questions: [], siblings: [{}] });
 });
 
-test("a retry that has missed a version is refused only if all owners deny an earlier attempt", () => {
+test("a retry that has missed a version is taken, because its first attempt may still arrive", () => {
   const document = new Document();
   const [first, second] = document.cluster.owners("k") as [string, string];
   document.write(first, PUT, { n: 0 });
   const { context } = document.read();
   document.write(first, PUT, { n: 0, other: true });
   const retry = { context, operation: { id: new Uint8Array(16), check: 2n ** 60n, maybeRetry: true } };
-  expect(document.write(second, UPDATE, { n: 1 }, retry)).toMatchObject({ failure: { code: "condition-failed" } });
+  expect(document.write(second, UPDATE, { n: 1 }, retry).ok).toBe(true);
   document.cluster.kill(first);
   for (let attempt = 0; attempt < 2; attempt++) expect(document.write(second, UPDATE, { n: 1 }, retry).ok).toBe(true);
   expect(document.read(second)).toMatchObject({ value: { n: 1, other: true }, questions: [], siblings: { length: 2 } });

@@ -160,8 +160,7 @@ export class NamedWrites {
     if (code === "exists" && number > 1) write.outcome = "refused";
     const hasLost = code === "condition-failed" && write.command.document?.action === "update";
     if (hasLost && write.outcome !== "done") write.outcome = "refused";
-    else if (hasLost && !mayHaveLostReceipts(world))
-      report("nothing-takes-effect-twice", `${described(write)} is done, and was told to run again`);
+    else if (hasLost) report("nothing-takes-effect-twice", `${described(write)} is done, and was told to run again`);
     if (code === "idempotency-mismatch") report("a-retry-is-the-same-write", `${described(write)} was told ${code}`);
     if (code === "outcome-unknown" && !mayHaveLostReceipts(world))
       report(

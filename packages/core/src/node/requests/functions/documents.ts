@@ -65,8 +65,10 @@ function withBugs(bugs: ReadonlySet<InjectedBug>): typeof EDIT_DOCUMENT {
   return {
     ...EDIT_DOCUMENT,
     run(input, primitives) {
-      const mayBeDone = bugs.has("update-not-rebased") || (input.mayBeDone && !bugs.has("doubtful-retry-refused"));
-      const made = EDIT_DOCUMENT.run({ ...input, mayBeDone }, primitives);
+      let { attempt } = input;
+      if (attempt === "first" && bugs.has("update-not-rebased")) attempt = "retry";
+      if (attempt === "retry" && bugs.has("doubtful-retry-refused")) attempt = "first";
+      const made = EDIT_DOCUMENT.run({ ...input, attempt }, primitives);
       return made.ok && bugs.has("candidates-not-carried") ? ok({ versions: made.value.versions.slice(-1) }) : made;
     },
   };

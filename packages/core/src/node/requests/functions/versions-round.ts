@@ -106,16 +106,14 @@ export class VersionsRound {
     if (unclear !== undefined) return unclear;
     const earlier = this.#earlier(call);
     if (earlier.kind === "mismatch") return earlier.refusal;
-    const { failure, isFromAll } = this.gathered.searched;
+    const { failure } = this.gathered.searched;
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
     const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     const versions = versionsOf(withoutExpired(state, nowMs));
-    const hasTrace = (id: Uint8Array): boolean => this.#receipts.some((each) => equalBytes(each.operation.id, id));
     return ok({
       argument,
       versions,
-      mayBeDone: operation?.maybeRetry === true && (isFromAll !== true || hasTrace(operation.id)),
       seen: call.seen && { context: call.seen.context, versions: this.#versionsSeen(call.seen, versions) },
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
