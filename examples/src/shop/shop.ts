@@ -1,7 +1,7 @@
 /** The shop's data. Each kind is in the kind of bucket that suits it. */
-import { randomUUID, scrypt } from "node:crypto";
+import { randomBytes, randomUUID, scrypt, timingSafeEqual } from "node:crypto";
 import { promisify } from "node:util";
-import { json, type Kvorum } from "@kvorum/client";
+import { ConditionFailedError, json, type Kvorum } from "@kvorum/client";
 import { catalogue } from "./catalogue.js";
 
 /** Quantities by sku. */
