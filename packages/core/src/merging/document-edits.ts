@@ -189,9 +189,12 @@ class Editor {
     const replaced = values.filter(({ dot }) => seen?.context.vector.covers(dot)).length;
     const bytes = values.reduce((sum, { value, changes }) => sum + value.length + (changes?.length ?? 0), 0);
     const isCrowded = replaced < values.length && (values.length >= CROWDED.count || bytes >= CROWDED.bytes);
-    const isDue = values.length > 1 && (isCrowded || (read === undefined && replaced > 0));
-    const shown = isDue ? this.#show(versions) : undefined;
-    if (shown === undefined || (!isCrowded && shown.questions.length === 0)) return [];
+    const isInTheWay = read === undefined && replaced > 0;
+    const shown = values.length > 1 && (isCrowded || isInTheWay) ? this.#show(versions) : undefined;
+    if (shown === undefined) return [];
+    // Each candidate keeps a version, so a merge may save nothing.
+    const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
+    if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
     const written = { value: shown.bytes, contentType: shown.contentType };
     return this.#write(this.#baseOf(versions), written, expiryAfter({}, values), { isSettled: undefined });
   }
