@@ -59,7 +59,8 @@ describe.each([
         };
         const { context } = await sources[source]();
         const saves = [];
-        for (const change of changes) saves.push(isAwaited ? await save(context, change) : save(context, change));
+        for (const change of changes)
+          saves.push(isAwaited ? Promise.resolve(await save(context, change)) : save(context, change));
         await Promise.all(saves);
         expect((await get()).value, source).toEqual({ ...start, ...changes.at(-1) });
       }

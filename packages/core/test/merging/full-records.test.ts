@@ -76,8 +76,8 @@ describe("one write", () => {
       },
     );
     const { questions } = showDocument(after, {}, hashing)!;
-    expect(questions.map(({ candidates }) => candidates.map((each) => each.value).join())).toEqual(
-      times(length, () => "1,2"),
+    expect(questions.map(({ candidates }) => candidates.map((each) => each.value))).toEqual(
+      times(length, () => [1, 2]),
     );
     expect(questions.every(({ ancestor }) => ancestor !== undefined)).toBe(hasAncestors);
     const entries = [...decodeRecord(after[1]!, text)!.children!.values()].filter(({ entry }) => !entry?.isAbsent);

@@ -77,17 +77,15 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   const versions = (isRestored ? [] : due).map(({ place, ...version }) =>
     named(keys, name, version, undoWrite(id, first + place), Buffer.from(undoneWith, "base64url")),
   );
-  await keys
-    .renewed()
-    .writeSiblings(
-      name,
-      { versions, keepsOthers: false, expected: state.vector },
-      {
-        operation: `undo ${id}`,
-        isRetry: known.undoneWith !== null,
-        isOfTable: keys.tableOf(name.bucket) !== undefined,
-      },
-    );
+  await keys.renewed().writeSiblings(
+    name,
+    { versions, keepsOthers: false, expected: state.vector },
+    {
+      operation: `undo ${id}`,
+      isRetry: known.undoneWith !== null,
+      isOfTable: keys.tableOf(name.bucket) !== undefined,
+    },
+  );
 
   const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
   await keys.afterwards("an undo is not in the history", async (later) => {

@@ -24,11 +24,11 @@ export async function documentDoor(
   return {
     url: `http://127.0.0.1:${door.port}`,
     ask,
-    async fork(path: string, base: string, ...sides: readonly string[]): Promise<void> {
+    async fork(this: void, path: string, base: string, ...sides: readonly string[]): Promise<void> {
       const seen = contextOf(await ask("PUT", `kv/${path}`, base));
       for (const side of sides) expect((await ask("PUT", `kv/${path}`, side, seen)).status).toBe(204);
     },
-    async close(): Promise<void> {
+    async close(this: void): Promise<void> {
       await door.door.close();
       await memory.close();
     },

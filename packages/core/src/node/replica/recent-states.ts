@@ -74,7 +74,7 @@ export class RecentStates {
    * keys may be among them; no context of this key covers their dots.
    */
   *of(hash: bigint, stored: () => Uint8Array | undefined): Iterable<RecentState> {
-    const { text, hash64 } = this.primitives;
+    const { text } = this.primitives;
     let base: Uint8Array | undefined;
     let deltas: Uint8Array[] = [];
     let left = limits.recentStatesSearchedMax;
@@ -90,7 +90,7 @@ export class RecentStates {
       deltas.push(reader.raw(reader.remaining));
       const restore = (): KeyState | undefined => {
         if (deltas.length > 0) [base, deltas] = [applyDeltas(base ?? stored() ?? NO_VALUE, deltas, this.#ring), []];
-        return base !== undefined && hash64(base, hash) === check ? this.#decode(base) : undefined;
+        return base !== undefined && this.primitives.hash64(base, hash) === check ? this.#decode(base) : undefined;
       };
       yield { outline, restore };
     }
@@ -98,7 +98,7 @@ export class RecentStates {
 
   /** Undefined if that would save little. */
   #asDelta(hash: bigint, before: Uint8Array, after: Uint8Array): Uint8Array | undefined {
-    const { text, hash64 } = this.primitives;
+    const { text } = this.primitives;
     const { vector, siblings: all } = this.#decode(before);
     const siblings = all.map(({ dot, origin }, at) => ({
       dot,
@@ -111,7 +111,7 @@ export class RecentStates {
     }));
     const writer = new Writer(text);
     writer.u8(AS_DELTA);
-    writer.u64(hash64(before, hash));
+    writer.u64(this.primitives.hash64(before, hash));
     encodeState(writer, { vector, siblings });
     return writeDelta(writer, before, after, Math.min(before.length * 0.75, this.bytesMax)) ? writer.view() : undefined;
   }

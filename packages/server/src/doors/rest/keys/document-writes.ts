@@ -29,6 +29,12 @@ export function actionOfPut({ quorum, headers, conditions }: Write, changes: Wri
   if (changes !== undefined)
     throw new ProblemError("bad-parameter", "a document always records its changes: leave out Kvorum-Changes");
   if (!quorum.rebase) return "put";
+  // A possible retry is never refused, so this write would be merged although it asks not to be.
+  if (headers.idempotencyKey !== undefined && headers.attempt === undefined)
+    throw new ProblemError(
+      "bad-parameter",
+      "rebase=true with an Idempotency-Key needs Kvorum-Attempt: 1, or 2 for a retry",
+    );
   if (!conditions.ifAbsent && headers.context !== CURRENT_CONTEXT) return "update";
   const detail =
     'rebase=true takes the Kvorum-Context of a read, or none if the read gave none; not "current" or If-None-Match';
