@@ -208,9 +208,9 @@ function attemptMs(leftMs: number): number {
   return Math.min(leftMs, Math.max(ATTEMPT_MIN_MS, leftMs / 2));
 }
 
-/** All writes of a register go to one owner. If its disk hangs, the next one must take over within two seconds. */
+/** All updates of a key go to one owner. If that is cut off or its disk hangs, the next one must take over within two seconds. */
 function firstAttemptMs({ consistent, lostForMs }: Asked, leftMs: number): number {
-  if (consistent !== true) return attemptMs(leftMs);
+  if (consistent !== true && lostForMs === undefined) return attemptMs(leftMs);
   return Math.min(attemptMs(leftMs), lostForMs === undefined ? ATTEMPT_MIN_MS : TURN_WAIT_MS);
 }
 
