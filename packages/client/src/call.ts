@@ -138,7 +138,7 @@ export class Call<T> implements Waiter {
   }
 
   expired(): void {
-    this.#shun();
+    this.#member?.shun("failed");
     this.dispatcher.doubtRing();
     this.#mayHaveArrived = true;
     const { timeoutMs } = this.asked;
@@ -186,7 +186,7 @@ export class Call<T> implements Waiter {
     // A conflict says nothing against the member, and only there does the retry keep its place in line.
     if (isPassing(failure) && failure.code !== "transaction-conflict") {
       this.#member?.refused();
-      this.#shun();
+      this.#member?.shun(failure.code === "overloaded" ? "busy" : "failed");
     }
     if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
       return this.#passEarlierRelease(this.#message, failure);
@@ -202,15 +202,11 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(`${this.#member?.address}: ${failure.detail}`, sent, error);
   }
 
-  #shun(): void {
-    if (this.#member !== undefined) this.#member.failedAtMs = this.dispatcher.nowMs();
-  }
-
   /** Release 0.2 takes every write of a document for one with a bad context. Only the program's own context can really be bad. */
   #passEarlierRelease({ context, document }: PutCommand, failure: Failure): void {
     const need = "documents need members of a later release than 0.2";
     const isCertain = context.length === 0 || document?.action === "update";
-    if (isCertain) this.#shun();
+    if (isCertain) this.#member?.shun("failed");
     this.#refusal = isCertain
       ? { code: "bad-parameter", detail: `${need}: upgrade ${this.#member?.address}` }
       : { code: "bad-context", detail: `${failure.detail} (also, ${need})` };

@@ -19,8 +19,6 @@ const PREFERENCE = 16;
 const SHARED_LOAD_MAX = 32;
 /** After its reads have filled a member, a client counts as busy for this many messages. */
 const BUSY_MESSAGES = 64;
-/** An owner that is cut off from the others costs a call half of its time, so it is not tried again soon. */
-const SHUNNED_MS = 30_000;
 
 export class Router {
   readonly #members = new Map<Address, Member>();
@@ -95,13 +93,13 @@ export class Router {
    * requests on to the first, if it reaches that.
    */
   chooseEditor(partition: number, tried: readonly Member[]): Member | undefined {
-    const sinceMs = this.peer.clock.monotonicMs() - SHUNNED_MS;
+    const nowMs = this.peer.clock.monotonicMs();
     let best: Member | undefined;
+    // All are connected ahead. Else a call's read and write may take different ways, and each must find out that the first owner is silent.
     for (const owner of this.#ownersOf(partition)) {
       if (!owner.ready) owner.prepare();
-      else if (tried.includes(owner)) continue;
-      else if (owner.failedAtMs < sinceMs) return owner;
-      else if (best === undefined || owner.failedAtMs < best.failedAtMs) best = owner;
+      else if (!tried.includes(owner) && Math.max(nowMs, owner.shunnedUntilMs) < (best?.shunnedUntilMs ?? Infinity))
+        best = owner;
     }
     return best ?? this.choose(partition, tried);
   }

@@ -84,7 +84,7 @@ test("requests with one affinity go to one member, also while that is the busies
 });
 
 const ofDocument = { document: { action: "put" } } as const;
-const refusal = (code: "quorum-not-met" | "bad-context") =>
+const refusal = (code: "overloaded" | "quorum-not-met" | "bad-context") =>
   ({ kind: "failed", failure: { code, detail: "no", effect: "none" } }) as const;
 
 test.each(["quorum-not-met", "bad-context"] as const)(
@@ -102,6 +102,18 @@ test.each(["quorum-not-met", "bad-context"] as const)(
     }
   },
 );
+
+test("a document waits for a busy owner, and does not return to one that is cut off", async () => {
+  const { clock, nodes, inbox, client } = await members(2);
+  const called = client.put("b", "k", bytes(1), ofDocument);
+  for (const [at, answer] of [refusal("quorum-not-met"), refusal("overloaded"), putDone()].entries()) {
+    const asked = await inbox.take("put");
+    expect(asked.node).toBe(nodes[Math.min(at, 1)]);
+    clock.advance(10);
+    asked.reply(answer);
+  }
+  await called;
+});
 
 test("a write of a document names the member of 0.2 that has refused it", async () => {
   const { first, inbox, client } = await members(1);
