@@ -121,6 +121,9 @@ export class Call<T> implements Waiter {
 
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
+    // An owner that has just been cut off waits for the others at each step, before it asks a fallback.
+    if (this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0)
+      this.#member?.shun("slow");
     const value = this.asked.question.accept(message);
     if (value === undefined) return this.fail(this.#error("protocol", `${message.kind} is no answer to this request`));
     if (this.#settled) return;
@@ -186,7 +189,7 @@ export class Call<T> implements Waiter {
     // A conflict says nothing against the member, and only there does the retry keep its place in line.
     if (isPassing(failure) && failure.code !== "transaction-conflict") {
       this.#member?.refused();
-      this.#member?.shun(failure.code === "overloaded" ? "busy" : "failed");
+      this.#member?.shun(failure.code === "overloaded" ? "slow" : "failed");
     }
     if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
       return this.#passEarlierRelease(this.#message, failure);

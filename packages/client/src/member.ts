@@ -16,8 +16,8 @@ const REFUSED_LOAD = 1_000;
 const REFUSED_MS = 100;
 /** With so many pending requests, a slow link may need seconds for their values. Urgent requests then take a second connection. */
 const BUSY_PENDING = 8;
-/** An owner that is cut off costs a call up to half of its time, so it is not tried again soon, nor before a busy one. */
-const SHUNNED_MS = { failed: 30_000, busy: 5_000 };
+/** An owner that is cut off costs a call up to half of its time, so it is not tried again soon, nor before a slow one. */
+const SHUNNED_MS = { failed: 30_000, slow: 5_000 };
 
 export class Member {
   #connection: MemberConnection | undefined;
@@ -31,8 +31,8 @@ export class Member {
   /** The order in which a busy client fills members with reads. It is random, so that many clients together use all alike. */
   readonly rank = Math.random();
   #refusedUntilMs = 0;
-  /** Until then, documents go to other owners. */
-  shunnedUntilMs = 0;
+  /** Until when documents go to other owners, for each reason. */
+  readonly shunnedUntilMs = { failed: 0, slow: 0 };
 
   constructor(
     readonly address: Address,
@@ -60,7 +60,7 @@ export class Member {
   }
 
   shun(why: keyof typeof SHUNNED_MS): void {
-    this.shunnedUntilMs = Math.max(this.shunnedUntilMs, this.peer.clock.monotonicMs() + SHUNNED_MS[why]);
+    this.shunnedUntilMs[why] = this.peer.clock.monotonicMs() + SHUNNED_MS[why];
   }
 
   /** The member has greeted and is connected. */

@@ -95,11 +95,13 @@ export class Router {
   chooseEditor(partition: number, tried: readonly Member[]): Member | undefined {
     const nowMs = this.peer.clock.monotonicMs();
     let best: Member | undefined;
-    // All are connected ahead. Else a call's read and write may take different ways, and each must find out that the first owner is silent.
-    for (const owner of this.#ownersOf(partition)) {
+    let bestMs = Infinity;
+    // Each owner that is asked needs time to find out that the first is silent. So all are connected ahead, and only the first is left for being slow.
+    for (const [place, owner] of this.#ownersOf(partition).entries()) {
+      const { failed, slow } = owner.shunnedUntilMs;
+      const untilMs = Math.max(nowMs, failed, place === 0 ? slow : 0);
       if (!owner.ready) owner.prepare();
-      else if (!tried.includes(owner) && Math.max(nowMs, owner.shunnedUntilMs) < (best?.shunnedUntilMs ?? Infinity))
-        best = owner;
+      else if (!tried.includes(owner) && untilMs < bestMs) [best, bestMs] = [owner, untilMs];
     }
     return best ?? this.choose(partition, tried);
   }
