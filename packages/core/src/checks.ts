@@ -9,6 +9,7 @@ export * from "./base/json-text.js";
 export * from "./deciding/line-ends.js";
 export * from "./deciding/merge-draft.js";
 export * from "./deciding/merge-view.js";
+export * from "./deciding/part-names.js";
 export * from "./deciding/write-back.js";
 export * from "./base/closest.js";
 export * from "./base/duration.js";

@@ -56,7 +56,7 @@ export class Documents<T> {
   }
 
   /**
-   * Calls `change` with the value (undefined if there is none), and writes the result. If another write came first, it calls `change` again,
+   * Calls `change` with the value (undefined for a missing key), and writes the result. If another write came first, it calls `change` again,
    * so that should have no other effects. This is no lock: while owners cannot reach each other, each takes writes, which are merged later.
    * If `change` throws, the call rejects with that error and writes nothing. The value keeps its expiry, unless `ttl` is given.
    *

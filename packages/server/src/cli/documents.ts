@@ -6,6 +6,7 @@ import {
   nameOfStep,
   namesOfPointer,
   printJson,
+  titleOf,
   type Json,
 } from "@kvorum/core/checks";
 import type { KvorumApi } from "./api.js";
@@ -26,7 +27,6 @@ type Merged = Pick<Envelope, "merged" | "paths">;
 
 export const LIST_HELP = "show siblings as their merged document, and name its questions (default: at a terminal)";
 
-const NAMING_FIELDS = ["title", "name", "text"];
 const QUESTIONS_MAX = 10;
 const PATHS_IN_LINE_MAX = 3;
 const CANDIDATE_CHARS_MAX = 40;
@@ -83,11 +83,6 @@ export function pathName({ path }: Question, merged?: Json): string {
       parts[at + 1] = JSON.stringify(shortened(title, CANDIDATE_CHARS_MAX));
   }
   return printable(parts.join("/"));
-}
-
-function titleOf(element: Json | undefined): string | undefined {
-  const fields = isJsonObject(element) ? NAMING_FIELDS.map((field) => element[field]) : [];
-  return fields.filter((each) => typeof each === "string").find(Boolean);
 }
 
 export function shortened(text: string, charsMax: number): string {

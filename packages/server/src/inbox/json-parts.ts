@@ -13,8 +13,7 @@ import {
   stampMs,
 } from "@kvorum/core";
 import { sameJson, type Held, type Json, type Merge, type MergeRules, type OpenPath, type Step } from "@kvorum/core";
-import type { Group, Part, PartValue } from "@kvorum/core/checks";
-import { labelsOf, timestampPath } from "./part-names.js";
+import { labelsOf, timestampPath, type Group, type Part, type PartValue } from "@kvorum/core/checks";
 import { joinedLists } from "./rules.js";
 
 /** What stands at one path. */

@@ -1,5 +1,7 @@
 /** Guesses what the parts of a document mean to people: what an element is called, and which fields are timestamps. */
-import { isJsonNumber, isJsonObject, pointerOf, type Json, type OpenPath, type Step } from "@kvorum/core";
+import { isJsonNumber, isJsonObject, type Json } from "../merging/json.js";
+import { pointerOf, type Step } from "../merging/paths.js";
+import type { OpenPath } from "../merging/types.js";
 
 const NAMING_FIELDS = ["title", "name", "text"];
 const LABEL_CHARS_MAX = 60;
@@ -18,7 +20,7 @@ export function labelsOf(
 ): (string | undefined)[] {
   const used = new Map<string, number>();
   return children.map(({ step, values }) => {
-    const label = isElement(step) ? values.map(labelOf).find(Boolean) : undefined;
+    const label = isElement(step) ? values.map(titleOf).find(Boolean) : undefined;
     if (label === undefined) return undefined;
     const count = (used.get(label) ?? 0) + 1;
     used.set(label, count);
@@ -26,7 +28,7 @@ export function labelsOf(
   });
 }
 
-function labelOf(element: Json | undefined): string | undefined {
+export function titleOf(element: Json | undefined): string | undefined {
   if (!isJsonObject(element)) return undefined;
   const texts = NAMING_FIELDS.map((field) => element[field]).filter((text) => typeof text === "string");
   return texts.map(onOneLine).find(Boolean);
