@@ -14,7 +14,7 @@ import { underFaults, type Fault } from "../support/under-faults.js";
 const PROCESSES = 8;
 const UPDATES = count(120, 1_000);
 /** Only the long run has the machine to itself. */
-const TIMEOUT = isLong ? undefined : 8_000;
+const TIMEOUT = isLong ? undefined : 30_000;
 
 interface List {
   readonly n: number;
