@@ -90,7 +90,7 @@ describe("the README's first minute", () => {
     const [block = ""] = /```sh\nnpx kvorum put[\s\S]*?```/.exec(readme) ?? [];
     const { output, failed } = await follow(block, (port) => `127.0.0.1:${base + Number(port) - 7400}`);
     expect(failed, output).toEqual([]);
-    const [, merged = "a value"] = /--merge .*# (.*)/.exec(block) ?? [];
+    const [, merged = "a value"] = /--document .*# (.*)/.exec(block) ?? [];
     expect(output).toContain("1 other version remains");
     expect(output).toContain(merged);
     for (const name of ["n1", "n2", "n3"]) expect(output.split(merged).at(-1)).toContain(name);

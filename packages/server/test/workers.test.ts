@@ -6,8 +6,9 @@ import { pathToFileURL } from "node:url";
 import { ampleMemory, limits, ok, planMemory, type Clock } from "@kvorum/core";
 import { expect, it, onTestFinished } from "vitest";
 import { testPrimitives as primitives } from "../../core/test/primitives.js";
+import { APPLY_WRITE } from "../src/dynamodb/items/write-function.js";
 import { version } from "../src/version.js";
-import { computations, writeComputations } from "../src/workers/computations.js";
+import { computations } from "../src/workers/computations.js";
 import { createWorkers } from "../src/workers/worker.js";
 
 const programOf = (release: string): string => `
@@ -52,7 +53,7 @@ it("work that ends its process, or takes too long, fails alone", async () => {
 it("a second process starts only when a write would wait for other work", async () => {
   const { ask, workers } = start(programOf(version));
   const input = { weight: 1 };
-  const write = () => new Promise((resolve) => workers.offload(writeComputations.at(-1), input, resolve));
+  const write = () => new Promise((resolve) => workers.offload(APPLY_WRITE, input, resolve));
   await ask("");
   await write();
   expect(workers.memoryBytes()).toBe(1);
