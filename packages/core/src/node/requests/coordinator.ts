@@ -94,11 +94,11 @@ export class Coordinator {
     if (command.local) return this.#getLocal(request, done);
     if (isRegister(command.id)) return this.#registers.get(request, command, done);
     const { lostForMs } = command;
-    const read = (): void =>
+    const read = (answer: Reply<Got>): void =>
       lostForMs === undefined
-        ? this.#get(request, command, done)
-        : this.#turns.read(request, lostForMs, (reply) => this.#get(request, command, reply), done);
-    if (this.#forwarding.isHere(request, command)) return read();
+        ? this.#get(request, command, answer)
+        : this.#turns.read(request, lostForMs, (reply) => this.#get(request, command, reply), answer);
+    if (this.#forwarding.isHere(request, command)) return read(done);
     this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(request, command));
   }
 

@@ -59,7 +59,13 @@ export class Forwarding {
   }
 
   /** `here` coordinates the request on this node: if it turns out to be an owner, or `asFallback` if no owner answers. */
-  get(request: Request, command: GetCommand, reply: Reply<Got>, here: () => void, asFallback: boolean): void {
+  get(
+    request: Request,
+    command: GetCommand,
+    reply: Reply<Got>,
+    here: (reply: Reply<Got>) => void,
+    asFallback: boolean,
+  ): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
     const message = { ...command, hops: 1 };
     this.pass({
@@ -68,7 +74,7 @@ export class Forwarding {
       reply,
       wanted: "got",
       isRepeatable: true,
-      here,
+      here: (_, answer) => here(answer),
       asFallback,
       ...this.#routeOf(request, command),
     });
