@@ -26,6 +26,11 @@ type Right = "read" | "write" | "list" | "configure";
 /** The protocol of the greeting, and of every message that has not changed since release 0.2.0. */
 export const BASE_PROTOCOL = 2;
 
+/** For a message with later fields that it seldom has. Without them, earlier releases must still be able to read it. */
+interface Later<M> {
+  protocolOf(this: void, message: M): number;
+}
+
 type Problem = string | undefined;
 
 /** The checks of values, which need what only a node knows (node/rpc/message-check.ts). Each returns what is wrong. */
@@ -53,7 +58,7 @@ export interface Descriptor<M, T extends Taker = Taker> {
   /** Fixed by the wire protocol: never changed, and never used again. */
   readonly number: number;
   /** The protocol in which this kind last changed. Its frames carry that number, so earlier releases go on reading them. */
-  readonly protocol: number;
+  readonly protocol: number | Later<M>["protocolOf"];
   readonly size: Size;
   readonly senders: readonly Sender[];
   readonly taker: T;

@@ -42,7 +42,7 @@ export function encodeFrame(
   writer.u32(Math.min(Math.ceil(envelope.deadlineMs), U32_MAX));
   writer.u64(clusterId);
   const kind = messages.encode(writer, envelope.message);
-  writer.patchU8(start + 2, messages.protocolOf(kind));
+  writer.patchU8(start + 2, messages.protocolOf(kind, envelope.message));
   writer.patchU8(start + 3, kind);
   writer.patchU32(start + 4, writer.length - start - FRAME_HEADER_BYTES);
 }

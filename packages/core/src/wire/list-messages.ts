@@ -169,7 +169,7 @@ export const listMessages = {
   }),
   conflicts: request<ListConflicts>({
     number: 21,
-    protocol: 3,
+    protocol: ({ merges }) => (merges === undefined ? 2 : 3),
     size: "small",
     carries: "no-state",
     check: ({ bucket, limit }, valid) =>
@@ -184,7 +184,7 @@ export const listMessages = {
       writer.uvarint(message.afterMs);
       writer.blob(message.afterId);
       writer.uvarint(message.limit);
-      writeOneOf(writer, mergeFilters, message.merges === undefined ? "all" : message.merges ? "merging" : "waiting");
+      if (message.merges !== undefined) writeOneOf(writer, mergeFilters, message.merges ? "merging" : "waiting");
     },
     read: (reader, protocol) => ({
       kind: "conflicts",
@@ -202,15 +202,15 @@ export const listMessages = {
   }),
   "conflicts-listed": reply<ListedConflicts>({
     number: 22,
-    protocol: 3,
+    protocol: ({ leftOut }) => (leftOut === undefined ? 2 : 3),
     size: "any",
     check: ({ conflicts }, valid) => valid.ids(conflicts),
     write(writer, message) {
       writeFlags(writer, message.more);
       writeList(writer, message.conflicts, (conflict) => writeConflict(writer, conflict));
       writeCounts(writer, message.counts);
-      writeFlags(writer, message.leftOut !== undefined);
       if (message.leftOut === undefined) return;
+      writeFlags(writer, true);
       writeCounts(writer, message.leftOut.others);
       writeCounts(writer, message.leftOut.unchecked);
     },

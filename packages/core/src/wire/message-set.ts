@@ -28,8 +28,9 @@ export class MessageSet<Message extends { readonly kind: string }> {
     return (this.#byKind[kind] as Descriptor<Message>).number;
   }
 
-  protocolOf(number: number): number {
-    return (this.#byNumber[number] as Descriptor<Message>).protocol;
+  protocolOf(number: number, message: Message): number {
+    const { protocol } = this.#byNumber[number] as Descriptor<Message>;
+    return typeof protocol === "number" ? protocol : protocol(message);
   }
 
   /** Appends the message's bytes and returns the number of its kind. */

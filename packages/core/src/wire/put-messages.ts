@@ -131,6 +131,7 @@ export interface PutDone {
 export const putMessages = {
   put: clientRequest<PutCommand>({
     number: 11,
+    protocol: ({ document }) => (document === undefined ? 2 : 3),
     size: "any",
     senders: ["client", "member"],
     carries: "no-state",
@@ -229,6 +230,7 @@ export const putMessages = {
   }),
   "put-done": reply<PutDone>({
     number: 12,
+    protocol: ({ after }) => (after === undefined ? 2 : 3),
     size: "any",
     check: ({ after }, valid) => after && valid.state(after.body),
     write(writer, message) {

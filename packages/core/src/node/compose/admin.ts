@@ -93,6 +93,7 @@ export function composeAdmin(
     fallbacksOf: (partition) => healthyFallbacks({ ...environment, membership, placements }, partition),
   });
   const overview = new Overview({
+    releases: parts.releases,
     environment,
     peers,
     membership,
