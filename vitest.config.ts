@@ -15,6 +15,7 @@ const built = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
 
 /** For tests that compute and do not wait: one process for each core, which loads the code once and not for each file. */
 const computing = {
+  setupFiles: [source("test/property-seed.ts")],
   testTimeout: timeoutMs,
   ...built,
   isolate: false,
