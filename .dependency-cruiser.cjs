@@ -30,6 +30,7 @@ const nodeOrder = [
   "indexes/",
   "transactions/",
   "watch/",
+  "links/",
   "admin/",
   "(client-service|dispatch)\\.ts$",
   "compose/",
@@ -96,6 +97,13 @@ module.exports = {
       to: { pathNot: "^packages/core/src/(receipts|ports|wire|base)/" },
     },
     {
+      name: "links-import-only-versions-and-base",
+      comment: "and the encodings of lists, so that the rules of links are pure",
+      severity: "error",
+      from: { path: "^packages/core/src/links/" },
+      to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/codec-parts\\.ts$)" },
+    },
+    {
       name: "deciding-imports-only-merging-and-base",
       comment: "the console runs it in a browser",
       severity: "error",
@@ -108,7 +116,7 @@ module.exports = {
         "and each other, ballots, which the messages about registers name, and what the storage port's order consists of",
       severity: "error",
       from: { path: "^packages/core/src/(wire|ports)/" },
-      to: { pathNot: "^packages/core/src/((wire|ports|base)/|(consensus/ballot|ordering/(span|sorted-set))\\.ts$)" },
+      to: { pathNot: "^packages/core/src/((wire|ports|base)/|(consensus/ballot|links/(feed|limits)|ordering/(span|sorted-set))\\.ts$)" },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({
       name: "node-imports-downwards",

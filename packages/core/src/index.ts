@@ -97,3 +97,7 @@ export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
 export { OVERTAKEN } from "./node/transactions/first-attempts.js";
+export { linkLimits } from "./links/limits.js";
+export { LINK_PROTOCOL } from "./links/messages.js";
+export * from "./node/api/links.js";
+export type * from "./ports/link-transport.js";

@@ -33,6 +33,8 @@ export const failureCodes = [
   "condition-failed",
   "outcome-unknown",
   "majority-lost",
+  "bucket-linked",
+  "link-refused",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

@@ -49,6 +49,8 @@ const TABLE = {
   unflushedBytesMax: { share: "writes", at: [2, 16, 32, 64, 64], least: 32 },
   /** Answered writes that wait for further owners. Above it hints are stored at once. */
   hintWaitsBytesMax: { share: "writes", at: [1, 4, 8, 16, 16] },
+  /** States on their way to and from other sites. A larger one crosses alone. */
+  linkBytesMax: { share: "writes", at: [2, 12, 16, 32, 32] },
   /** Changes on their way to one shard of a stream. Further ones wait in their outboxes. */
   streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
   /** The journal's index and cache, and idempotency keys. */
@@ -61,7 +63,7 @@ const TABLE = {
   watchMirrorBytes: { share: "watches", at: [1, 8, 24, 64, 64] },
   watchReadsBytesMax: { share: "watches", at: [1, 4, 8, 16, 16] },
   /** The heap of a worker process, and the values that wait for one. */
-  workerHeapBytes: { share: "workers", at: [6, 128, 256, 512, 512], least: 96 },
+  workerHeapBytes: { share: "workers", at: [4, 116, 240, 480, 480], least: 96 },
   workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 96, 96], least: 64 },
 } as const satisfies Record<string, Row>;
 

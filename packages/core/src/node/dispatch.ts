@@ -29,6 +29,7 @@ import { serveClient, serveItems } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
+import type { MemberCalls } from "./links/member-calls.js";
 import type { AssignmentTable } from "./membership/assignment-table.js";
 import type { Buckets } from "./membership/buckets.js";
 import type { Fence } from "./membership/fence.js";
@@ -85,6 +86,7 @@ export interface DispatcherOptions {
   readonly registers: Registers;
   readonly changes: OwnChanges;
   readonly streams: Streams;
+  readonly memberCalls: MemberCalls;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -199,6 +201,10 @@ export class Dispatcher {
       case "archive":
       case "result":
         return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
+      case "link-feed":
+      case "link-copies":
+      case "link-store":
+        return this.#options.memberCalls.handle(message, link.hello.name, answer);
       case "append":
         return this.#options.streams.handle(message, answer);
       case "cut":

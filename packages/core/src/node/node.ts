@@ -30,6 +30,7 @@ import type { Request, RequestObserver, RequestOptions } from "./api/request.js"
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { composeAdmin, type AdminParts } from "./compose/admin.js";
 import { composeDispatcher } from "./compose/dispatcher.js";
+import { composeLinks, type LinkingParts } from "./compose/links.js";
 import type { NodeOptions } from "./compose/node-options.js";
 import { NodeParts } from "./compose/parts.js";
 import { composeRanges, type RangeParts } from "./compose/ranges.js";
@@ -64,6 +65,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly indexes: IndexReads;
   readonly tableBuckets: TableAdmin;
   readonly functions: Functions;
+  readonly links: api.NodeApi["links"];
+  readonly linkAdmin: api.NodeApi["linkAdmin"];
   readonly streams: StreamAccess;
   readonly releases: NodeParts["releases"];
   readonly cuts: NodeParts["cuts"];
@@ -75,6 +78,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #transactions: Transactions;
   readonly #watch: WatchParts;
   readonly #rangeParts: RangeParts;
+  readonly #linking: LinkingParts;
   readonly #admin: AdminParts;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
@@ -110,7 +114,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.valueHistory = this.#admin.valueHistory;
     parts.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
-    this.dispatcher = composeDispatcher(parts, { ...requests, ...this.#rangeParts, ...this.#admin, functions }, this);
+    const served = { ...requests, ...this.#rangeParts, ...this.#admin, functions };
+    this.#linking = composeLinks(parts, served, options, this);
+    ({ links: this.links, linkAdmin: this.linkAdmin } = this.#linking);
+    this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking }, this);
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
@@ -137,6 +144,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.handoff.begin();
     antiEntropy.start();
     scrub.start();
+    this.#linking.start();
     reaper.start();
     this.#parts.upkeep.start();
     this.#rangeParts.tombstones.expect();
@@ -146,6 +154,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   stop(done: () => void): void {
     const { clock } = this.#parts.environment;
     this.#stopping = true;
+    this.#linking.links.stop();
     this.#watch.watches.stop(STOPPING);
     this.#transactions.stop(STOPPING);
     let busyAtMs = clock.monotonicMs();
@@ -437,7 +446,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { recent } = replica;
     return {
       reads: heldPages.bytes + repairWaits.bytes,
-      writes: this.#intake.writeBytes + storage.pendingBytes + hints.waits.bytes + streams.memoryBytes,
+      writes:
+        this.#intake.writeBytes +
+        storage.pendingBytes +
+        hints.waits.bytes +
+        streams.memoryBytes +
+        this.#linking.memoryBytes(),
       retries:
         this.#parts.journal.memoryBytes + recent.memoryBytes + registers.retryBytes + this.#coordinator.retryBytes,
       watches: this.#watch.memoryBytes(),

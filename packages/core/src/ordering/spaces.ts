@@ -2,7 +2,7 @@
 import { equalBytes } from "../base/bytes.js";
 import { keyStartOf, slashOf } from "../base/key-id.js";
 
-export const spaces = { build: 0, item: 1, name: 2, index: 3, due: 4, open: 5, dead: 6 } as const;
+export const spaces = { build: 0, item: 1, name: 2, index: 3, due: 4, open: 5, dead: 6, feed: 7 } as const;
 
 /**
  * Space, bucket, slash and a byte for the kind of key; then `gap` bytes for the caller to fill; then the rest of the id.

@@ -40,9 +40,14 @@ export interface LocalRecord {
    * expired (decision 79). A change that says nothing keeps the flag as long as its reason holds.
    */
   readonly unlisted?: boolean | undefined;
+  /** In a linked bucket: the number of this state in the member's feed, of 80 bits. */
+  readonly number?: bigint | undefined;
 }
 
 const RECORD_VERSION = 1;
+/** It has the number between header and state. */
+const NUMBERED_VERSION = 2;
+const NUMBER_BYTES = 10;
 const FLAG_INCOMPLETE = 1;
 const FLAG_LIFETIME = 2;
 const FLAG_REAPED = 4;
@@ -73,11 +78,12 @@ export class RecordEncoder {
   constructor(readonly primitives: Primitives) {}
 
   /** The result is valid until the next call. */
-  encode(keyHash: bigint, { body, digest, incomplete, lifetime, reaped, voted, unlisted }: LocalRecord): Uint8Array {
-    const size = RECORD_HEADER_BYTES + body.length;
+  encode(keyHash: bigint, record: LocalRecord): Uint8Array {
+    const { body, digest, incomplete, lifetime, reaped, voted, unlisted, number } = record;
+    const size = RECORD_HEADER_BYTES + (number === undefined ? 0 : NUMBER_BYTES) + body.length;
     if (size > this.#bytes.length || this.#bytes.length > BUFFER_BYTES_MAX) this.#makeRoom(size);
     const [bytes, view] = [this.#bytes, this.#view];
-    bytes[0] = RECORD_VERSION;
+    bytes[0] = number === undefined ? RECORD_VERSION : NUMBERED_VERSION;
     bytes[1] =
       (incomplete ? FLAG_INCOMPLETE : 0) |
       (lifetime === undefined ? 0 : FLAG_LIFETIME) |
@@ -89,8 +95,12 @@ export class RecordEncoder {
     view.setUint16(BIRTH_AT, Math.floor(birth / 0x1_0000_0000));
     view.setUint32(BIRTH_AT + 2, birth >>> 0);
     view.setBigUint64(DIGEST_AT, digest);
+    if (number !== undefined) {
+      view.setUint16(RECORD_HEADER_BYTES, Number(number >> 64n));
+      view.setBigUint64(RECORD_HEADER_BYTES + 2, number);
+    }
     view.setUint32(SEAL_AT, sealOf(this.primitives, keyHash, bytes));
-    bytes.set(body, RECORD_HEADER_BYTES);
+    bytes.set(body, size - body.length);
     return bytes.subarray(0, size);
   }
 
@@ -105,7 +115,7 @@ export class RecordEncoder {
  * absence.
  */
 export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uint8Array): LocalRecord | undefined {
-  if (bytes.length < RECORD_HEADER_BYTES || bytes[0] !== RECORD_VERSION) return undefined;
+  if (!isKnownVersion(bytes) || bytes.length < bodyStartOf(bytes)) return undefined;
   if (u32At(bytes, SEAL_AT) !== sealOf(primitives, keyHash, bytes)) return undefined;
   const body = bodyIn(bytes);
   const digest = digestIn(bytes);
@@ -119,6 +129,7 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
     reaped: (flags & FLAG_REAPED) === 0 ? undefined : true,
     voted: votedIn(bytes) || undefined,
     unlisted: unlistedIn(bytes) || undefined,
+    number: numberIn(bytes),
   };
 }
 
@@ -127,7 +138,7 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
  * says.
  */
 export function isPlainRecord(record: Uint8Array): boolean {
-  return record[0] === RECORD_VERSION && ((record[1] as number) & (FLAG_INCOMPLETE | FLAG_REAPED)) === 0;
+  return isKnownVersion(record) && ((record[1] as number) & (FLAG_INCOMPLETE | FLAG_REAPED)) === 0;
 }
 
 export function votedIn(record: Uint8Array): boolean {
@@ -143,7 +154,20 @@ export function digestIn(record: Uint8Array): bigint {
 }
 
 export function bodyIn(record: Uint8Array): Uint8Array {
-  return record.subarray(RECORD_HEADER_BYTES);
+  return record.subarray(bodyStartOf(record));
+}
+
+export function numberIn(record: Uint8Array): bigint | undefined {
+  if (record[0] !== NUMBERED_VERSION) return undefined;
+  return (BigInt(u32At(record, RECORD_HEADER_BYTES) >>> 16) << 64n) | u64At(record, RECORD_HEADER_BYTES + 2);
+}
+
+function isKnownVersion(record: Uint8Array): boolean {
+  return record[0] === RECORD_VERSION || record[0] === NUMBERED_VERSION;
+}
+
+function bodyStartOf(record: Uint8Array): number {
+  return RECORD_HEADER_BYTES + (record[0] === NUMBERED_VERSION ? NUMBER_BYTES : 0);
 }
 
 /** A class for speed. V8 lays out `{ boot, birth }` for small integers, and converts every such object once one of them has held a larger number. */
@@ -161,5 +185,8 @@ export function lifetimeIn(record: Uint8Array): LifetimeMark | undefined {
 }
 
 function sealOf(primitives: Primitives, keyHash: bigint, bytes: Uint8Array): number {
-  return low32(primitives.hash64(bytes.subarray(0, SEAL_AT), keyHash));
+  const end = bodyStartOf(bytes);
+  const seed =
+    end === RECORD_HEADER_BYTES ? keyHash : primitives.hash64(bytes.subarray(RECORD_HEADER_BYTES, end), keyHash);
+  return low32(primitives.hash64(bytes.subarray(0, SEAL_AT), seed));
 }

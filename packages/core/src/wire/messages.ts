@@ -8,6 +8,7 @@ import { failureMessages } from "./failure-messages.js";
 import { getMessages } from "./get-messages.js";
 import { greetingMessages } from "./greeting-messages.js";
 import { hintMessages } from "./hint-messages.js";
+import { linkMessages } from "./link-messages.js";
 import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
 import { MessageSet } from "./message-set.js";
@@ -53,6 +54,7 @@ const topics = {
   ...getMessages,
   ...greetingMessages,
   ...hintMessages,
+  ...linkMessages,
   ...listMessages,
   ...membershipMessages,
   ...outbidMessages,

@@ -43,7 +43,6 @@ export interface Member {
 }
 
 export class TestCluster {
-  readonly timeline = new Timeline();
   /** By address, what the network gives as the reason why connections fail. */
   readonly obstacles = new Map<string, string>();
   readonly network = new MemoryNetwork({
@@ -68,6 +67,7 @@ export class TestCluster {
     readonly founding: { partitions: number; replicas: number } = { partitions: 64, replicas: 3 },
     /** The time that every member's store takes for a read; with 0 it answers before the call returns. */
     readonly readDelayMs = 0,
+    readonly timeline = new Timeline(),
   ) {
     this.#rng = new Rng(seed);
   }

@@ -1,5 +1,5 @@
 /** Turns a node's configuration into the settings that the core takes. */
-import { limits, Starter, type MemoryLimits } from "@kvorum/core";
+import { limits, linkLimits, Starter, type MemoryLimits } from "@kvorum/core";
 import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
@@ -12,6 +12,7 @@ export function settingsOf(
     zone: config.zone,
     changesZone: config.changesZone === true,
     weight: 1,
+    keepDeletesMinMs: linkLimits.keepDeletesMinMs,
     fastPath: true,
     journalBytesMax: limits.journalBytesMax,
     receiptsMax: limits.receiptsMax,

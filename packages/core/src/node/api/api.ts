@@ -14,6 +14,7 @@ import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
 import type { CutApi } from "./cuts.js";
 import type { Functions } from "./functions.js";
+import type { LinkAdminApi, LinkApi } from "./links.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
 import type { Names } from "./names.js";
 import type { Request, RequestOptions } from "./request.js";
@@ -95,6 +96,8 @@ export interface NodeApi {
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;
+  readonly links: LinkApi;
+  readonly linkAdmin: LinkAdminApi;
   readonly cuts: CutApi;
   readonly backupPauses: BackupPauseApi;
   readonly ranges: RangeReads;

@@ -1,6 +1,7 @@
 /** The settings of a node, in the units that the core uses. */
 import { limits } from "../../base/limits.js";
 import { ampleMemory, type MemoryLimits } from "../../base/memory-shares.js";
+import { linkLimits } from "../../links/limits.js";
 
 /** The addresses (`host:port`) at which others reach a node. They may differ from those on which it listens. */
 export interface AdvertisedAddresses {
@@ -45,6 +46,8 @@ export interface NodeSettings extends MemoryLimits {
    * before.
    */
   readonly messageLifeMs: number;
+  /** The least `keepDeletes` of a link. Only tests lower it. */
+  readonly keepDeletesMinMs: number;
   /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
   /** How many receipts a register's state has. Only tests lower it. */
@@ -74,6 +77,7 @@ export const defaultSettings: NodeSettings = {
   antiEntropyIntervalMs: limits.antiEntropyIntervalMs,
   reapIntervalMs: limits.reapIntervalMs,
   messageLifeMs: limits.messageLifeMs,
+  keepDeletesMinMs: linkLimits.keepDeletesMinMs,
   lwwHistoryMs: limits.lwwHistoryMs,
   receiptsMax: limits.receiptsMax,
   journalBytesMax: limits.journalBytesMax,

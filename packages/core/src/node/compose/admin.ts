@@ -20,6 +20,7 @@ import type { NodeParts } from "./parts.js";
 import type { RequestParts } from "./requests.js";
 
 export interface AdminParts {
+  readonly quorum: AdminQuorum;
   readonly confirmations: Confirmations;
   readonly bucketAdmin: BucketAdmin;
   readonly tableBuckets: TableAdmin;
@@ -137,6 +138,6 @@ export function composeAdmin(
   const roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
   return {
     ...{ bucketAdmin, tableBuckets, transferService, explainer, overview, membershipAdmin },
-    ...{ repairAdmin, doorReports, valueHistory, riskReport, roomWatch, confirmations },
+    ...{ repairAdmin, doorReports, valueHistory, riskReport, roomWatch, confirmations, quorum },
   };
 }

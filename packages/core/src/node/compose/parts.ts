@@ -17,7 +17,9 @@ import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
 import { EntryCheck } from "../due/entry-check.js";
 import { EntryCount } from "../due/entry-count.js";
+import { LinkFacts } from "../membership/link-facts.js";
 import { Releases } from "../membership/releases.js";
+import { FeedNumbers } from "../replica/feed-numbers.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
@@ -53,6 +55,7 @@ import { Calls } from "../rpc/calls.js";
 import { Deadlines } from "../rpc/deadlines.js";
 import { Peers } from "../rpc/peers.js";
 import { BucketSweeper } from "../tombstones/bucket-sweeper.js";
+import { LinkHolds } from "../tombstones/link-holds.js";
 import { Notes } from "../tombstones/notes.js";
 import type { ReapService } from "../tombstones/reap-service.js";
 import type { Reaper } from "../tombstones/reaper.js";
@@ -88,6 +91,9 @@ export class NodeParts {
   readonly cuts: Cuts;
   readonly backupPauses: BackupPauses;
   readonly buckets: Buckets;
+  readonly linkFacts: LinkFacts;
+  readonly feedNumbers: FeedNumbers;
+  readonly linkHolds: LinkHolds;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
   readonly bucketSweeper: BucketSweeper;
@@ -122,6 +128,8 @@ export class NodeParts {
   readonly repairWaits: RepairWaits;
   /** The memory of all pages that are being collected. */
   readonly heldPages = { bytes: 0 };
+  /** Background work that is composed on top of these parts, and ends with them. */
+  readonly laterJobs: { stop(): void }[] = [];
   readonly #onFatal: NodeOptions["onFatal"];
   /** Whether a flush has failed. The store then accepts no more writes. */
   failed = false;
@@ -182,6 +190,7 @@ export class NodeParts {
     });
     const { buckets, membership } = this;
     const { memberTable } = membership;
+    this.linkFacts = new LinkFacts(primitives, facts, (floor) => membership.stamp(floor));
     this.catchUp = new CatchUp(clock, facts, membership);
     this.stateFormat = new StateFormat(facts, memberTable);
     this.releases = new Releases(facts, memberTable, environment.clock);
@@ -214,7 +223,9 @@ export class NodeParts {
     this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
     const builds = new Builds({ environment, storage, buckets, indexesOf: options.indexesOf, found: options.marks });
     const entries = new EntryWriter(states, builds, injectedBugs);
+    this.feedNumbers = new FeedNumbers(environment, this.linkFacts, boot);
     this.replica = new Replica({
+      feedNumbers: this.feedNumbers,
       journal,
       hasFastPath: hasFastPath(environment),
       recentStatesBytesMax: settings.recentStatesBytesMax,
@@ -303,7 +314,9 @@ export class NodeParts {
       ...{ environment, peers, membership, placements, replica, budget, hints, journalCopies },
       onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
     });
+    this.linkHolds = new LinkHolds(environment, storage, this.linkFacts);
     const reaping = composeReaping({
+      linkHolds: this.linkHolds,
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
       ...{ notes, boot, modeOf, entryCheck, hints: hints.queue, stateFormat: this.stateFormat },
@@ -422,6 +435,7 @@ export class NodeParts {
 
   /** Ends all background work. */
   quiet(): void {
+    for (const job of this.laterJobs) job.stop();
     this.boot.stop();
     this.cuts.stop();
     this.handoff.stop();

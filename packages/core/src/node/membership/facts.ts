@@ -45,8 +45,10 @@ export const proofKey = "fact/proof";
 export const accessPrefix = "fact/access/";
 export const requiredKey = "fact/access/required";
 export const tokenPrefix = "fact/access/token/";
+/** The parts of links to other sites. Each begins with its stamp. */
+export const linkPrefix = "fact/link/";
 /** Facts by which a member carries out what an operator has asked of it. */
-export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix];
+export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix, linkPrefix];
 /** Not durable: the member's version of the ring, and how many partitions it still has to move or to receive. */
 export const ringStateKey = "state/ring";
 /** Not durable: the member's {@link BacklogFact}. */
@@ -161,6 +163,7 @@ function problemIn(primitives: Primitives, key: string, value: Uint8Array, stamp
     const slot = readSlot(reader);
     return newestStampOf(slot) > stampMax ? TOO_LATE : slotProblem(slot);
   }
+  if (key.startsWith(linkPrefix)) return readStamp(reader) > stampMax ? TOO_LATE : undefined;
   if (key.startsWith(tokenPrefix)) return tokenProblem(readToken(reader, key.slice(tokenPrefix.length)));
   if (key === addressKey) {
     const { name, address, http, starts } = readAddressFact(reader);

@@ -9,7 +9,7 @@ import type { States } from "../replica/states.js";
 import { encodeMark } from "./build-marks.js";
 import type { BucketIndexes, Build, Builds } from "./builds.js";
 import { indexEntries, valuesToIndex } from "./index-entries.js";
-import { entriesOf } from "./record-entries.js";
+import { entriesOf, feedEntries } from "./record-entries.js";
 
 /** The partitions that the builder is reading. What it gets of a key that is written meanwhile may be out of date. */
 export interface BuildWindow {
@@ -44,9 +44,9 @@ export class EntryWriter implements EntriesToKeep {
     const isWhole = window !== undefined && key.partition >= window.first && key.partition <= window.last;
     if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
     const isSame = isAlike && !isWhole;
-    if (isSame && indexes.builds.length === 0) return undefined;
-    const old = before === undefined || isSame ? [] : entriesOf(states, key, before);
-    const now = after === undefined || isSame ? [] : entriesOf(states, key, after);
+    if (isSame && indexes.builds.length === 0 && before?.number === after?.number) return undefined;
+    const old = before === undefined ? [] : isSame ? feedEntries(key, before) : entriesOf(states, key, before);
+    const now = after === undefined ? [] : isSame ? feedEntries(key, after) : entriesOf(states, key, after);
     if (indexes.builds.length > 0) {
       const kept = this.#keptFor(key, indexes);
       const [oldValues, values] = [valuesToIndex(states, kept, before?.body), valuesToIndex(states, kept, after?.body)];

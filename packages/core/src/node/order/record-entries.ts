@@ -1,5 +1,6 @@
 /** Which entries a record has in the order, beside those of indexes. It depends on the record alone, and never on the time (I555). */
 import type { KeyId } from "../../base/key-id.js";
+import { feedEntry } from "../../ordering/feed-entries.js";
 import type { EnteredRecord } from "../replica/entries-to-keep.js";
 import type { States } from "../replica/states.js";
 import { listingEntries } from "./listing-entries.js";
@@ -8,5 +9,9 @@ import { addPendingEntries } from "./pending-entries.js";
 export function entriesOf(states: States, key: KeyId, record: EnteredRecord): Uint8Array[] {
   const entries = listingEntries(states, key, record);
   addPendingEntries(states, key, record.body, entries);
-  return entries;
+  return record.number === undefined ? entries : entries.concat(feedEntries(key, record));
+}
+
+export function feedEntries({ id }: KeyId, { number, digest = 0n, body }: EnteredRecord): Uint8Array[] {
+  return number === undefined ? [] : [feedEntry(id, number, digest, body.length)];
 }

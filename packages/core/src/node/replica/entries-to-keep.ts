@@ -4,7 +4,8 @@ import type { EntryChanges } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
 
 /** The fields of a record on which its entries depend. */
-export type EnteredRecord = Pick<LocalRecord, "body" | "reaped" | "unlisted"> & { readonly incomplete?: boolean };
+export type EnteredRecord = Pick<LocalRecord, "body" | "reaped" | "unlisted" | "number"> &
+  Partial<Pick<LocalRecord, "incomplete" | "digest">>;
 
 export interface EntriesToKeep {
   /**

@@ -14,6 +14,7 @@ import {
   digestIn,
   digestOf,
   RecordEncoder,
+  numberIn,
   unlistedIn,
   type LifetimeMark,
   type LocalRecord,
@@ -22,13 +23,14 @@ import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { DamagedKeys } from "./damaged-keys.js";
 import type { Actors } from "./actors.js";
 import type { BucketTags } from "./bucket-tags.js";
+import type { FeedNumbers } from "./feed-numbers.js";
 import { LeavingReceipts, NO_ADDITIONS } from "./leaving-receipts.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Held, type Removal } from "./held.js";
 import type { RecentStates } from "./recent-states.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
-import type { EntriesToKeep } from "./entries-to-keep.js";
+import type { EnteredRecord, EntriesToKeep } from "./entries-to-keep.js";
 import { ONE_VALUE, type States } from "./states.js";
 import type { TreesToKeep } from "./trees-to-keep.js";
 import { treeDigest, markOf } from "./index-entry.js";
@@ -42,6 +44,7 @@ export interface RecordWriterOptions {
   readonly stats: PartitionStats;
   readonly tags: BucketTags;
   readonly entries: EntriesToKeep;
+  readonly feedNumbers: Pick<FeedNumbers, "next" | "gaveUp">;
   readonly trees: TreesToKeep;
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
   readonly injectedBugs: ReadonlySet<InjectedBug>;
@@ -106,22 +109,14 @@ export class RecordWriter {
     const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
-    const old = bodyBefore && { body: bodyBefore, unlisted: unlistedIn(before as Uint8Array) };
-    const entries = this.#options.entries.changes(key, old, { body }, isAlike);
+    const old = bodyBefore && enteredOf(before as Uint8Array, bodyBefore);
+    const record = { body, digest, incomplete: false, lifetime, number: this.#numberOf(key, old, body, digest) };
+    const entries = this.#options.entries.changes(key, old, record, isAlike);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     const receipts = bodyBefore === undefined ? NO_ADDITIONS : this.#leaving.ofPlain(key, bodyBefore, body);
-    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
+    trees.changed(key.partition, key.hash, old?.digest ?? NO_DIGEST, digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
-    this.#apply(
-      key,
-      { body, digest, incomplete: false, lifetime },
-      markOf(summary),
-      entries,
-      kept,
-      receipts,
-      meta,
-      stored,
-    );
+    this.#apply(key, record, markOf(summary), entries, kept, receipts, meta, stored);
     if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
   }
 
@@ -138,12 +133,12 @@ export class RecordWriter {
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outline(bodyBefore);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
-    const old = bodyBefore && { body: bodyBefore, unlisted: unlistedIn(before as Uint8Array) };
+    const old = bodyBefore && enteredOf(before as Uint8Array, bodyBefore);
     const unlisted = old?.unlisted === true && isSameDelete(old.body, body);
     const entries = this.#options.entries.changes(key, old, { body, unlisted }, isAlike);
     const receipts = this.#leaving.ofRegister(key, bodyBefore, body);
     stats.changed(key, summaryBefore, summary);
-    trees.changed(key.partition, key.hash, before === "absent" ? NO_DIGEST : digestIn(before), digest);
+    trees.changed(key.partition, key.hash, old?.digest ?? NO_DIGEST, digest);
     this.#apply(
       key,
       { body, digest, incomplete: false, lifetime: undefined, voted: true, unlisted },
@@ -164,7 +159,9 @@ export class RecordWriter {
     assert(change.body.length > 0, "a record contains a state");
     const sameBody = before !== undefined && before.body === change.body;
     const receipts = this.#leaving.of(key, before?.body, change);
-    if (sameBody && isSameBeside(before, change)) {
+    const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
+    const number = this.#numberOf(key, before, change.body, digest);
+    if (sameBody && isSameBeside(before, change) && number === before.number) {
       // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
       storage.apply({ records: receipts.map(({ write }) => write), meta }, (error) => {
         for (const { settle } of receipts) settle(error);
@@ -172,13 +169,12 @@ export class RecordWriter {
       });
       return;
     }
-    const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     // Field by field, as on every path that each write takes: a spread with more fields after it costs a microsecond,
     // and its object outlives the write.
     const { body, incomplete, lifetime, reaped, voted } = change;
     const staysUnlisted = before?.unlisted === true && (sameBody || isSameDelete(before.body, body));
     const unlisted = sameBody ? (change.unlisted ?? staysUnlisted) : staysUnlisted;
-    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted, unlisted };
+    const record: LocalRecord = { body, digest, incomplete, lifetime, reaped, voted, unlisted, number };
     this.#damaged.written(key.hash);
     this.#tellTree(key, held, treeDigest(record));
     const summary = states.summary(key.id, body, change.state);
@@ -197,6 +193,7 @@ export class RecordWriter {
     const before = recordOf(held);
     this.#damaged.written(key.hash);
     this.#tellTree(key, held, NO_DIGEST);
+    if (before?.number !== undefined && before.reaped !== true) this.#options.feedNumbers.gaveUp();
     const { partition, hash, id } = key;
     const entries = this.#options.entries.changes(key, before, undefined);
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }], entries, meta }, (error) => {
@@ -204,6 +201,12 @@ export class RecordWriter {
       done(error ?? "durable");
     });
     stats.changed(key, before && states.outline(before.body), undefined);
+  }
+
+  /** A state that stays keeps its number. Otherwise two sites would send it back and forth. */
+  #numberOf(key: KeyId, before: EnteredRecord | undefined, body: Uint8Array, digest: bigint): bigint | undefined {
+    if (before?.number !== undefined && before.digest === digest) return before.number;
+    return this.#options.feedNumbers.next(key.id, digest, body.length);
   }
 
   #apply(
@@ -266,4 +269,8 @@ export class RecordWriter {
     trees.doubt(key.partition);
     this.#options.onDamageReplaced(key);
   }
+}
+
+function enteredOf(record: Uint8Array, body: Uint8Array): EnteredRecord {
+  return { body, digest: digestIn(record), unlisted: unlistedIn(record), number: numberIn(record) };
 }

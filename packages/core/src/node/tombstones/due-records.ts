@@ -20,6 +20,7 @@ import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
+import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
 
 export interface FoundDead {
@@ -38,6 +39,7 @@ export interface DueRecordsOptions {
   readonly states: States;
   readonly budget: Budget;
   readonly time: ReapTime;
+  readonly linkHolds: LinkHolds;
   readonly entryCheck: EntryCheck;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Gets each register whose value has expired. It must be deleted before it can be reaped. */
@@ -155,7 +157,8 @@ export class DueRecords {
       digest,
       sinceMs: stampMs(newestStamp(state)),
       actors: isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance),
-      needsAll: modeOf(id) === "lww",
+      // Any member may be receiving an older state from another site.
+      needsAll: modeOf(id) === "lww" || this.#options.linkHolds.isLinked(id),
       retries: possibleRetries(state),
       // A record is marked only after all owners have held it. Since then, some may have removed theirs.
       mustBeHeld: isOfRegister && reaped !== true,

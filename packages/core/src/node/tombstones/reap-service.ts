@@ -9,6 +9,7 @@ import type { Placements } from "../membership/placements.js";
 import type { Decided, Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
+import type { LinkHolds } from "./link-holds.js";
 import type { QuiescenceService } from "./quiescence-service.js";
 import type { ReapTime } from "./reap-time.js";
 
@@ -27,6 +28,7 @@ export interface ReapServiceOptions {
   readonly replica: Replica;
   readonly states: States;
   readonly time: ReapTime;
+  readonly linkHolds: LinkHolds;
   readonly quiescenceService: QuiescenceService;
 }
 
@@ -67,9 +69,9 @@ export class ReapService {
   #takeOne(step: ReapStep, { id, digest }: NamedRecord, done: (answer: ReapAnswer) => void): void {
     const { placements, replica } = this.#options;
     const key = placements.keyOf(id);
-    if (step === "ask") return replica.readRaw(key, (held) => done(this.#judge(held, digest).answer));
+    if (step === "ask") return replica.readRaw(key, (held) => done(this.#judge(id, held, digest).answer));
     const decide = (held: Held): Decided => {
-      const { answer, record } = this.#judge(held, digest);
+      const { answer, record } = this.#judge(id, held, digest);
       if (step === "mark" && answer === "same" && record !== undefined) return { ...record, reaped: true };
       if (step === "remove" && answer === "marked") return { remove: true };
       done(step === "remove" && answer === "same" ? "differs" : answer);
@@ -82,14 +84,15 @@ export class ReapService {
     });
   }
 
-  #judge(held: Held, digest: bigint): { readonly answer: ReapAnswer; readonly record?: LocalRecord } {
+  #judge(id: Uint8Array, held: Held, digest: bigint): { readonly answer: ReapAnswer; readonly record?: LocalRecord } {
     if (held.kind === "absent") return { answer: "gone" };
     if (held.kind === "unknown") return { answer: "unsure" };
     const { record } = held;
     if (record.digest !== digest) return { answer: "differs" };
     if (record.reaped === true) return { answer: "marked", record };
-    const { states, time } = this.#options;
-    const isDue = states.reapableFromMs(record.body) <= time.nowMs;
+    const { states, time, linkHolds } = this.#options;
+    const dueMs = states.reapableFromMs(record.body);
+    const isDue = dueMs <= time.nowMs && linkHolds.holderOf(id, record.number, dueMs) === undefined;
     return isDue ? { answer: "same", record } : { answer: "unsure" };
   }
 

@@ -44,6 +44,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   stopping: { status: 503, title: "The node is stopping" },
   "storage-failed": { status: 503, title: "The node's storage failed" },
   "join-refused": { status: 409, title: "The member may not join" },
+  "bucket-linked": { status: 409, title: "The bucket is linked to another site" },
+  "link-refused": { status: 409, title: "The link is refused" },
   "majority-lost": { status: 409, title: "The removal may lose writes of consistent buckets" },
   "member-alive": { status: 409, title: "The member is not down" },
   "changed-since": { status: 409, title: "The key has changed since" },

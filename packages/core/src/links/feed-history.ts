@@ -1,0 +1,38 @@
+/** How far a member has shown its feed in each start. A cursor beyond that proves that the folder is an old copy (I649). */
+import type { Reader, Writer } from "../base/bytes.js";
+import { readList, writeList } from "../wire/codec-parts.js";
+import { bootOf, readNumber, writeNumber, type Cursor } from "./feed.js";
+
+type Shown = Pick<Cursor, "end" | "mark">;
+
+export interface FeedHistory {
+  /** Earlier starts are forgotten, so their cursors are believed. */
+  readonly fromBoot: number;
+  readonly starts: readonly Shown[];
+}
+
+const STARTS_MAX = 64;
+
+export function afterShowing({ fromBoot, starts }: FeedHistory, now: Shown): FeedHistory {
+  const all = [...starts.filter(({ end }) => bootOf(end) < bootOf(now.end)), now];
+  const forgotten = all.length > STARTS_MAX ? all.shift() : undefined;
+  return { fromBoot: forgotten === undefined ? fromBoot : bootOf(forgotten.end) + 1, starts: all };
+}
+
+export function hasShown({ fromBoot, starts }: FeedHistory, cursor: Shown): boolean {
+  const boot = bootOf(cursor.end);
+  if (cursor.end === 0n || boot < fromBoot) return true;
+  return starts.some(({ end, mark }) => bootOf(end) === boot && mark === cursor.mark && cursor.end <= end);
+}
+
+export function writeHistory(writer: Writer, { fromBoot, starts }: FeedHistory): void {
+  writer.u32(fromBoot);
+  writeList(writer, starts, ({ end, mark }) => {
+    writeNumber(writer, end);
+    writer.u48(mark);
+  });
+}
+
+export function readHistory(reader: Reader): FeedHistory {
+  return { fromBoot: reader.u32(), starts: readList(reader, () => ({ end: readNumber(reader), mark: reader.u48() })) };
+}

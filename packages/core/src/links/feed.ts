@@ -1,0 +1,78 @@
+/**
+ * Each member numbers the changes of its records in linked buckets. Its *feed* lists each key once, under the number of
+ * its last change. Another site's *position* has a cursor for each member and bucket (decision 85).
+ */
+import type { Reader, Writer } from "../base/bytes.js";
+
+/** The member's start in the upper 32 bits, and a count in the lower 48. */
+export type FeedNumber = bigint;
+
+export interface FeedEntry {
+  readonly number: FeedNumber;
+  readonly id: Uint8Array;
+  readonly digest: bigint;
+  /** The size of the state. */
+  readonly bytes: number;
+}
+
+export interface Cursor {
+  readonly instance: number;
+  readonly bucket: string;
+  /** Rises when an operator asks to read everything again. */
+  readonly pass: number;
+  readonly reached: FeedNumber;
+  /** The feed's last number at that reading, and the random mark of that start. An old copy of the folder lacks them. */
+  readonly end: FeedNumber;
+  readonly mark: number;
+  /** How many entries this pass has read. */
+  readonly count: number;
+}
+
+export function firstNumberOf(boot: number): FeedNumber {
+  return BigInt(boot) << 48n;
+}
+
+export function bootOf(number: FeedNumber): number {
+  return Number(number >> 48n);
+}
+
+export function feedName({ instance, bucket }: Pick<Cursor, "instance" | "bucket">): string {
+  return `${instance}/${bucket}`;
+}
+
+/** The furthest cursor of each feed. Two connections of one link may both save positions. */
+export function furthest(cursors: Iterable<Cursor>): Cursor[] {
+  const found = new Map<string, Cursor>();
+  for (const cursor of cursors) {
+    const known = found.get(feedName(cursor));
+    if (known === undefined || (cursor.pass === known.pass ? cursor.reached > known.reached : cursor.pass > known.pass))
+      found.set(feedName(cursor), cursor);
+  }
+  return [...found.values()];
+}
+
+export function writeNumber(writer: Writer, number: FeedNumber): void {
+  writer.u32(bootOf(number));
+  writer.u48(Number(BigInt.asUintN(48, number)));
+}
+
+export function readNumber(reader: Reader): FeedNumber {
+  return firstNumberOf(reader.u32()) | BigInt(reader.u48());
+}
+
+export function writeCursor(writer: Writer, cursor: Cursor): void {
+  writer.u48(cursor.instance);
+  writer.string(cursor.bucket);
+  writer.u32(cursor.pass);
+  writeNumber(writer, cursor.reached);
+  writeNumber(writer, cursor.end);
+  writer.u48(cursor.mark);
+  writer.u48(Math.min(cursor.count, 2 ** 47));
+}
+
+export function readCursor(reader: Reader): Cursor {
+  return {
+    ...{ instance: reader.u48(), bucket: reader.string(), pass: reader.u32() },
+    ...{ reached: readNumber(reader), end: readNumber(reader), mark: reader.u48(), count: reader.u48() },
+  };
+}

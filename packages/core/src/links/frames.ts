@@ -1,0 +1,41 @@
+/** Cuts messages into frames, and joins them again. The first frame tells the length, so too long a message takes no memory. */
+import { MalformedError, Reader, Writer, type TextCodec } from "../base/bytes.js";
+import { linkLimits } from "./limits.js";
+import { readLinkMessage, writeLinkMessage, type LinkMessage } from "./messages.js";
+
+const LENGTH_BYTES = 4;
+
+export function framesOf(text: TextCodec, message: LinkMessage): Uint8Array[] {
+  const writer = new Writer(text);
+  if (message.kind === "states") writer.reserve(message.bodies.reduce((sum, { length }) => sum + length + 4, 16));
+  writer.u32(0);
+  writeLinkMessage(writer, message);
+  const [bytes, size] = [writer.view(), linkLimits.frameBytesMax];
+  new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, bytes.length - LENGTH_BYTES);
+  return Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));
+}
+
+export class FrameJoiner {
+  #bytes: Uint8Array | undefined;
+  #filled = 0;
+
+  constructor(readonly text: TextCodec) {}
+
+  /** Returns the message that this frame ends. An empty frame only shows that its sender lives. @throws MalformedError */
+  take(frame: Uint8Array, bytesMax: number): LinkMessage | undefined {
+    if (frame.length === 0) return undefined;
+    const reader = new Reader(this.text, frame);
+    if (this.#bytes === undefined) {
+      const length = reader.u32();
+      if (length > bytesMax) throw new MalformedError(`a message of ${length} bytes, where ${bytesMax} may come`);
+      [this.#bytes, this.#filled] = [new Uint8Array(length), 0];
+    }
+    const [bytes, piece] = [this.#bytes, reader.raw(reader.remaining)];
+    if (this.#filled + piece.length > bytes.length) throw new MalformedError("a frame beyond the end of its message");
+    bytes.set(piece, this.#filled);
+    this.#filled += piece.length;
+    if (this.#filled < bytes.length) return undefined;
+    this.#bytes = undefined;
+    return readLinkMessage(new Reader(this.text, bytes));
+  }
+}

@@ -1,0 +1,76 @@
+/** What a site knows of one of its links. Each part is a fact of its own, of which the newest counts. */
+import { bucketProblem, isTableBucket, memberProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
+import { linkLimits } from "./limits.js";
+
+/** What the operator has asked for. */
+export interface LinkTerms {
+  readonly name: string;
+  readonly buckets: readonly string[];
+  /** The other site's addresses, with commas between them. Empty at the site that has invited it. */
+  readonly to: string;
+  /** The token's hash at the inviting site, and the sealed token at the calling one. */
+  readonly secret: string;
+  readonly keepDeletesMs: number;
+  /** The stamps of the last token, and of the last `--merge` or 0. */
+  readonly tokenAt: number;
+  readonly mergeAt: number;
+  readonly resyncs: number;
+}
+
+/** One end of a link. */
+export interface LinkSide {
+  readonly cluster: string;
+  readonly link: string;
+  readonly mergeAt: number;
+}
+
+/** The two ends that have found each other. Positions and releases hold for one pairing. */
+export interface Pairing {
+  readonly own: LinkSide;
+  readonly other: LinkSide;
+  /** That of the token with which the caller came. */
+  readonly tokenAt: number;
+}
+
+export interface LinkParts {
+  readonly terms: LinkTerms;
+  readonly pairing: Pairing;
+  /** Certificates in PEM, or empty. */
+  readonly ca: string;
+  /** Final. A link that is made again has another id. */
+  readonly removed: boolean;
+}
+
+export interface SiteLink extends Partial<LinkParts> {
+  readonly id: string;
+  readonly terms: LinkTerms;
+}
+
+export const ANY_SIDE: LinkSide = { cluster: "", link: "", mergeAt: 0 };
+
+export const EXAMPLE_PARTS: LinkParts = {
+  terms: { name: "", buckets: [""], to: "", secret: "", keepDeletesMs: 0, tokenAt: 0, mergeAt: 0, resyncs: 0 },
+  pairing: { own: ANY_SIDE, other: ANY_SIDE, tokenAt: 0 },
+  ca: "",
+  removed: true,
+};
+
+export function isCalling({ terms }: SiteLink): boolean {
+  return terms.to !== "";
+}
+
+export function linkNameProblem(name: string): string | undefined {
+  return memberProblem(name) && `a link's name is 1-64 of A-Z a-z 0-9 . _ -, not ${quote(name)}`;
+}
+
+export function linkBucketsProblem(buckets: readonly string[]): string | undefined {
+  if (buckets.length === 0 || buckets.length > linkLimits.bucketsMax)
+    return `a link has 1 to ${linkLimits.bucketsMax} buckets, not ${buckets.length}`;
+  return buckets.map(problemOfBucket).find((problem) => problem !== undefined);
+}
+
+function problemOfBucket(bucket: string): string | undefined {
+  if (bucket === SYSTEM_BUCKET) return `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be linked`;
+  if (!isTableBucket(bucket)) return bucketProblem(bucket);
+  return `${quote(bucket)} belongs to a table, and tables can't be linked: each site has its own definitions and indexes`;
+}

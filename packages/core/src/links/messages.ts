@@ -1,0 +1,162 @@
+/** What two sites say to each other. Both ends send and receive in the same way (docs/formats/link.md). */
+import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { readList, readOneOf, writeList, writeOneOf } from "../wire/codec-parts.js";
+import { readCursor, writeCursor, type Cursor, type FeedEntry } from "./feed.js";
+import { linkLimits } from "./limits.js";
+import { EMPTY_GREETING, haltStates, type Greeting, type Halt } from "./pairing.js";
+import { parseLike } from "./shapes.js";
+
+/** Transports agree on this name before the first frame. */
+export const LINK_PROTOCOL = "kvorum-link.1";
+
+/** The digest is 0 if members have named different states. */
+export type Offered = Omit<FeedEntry, "number">;
+
+interface Fields {
+  /** The caller's comes first. One with an empty `side.link` only asks for the other's. */
+  hello: { greeting: Greeting; wallMs: number };
+  /** The position that the sender has saved of the receiver's feeds. */
+  resume: { cursors: readonly Cursor[] };
+  /** That position fits the feeds. States flow when both have said so. */
+  ready: object;
+  halt: Halt;
+  offer: { batch: number; keys: readonly Offered[] };
+  /** The places in the offer of the states that a majority of the owners lacks. */
+  wanted: { batch: number; places: readonly number[] };
+  /** One for each of those places; empty where there is nothing to store. */
+  states: { batch: number; bodies: readonly Uint8Array[] };
+  /** One for each of those places; empty where all went well. */
+  stored: { batch: number; problems: readonly string[] };
+  /**
+   * Also the heartbeat. It has the cursors that have moved, and the instances that are members no more. `completeMs`: on
+   * the sender's monotonic clock, until when its writes have crossed, or 0.
+   */
+  checkpoint: { cursors: readonly Cursor[]; gone: readonly number[]; completeMs: number; keysLeft: number };
+  saved: { wallMs: number; monotonicMs: number };
+}
+
+export type LinkMessage<Kind extends keyof Fields = keyof Fields> = {
+  [Each in Kind]: Readonly<{ kind: Each } & Fields[Each]>;
+}[Kind];
+
+interface Codec<T> {
+  write(writer: Writer, message: T): void;
+  read(reader: Reader): T;
+}
+
+const TEXT_CHARS_MAX = 500;
+
+/** Append only: a message begins with its kind's place here. */
+const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
+  hello: {
+    write(writer, { greeting, wallMs }) {
+      writer.string(JSON.stringify(greeting));
+      writer.u48(wallMs);
+    },
+    read: (reader) => ({ greeting: parseLike(EMPTY_GREETING, reader.string()), wallMs: reader.u48() }),
+  },
+  resume: {
+    write: (writer, { cursors }) => writeCursors(writer, cursors),
+    read: (reader) => ({ cursors: readCursors(reader) }),
+  },
+  ready: { write: () => {}, read: () => ({}) },
+  halt: {
+    write(writer, { state, reason }) {
+      writeOneOf(writer, haltStates, state);
+      writer.string(plainText(reason));
+    },
+    read: (reader) => ({ state: readOneOf(reader, haltStates), reason: plainText(reader.string()) }),
+  },
+  offer: ofBatch<"keys", Offered>("keys", {
+    write(writer, { id, digest, bytes }) {
+      writer.blob(id);
+      writer.u64(digest);
+      writer.uvarint(bytes);
+    },
+    read: (reader) => ({ id: reader.blob(), digest: reader.u64(), bytes: reader.uvarint() }),
+  }),
+  wanted: ofBatch<"places", number>("places", {
+    write: (writer, place) => writer.uvarint(place),
+    read: (reader) => reader.uvarint(),
+  }),
+  states: ofBatch<"bodies", Uint8Array>("bodies", {
+    write: (writer, body) => writer.blob(body),
+    read: (reader) => reader.blob(),
+  }),
+  stored: ofBatch<"problems", string>("problems", {
+    write: (writer, problem) => writer.string(plainText(problem)),
+    read: (reader) => plainText(reader.string()),
+  }),
+  checkpoint: {
+    write(writer, { cursors, gone, completeMs, keysLeft }) {
+      writeCursors(writer, cursors);
+      writeList(writer, gone, (instance) => writer.u48(instance));
+      writer.u48(completeMs);
+      writer.u48(keysLeft);
+    },
+    read: (reader) => ({
+      cursors: readCursors(reader),
+      gone: readList(reader, () => reader.u48(), linkLimits.cursorsMax),
+      ...{ completeMs: reader.u48(), keysLeft: reader.u48() },
+    }),
+  },
+  saved: {
+    write(writer, { wallMs, monotonicMs }) {
+      writer.u48(wallMs);
+      writer.u48(monotonicMs);
+    },
+    read: (reader) => ({ wallMs: reader.u48(), monotonicMs: reader.u48() }),
+  },
+};
+
+const kinds = Object.keys(codecs) as (keyof Fields)[];
+
+export function writeLinkMessage(writer: Writer, message: LinkMessage): void {
+  writeOneOf(writer, kinds, message.kind);
+  (codecs[message.kind] as Codec<LinkMessage>).write(writer, message);
+}
+
+/** @throws MalformedError */
+export function readLinkMessage(reader: Reader): LinkMessage {
+  const kind = readOneOf(reader, kinds);
+  if (kind !== "states" && reader.remaining > linkLimits.messageBytesMax)
+    throw new MalformedError(`too long a ${kind}`);
+  const fields = codecs[kind].read(reader);
+  reader.finish();
+  return { kind, ...fields } as LinkMessage;
+}
+
+export function writeCursors(writer: Writer, cursors: readonly Cursor[]): void {
+  writeList(writer, cursors, (cursor) => writeCursor(writer, cursor));
+}
+
+export function readCursors(reader: Reader): Cursor[] {
+  return readList(reader, () => readCursor(reader), linkLimits.cursorsMax);
+}
+
+/** The room that the states of these keys get. They may have grown since they were offered. */
+export function roomFor(keys: readonly Offered[]): number {
+  const bytes = keys.reduce((sum, each) => sum + each.bytes, 0);
+  return bytes + Math.ceil(bytes / 4) + 4_096;
+}
+
+/** Another site's words reach terminals and logs. */
+export function plainText(text: string, charsMax = TEXT_CHARS_MAX): string {
+  return text.slice(0, charsMax).replace(/[\p{Cc}\p{Cs}]/gu, " ");
+}
+
+function ofBatch<Name extends string, T>(
+  name: Name,
+  item: Codec<T>,
+): Codec<{ batch: number } & Record<Name, readonly T[]>> {
+  return {
+    write(writer, message) {
+      writer.uvarint(message.batch);
+      writeList(writer, message[name], (each) => item.write(writer, each));
+    },
+    read(reader) {
+      const [batch, items] = [reader.uvarint(), readList(reader, () => item.read(reader), linkLimits.batchKeysMax)];
+      return { batch, ...({ [name]: items } as Record<Name, T[]>) };
+    },
+  };
+}

@@ -1,0 +1,31 @@
+/** Checks the JSON of links, which comes from other members and other sites, against an example of its type. */
+import { MalformedError } from "../base/bytes.js";
+
+/** Returns only the fields of the example, so a later release may add some. Numbers are whole, and not negative. @throws MalformedError */
+export function parseLike<T>(example: T, json: string): T {
+  try {
+    return like(example, JSON.parse(json)) as T;
+  } catch (error) {
+    throw error instanceof SyntaxError ? new MalformedError("a text that is no JSON") : error;
+  }
+}
+
+function like(example: unknown, value: unknown): unknown {
+  const isAlike = typeof value === typeof example && value !== null && Array.isArray(value) === Array.isArray(example);
+  if (!isAlike || (typeof value === "number" && !(Number.isSafeInteger(value) && value >= 0)))
+    throw new MalformedError("a field that is missing or of another type");
+  if (Array.isArray(example)) return (value as unknown[]).map((each) => like(example[0], each));
+  if (typeof example !== "object") return value;
+  const fields = value as Record<string, unknown>;
+  return Object.fromEntries(Object.entries(example as object).map(([name, each]) => [name, like(each, fields[name])]));
+}
+
+/** Undefined if the bytes are malformed. */
+export function unlessMalformed<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}

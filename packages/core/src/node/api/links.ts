@@ -1,0 +1,75 @@
+/** Links to other clusters, as the doors see them. */
+import type { Outcome } from "../../base/failure.js";
+import type { LinkDialer, LinkListener, LinkSocket } from "../../ports/link-transport.js";
+
+type Reply<T> = (outcome: Outcome<T>) => void;
+
+export const linkStates = ["waiting", "syncing", "live", "offline", "blocked", "diverged"] as const;
+export type LinkState = (typeof linkStates)[number];
+
+export interface FailedKey {
+  readonly bucket: string;
+  readonly key: string;
+  /** Empty in a plain bucket. */
+  readonly sort: string;
+  readonly reason: string;
+}
+
+/** Times are milliseconds since the epoch, or 0 for never. */
+export interface LinkView {
+  readonly name: string;
+  /** Empty at the inviting site. */
+  readonly to: string;
+  readonly buckets: readonly string[];
+  readonly state: LinkState;
+  readonly reason: string;
+  /** The member that holds the connection, or empty. */
+  readonly via: string;
+  readonly lastContactAtMs: number;
+  /** Writes that either site has acknowledged before this are on both. */
+  readonly syncedAtMs: number;
+  /** Since `syncedAtMs`, or since the link got its token. */
+  readonly lagMs: number;
+  /** The first few of `failedCount` keys of this site that do not cross. */
+  readonly failedKeys: readonly FailedKey[];
+  readonly failedCount: number;
+  /** The states that this connection has carried, and an estimate of those that wait on both sides. */
+  readonly keysSent: number;
+  readonly keysReceived: number;
+  readonly keysLeft: number;
+}
+
+export interface Invitation {
+  readonly buckets: readonly string[];
+  /** A new one, made by `tokenText`. */
+  readonly token: string;
+  readonly keepDeletesMs?: number | undefined;
+}
+
+export interface LinkOrder {
+  /** One address, or several with commas between them. */
+  readonly to: string;
+  readonly token: string;
+  readonly ca?: string | undefined;
+  readonly merge?: boolean | undefined;
+  /** With these, the link is added without calling. Otherwise the other site is asked for them. */
+  readonly buckets?: readonly string[] | undefined;
+}
+
+export interface LinkApi {
+  /** The runtime sets this. Without it, this member calls no site. */
+  dialer: LinkDialer | undefined;
+  /** Undefined if no link has this token. Otherwise what takes the connection once it is open. */
+  admit(token: string): ((socket: LinkSocket) => LinkListener) | undefined;
+  /** By name. It asks no other member. */
+  list(): LinkView[];
+  /** The cluster's time, with which `syncedAtMs` can be compared. */
+  nowMs(): number;
+}
+
+export interface LinkAdminApi {
+  invite(name: string, invitation: Invitation, reply: Reply<LinkView>): void;
+  add(name: string, order: LinkOrder, reply: Reply<LinkView>): void;
+  resync(name: string, merge: boolean, reply: Reply<LinkView>): void;
+  remove(name: string, reply: Reply<true>): void;
+}

@@ -1,0 +1,101 @@
+/** A connection after its handshake. It checks the other site's position, and then runs both directions. */
+import { namesOf } from "../../base/key-id.js";
+import { Backlog } from "../../links/backlog.js";
+import { linkLimits } from "../../links/limits.js";
+import { plainText, type LinkMessage } from "../../links/messages.js";
+import { unexpected } from "./channel.js";
+import { Checkpoints, type CheckpointsOptions } from "./checkpoints.js";
+import type { Agreement } from "./handshake.js";
+import { Receiver, type ReceiverOptions } from "./receiver.js";
+import type { LinkReport } from "./reports.js";
+import { Sender, type SenderOptions } from "./sender.js";
+import { SiteFeeds, type SiteFeedsOptions } from "./site-feeds.js";
+
+export type ExchangeOptions = SiteFeedsOptions & SenderOptions & ReceiverOptions & CheckpointsOptions;
+
+/** A link that is further behind is `syncing`. */
+const LIVE_LAG_MS = 30_000;
+const NAME_CHARS = 100;
+
+export class Exchange {
+  readonly #backlog = new Backlog();
+  readonly #feeds: SiteFeeds;
+  readonly #sender: Sender;
+  readonly #receiver: Receiver;
+  readonly #checkpoints: Checkpoints;
+  #isReady = false;
+  #isOtherReady = false;
+
+  constructor(
+    readonly options: ExchangeOptions,
+    readonly agreement: Agreement,
+  ) {
+    this.#feeds = new SiteFeeds(options, agreement, this.#backlog);
+    this.#sender = new Sender(options, agreement, this.#backlog);
+    this.#receiver = new Receiver(options, agreement);
+    this.#checkpoints = new Checkpoints(options, agreement, this.#feeds);
+    this.#feeds.onAnswer = this.#sender.onProgress = () => this.step();
+    agreement.channel.onMessage = (message) => this.#take(message);
+  }
+
+  get isFlowing(): boolean {
+    return this.#feeds.isFlowing;
+  }
+
+  /** Does what is due. It must also be called from time to time. */
+  step(): void {
+    if (!this.#isReady && this.#feeds.isChecked) {
+      this.#isReady = true;
+      this.agreement.channel.send({ kind: "ready" });
+    }
+    this.#feeds.isFlowing = this.#isReady && this.#isOtherReady;
+    this.#sender.offer();
+    this.#feeds.poll();
+    if (this.isFlowing) this.#checkpoints.sendIfDue();
+  }
+
+  report(): Partial<LinkReport> {
+    const { primitives, clock } = this.options.environment;
+    const [{ syncedAtMs, otherKeysLeft }, { failing }] = [this.#checkpoints, this.#backlog];
+    const failedKeys = failing.slice(0, linkLimits.failedKeysShown).map(({ id, problem }) => {
+      const { bucket, key, sort = "" } = namesOf(primitives, id);
+      return {
+        bucket,
+        key: plainText(key, NAME_CHARS),
+        sort: plainText(sort, NAME_CHARS),
+        reason: plainText(problem, 200),
+      };
+    });
+    const isLive = failing.length === 0 && clock.wallMs() - syncedAtMs < LIVE_LAG_MS;
+    return {
+      state: isLive ? "live" : "syncing",
+      reason: isLive ? "" : (failedKeys[0]?.reason ?? this.#feeds.problem ?? ""),
+      lastContactAtMs: Math.max(0, Math.floor(clock.wallMs() - clock.monotonicMs() + this.agreement.channel.heardAtMs)),
+      ...{ failedKeys, failedCount: failing.length, keysLeft: this.#feeds.keysLeft + otherKeysLeft },
+      ...{ syncedAtMs, keysSent: this.#sender.keysSent, keysReceived: this.#receiver.keysReceived },
+    };
+  }
+
+  #take(message: LinkMessage): void {
+    if (message.kind === "ready" ? this.#isOtherReady : !this.isFlowing) throw unexpected(message);
+    switch (message.kind) {
+      case "ready":
+        this.#isOtherReady = true;
+        return this.step();
+      case "offer":
+        return this.#receiver.offer(message);
+      case "wanted":
+        return this.#sender.wanted(message);
+      case "states":
+        return this.#receiver.states(message);
+      case "stored":
+        return this.#sender.stored(message);
+      case "checkpoint":
+        return this.#checkpoints.checkpoint(message);
+      case "saved":
+        return this.#checkpoints.saved(message);
+      default:
+        throw unexpected(message);
+    }
+  }
+}

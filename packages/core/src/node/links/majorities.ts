@@ -1,0 +1,204 @@
+/** Reads and writes a link's batches on a majority of each key's owners, so that the other site sees this one as a single replica (I646). */
+import type { KeyId } from "../../base/key-id.js";
+import type { Offered } from "../../links/messages.js";
+import { majority, readMajority } from "../../quorum/needed.js";
+import type { Placement } from "../../ring/placement.js";
+import type { OfLink, ShownCopy } from "../../wire/link-messages.js";
+import type { Message } from "../../wire/messages.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Placements } from "../membership/placements.js";
+import type { Parsed, States } from "../replica/states.js";
+import type { NoReply } from "../rpc/calls.js";
+import { NO_STATE } from "./copy-service.js";
+import { problemOf, type LinkRequest, type MemberCalls } from "./member-calls.js";
+
+export interface MajoritiesOptions {
+  readonly environment: Environment;
+  readonly placements: Placements;
+  readonly buckets: Buckets;
+  readonly states: States;
+  readonly memberCalls: MemberCalls;
+}
+
+export interface KeyToRead {
+  readonly id: Uint8Array;
+  /** The members that have named the key. Their copies may not have reached a majority. */
+  readonly named: readonly { readonly member: string; readonly digest: bigint }[];
+  /** If it is not 0, only one member sends the state with this digest. */
+  readonly expected: bigint;
+}
+
+export type KeyRead =
+  /** `digests`: of the states in `body`, which is empty if the key is absent. `missed`: named copies that it may lack. */
+  | { readonly body: Uint8Array; readonly digests: readonly bigint[]; readonly missed: readonly string[] }
+  /** A state was left out. The key needs this much room, and `expected` 0. */
+  | { readonly bytes: number }
+  | { readonly problem: string };
+
+/** What the members have said about one key. */
+interface Poll<Item, Answer> {
+  readonly item: Item;
+  readonly key: KeyId;
+  readonly placement: Placement;
+  readonly answers: Map<string, Answer>;
+  problem: string;
+}
+
+interface Round<Item, Answer> {
+  readonly whom: (poll: Poll<Item, Answer>) => readonly string[];
+  readonly request: (polls: readonly Poll<Item, Answer>[], member: string) => LinkRequest;
+  readonly answersIn: (reply: Message | NoReply) => readonly Answer[];
+  /** Whether further answers are needless. */
+  readonly isDecided: (poll: Poll<Item, Answer>) => boolean;
+}
+
+export class Majorities {
+  constructor(readonly options: MajoritiesOptions) {}
+
+  /** Tells for each key whether a majority has that very state on disk. */
+  have(of: OfLink, keys: readonly Offered[], done: (have: boolean[]) => void): void {
+    const has = (poll: Poll<Offered, ShownCopy>): boolean =>
+      isOnMajority(poll, ({ status, digest }) => status === "state" && digest === poll.item.digest);
+    const round: Round<Offered, ShownCopy> = {
+      whom: ({ item, placement }) => (item.digest === 0n ? [] : placement.all),
+      request: (polls) => ({ kind: "link-copies", ...of, keys: polls.map((poll) => asked(poll, 0n)), bytesMax: 0 }),
+      answersIn: copiesIn,
+      isDecided: (poll) =>
+        poll.item.digest === 0n || has(poll) || isOnMajority(poll, ({ digest }) => digest !== poll.item.digest),
+    };
+    this.#run(keys, round, (polls) => done(polls.map(has)));
+  }
+
+  /** Gives for each state why it is not on a majority of disks, or an empty text. */
+  store(of: OfLink, states: readonly { id: Uint8Array; body: Uint8Array }[], done: (problems: string[]) => void): void {
+    const round: Round<(typeof states)[number], string> = {
+      whom: ({ placement }) => placement.all,
+      request: (polls) => ({
+        ...{ kind: "link-store", ...of },
+        states: polls.map(({ item: { id, body }, placement: { epoch } }) => ({ id, epoch, body })),
+      }),
+      answersIn: (reply) => (reply.kind === "link-stored" ? reply.problems : []),
+      isDecided: (poll) => isOnMajority(poll, (problem) => problem === ""),
+    };
+    const why = ({ answers, problem }: Poll<unknown, string>): string =>
+      `too few owners have stored it: ${[...answers].find(([, said]) => said !== "")?.join(" ") ?? problem}`;
+    this.#run(states, round, (polls) => done(polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)))));
+  }
+
+  /** Expired versions and tombstones are included. */
+  read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number, done: (reads: KeyRead[]) => void): void {
+    const { self } = this.options.environment;
+    const sourceOf = ({ item: { named } }: Poll<KeyToRead, ShownCopy>): string | undefined =>
+      (named.find(({ member }) => member === self) ?? named[0])?.member;
+    const round: Round<KeyToRead, ShownCopy> = {
+      whom: ({ item, placement: { reads } }) => [...new Set([...reads, ...item.named.map(({ member }) => member)])],
+      request: (polls, member) => ({
+        ...{ kind: "link-copies", ...of, bytesMax },
+        keys: polls.map((poll) => asked(poll, member === sourceOf(poll) ? 0n : poll.item.expected)),
+      }),
+      answersIn: copiesIn,
+      isDecided: (poll) => isReadByMajority(poll) && missedBy(poll).length === 0 && !lacksState(poll),
+    };
+    this.#run(keys, round, (polls) => done(polls.map((poll) => this.#merged(poll))));
+  }
+
+  #merged(poll: Poll<KeyToRead, ShownCopy>): KeyRead {
+    const { states, buckets } = this.options;
+    const copies = [...poll.answers.values()];
+    if (!isReadByMajority(poll)) return { problem: `too few owners can read it: ${poll.problem}` };
+    if (lacksState(poll)) return { bytes: Math.max(...copies.map(({ bytes }) => bytes)) };
+    const digests: bigint[] = [];
+    let merged: Parsed | undefined;
+    for (const { digest, body } of copies) {
+      if (body.length === 0 || digests.includes(digest)) continue;
+      const copy = states.receive(body);
+      if (copy === undefined) return { problem: "an owner has sent an invalid state" };
+      merged = merged === undefined ? copy : states.join(poll.key, merged, copy, buckets.modeOf(poll.key.id));
+      digests.push(digest);
+    }
+    return { body: merged?.body ?? NO_STATE, digests, missed: missedBy(poll) };
+  }
+
+  /** Sends one message to each member. */
+  #run<Item extends { readonly id: Uint8Array }, Answer>(
+    items: readonly Item[],
+    round: Round<Item, Answer>,
+    done: (polls: Poll<Item, Answer>[]) => void,
+  ): void {
+    const { placements, memberCalls } = this.options;
+    const byMember = new Map<string, Poll<Item, Answer>[]>();
+    const polls = items.map((item): Poll<Item, Answer> => {
+      const key = placements.keyOf(item.id);
+      return {
+        item,
+        key,
+        placement: placements.of(key.partition),
+        answers: new Map(),
+        problem: "they are changing or being repaired",
+      };
+    });
+    for (const poll of polls)
+      for (const member of round.whom(poll))
+        if (byMember.get(member)?.push(poll) === undefined) byMember.set(member, [poll]);
+    let open = byMember.size;
+    if (open === 0) return done(polls);
+    for (const [member, own] of byMember) {
+      memberCalls.ask(member, round.request(own, member), (reply) => {
+        if (open === 0) return;
+        const answers = round.answersIn(reply);
+        if (answers.length === own.length) own.forEach((poll, at) => poll.answers.set(member, answers[at] as Answer));
+        else for (const poll of own) poll.problem = problemOf(member, reply);
+        if (--open > 0 && !polls.every(round.isDecided)) return;
+        open = 0;
+        done(polls);
+      });
+    }
+  }
+}
+
+function asked(
+  { key, placement }: Poll<unknown, unknown>,
+  unless: bigint,
+): { id: Uint8Array; epoch: number; unless: bigint } {
+  return { id: key.id, epoch: placement.epoch, unless };
+}
+
+function copiesIn(reply: Message | NoReply): readonly ShownCopy[] {
+  return reply.kind === "link-copies-said" ? reply.copies : [];
+}
+
+function countOf<Answer>(
+  owners: readonly string[],
+  answers: Map<string, Answer>,
+  counts: (answer: Answer) => boolean,
+): number {
+  return owners.reduce((sum, owner) => sum + Number(answers.has(owner) && counts(answers.get(owner) as Answer)), 0);
+}
+
+/** Of the old and of the new owners, while they change. */
+function isOnMajority<Answer>(
+  { placement: { writes }, answers }: Poll<unknown, Answer>,
+  counts: (answer: Answer) => boolean,
+): boolean {
+  return writes.length > 0 && writes.every((owners) => countOf(owners, answers, counts) >= majority(owners.length));
+}
+
+function isReadByMajority({ placement: { reads, readsRemoved }, answers }: Poll<unknown, ShownCopy>): boolean {
+  return countOf(reads, answers, ({ status }) => status !== "unknown") >= readMajority(reads.length, readsRemoved);
+}
+
+function hasState({ answers }: Poll<unknown, ShownCopy>, wanted: bigint): boolean {
+  for (const { digest, body } of answers.values()) if (digest === wanted && body.length > 0) return true;
+  return false;
+}
+
+function lacksState(poll: Poll<unknown, ShownCopy>): boolean {
+  return [...poll.answers.values()].some(({ digest, bytes }) => bytes > 0 && !hasState(poll, digest));
+}
+
+function missedBy(poll: Poll<KeyToRead, ShownCopy>): string[] {
+  return poll.item.named.flatMap(({ member, digest }) =>
+    poll.answers.has(member) || hasState(poll, digest) ? [] : member,
+  );
+}

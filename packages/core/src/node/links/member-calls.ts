@@ -1,0 +1,50 @@
+/** Asks members on behalf of a link, this one like any other. */
+import { limits } from "../../base/limits.js";
+import type { Message, MessageOf } from "../../wire/messages.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { NoReply } from "../rpc/calls.js";
+import type { Peers } from "../rpc/peers.js";
+import type { CopyService } from "./copy-service.js";
+import { FEED_WAIT_MS, type FeedService } from "./feed-service.js";
+
+export type LinkRequest = MessageOf<"link-feed" | "link-copies" | "link-store">;
+
+export interface MemberCallsOptions {
+  readonly environment: Environment;
+  readonly peers: Peers;
+  readonly membership: Membership;
+  readonly feedService: FeedService;
+  readonly copyService: CopyService;
+  readonly storage: { readonly isBacklogged: boolean };
+}
+
+export class MemberCalls {
+  constructor(readonly options: MemberCallsOptions) {}
+
+  isUp(member: string): boolean {
+    return member === this.options.environment.self || this.options.membership.seemsOf(member) !== "down";
+  }
+
+  ask(member: string, request: LinkRequest, done: (reply: Message | NoReply) => void): void {
+    const { environment, peers, storage } = this.options;
+    if (!this.isUp(member)) return done({ kind: "unsent" });
+    if (member === environment.self && request.kind === "link-store" && storage.isBacklogged)
+      return done({ kind: "busy" });
+    const untilMs = environment.clock.monotonicMs() + limits.requestTimeoutMs + FEED_WAIT_MS;
+    const own = (answer: (reply: Message) => void): void => this.handle(request, member, answer);
+    peers.gather([member], request, untilMs, own, (replies) => done(replies.get(member) as Message | NoReply));
+  }
+
+  handle(request: LinkRequest, from: string, answer: (reply: Message) => void): void {
+    const { feedService, copyService } = this.options;
+    if (request.kind === "link-feed") feedService.handle(request, answer);
+    else if (request.kind === "link-copies") copyService.show(request, answer);
+    else copyService.store(request, from, answer);
+  }
+}
+
+/** For a reply that is not the expected one. */
+export function problemOf(member: string, reply: Message | NoReply): string {
+  return `${member} ${reply.kind === "failed" ? reply.failure.detail : "does not answer"}`;
+}

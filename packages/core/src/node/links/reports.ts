@@ -1,0 +1,146 @@
+/** What each member has seen of a link. The members gossip it, so that any of them can tell a link's status, and whether another holds its connection. */
+import { Reader, Writer } from "../../base/bytes.js";
+import { stampMs, type Stamp } from "../../base/hlc.js";
+import { limits } from "../../base/limits.js";
+import { operands } from "../../base/shell.js";
+import { isCalling, type SiteLink } from "../../links/link.js";
+import { plainText } from "../../links/messages.js";
+import { restoredHalt, type Halt } from "../../links/pairing.js";
+import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import { clusterIdText } from "../api/identity.js";
+import { linkStates, type LinkView } from "../api/links.js";
+import type { Environment } from "../environment.js";
+import type { FactStore } from "../membership/fact-store.js";
+import { FACT_VERSION } from "../membership/facts.js";
+import type { Membership } from "../membership/membership.js";
+import { wallOf } from "./handshake.js";
+
+export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | "via" | "lagMs"> {
+  /** Exceeds that of all reports which its author knew. */
+  readonly serial: number;
+  /** The terms under which it was made. After an operator's change, it says nothing about the state. */
+  readonly terms: string;
+}
+
+export interface ReportsOptions {
+  readonly environment: Environment;
+  readonly facts: FactStore;
+  readonly membership: Membership;
+}
+
+const PREFIX = "state/link/";
+const NOTHING: LinkReport = {
+  ...{ serial: 0, terms: "", state: "waiting", reason: "", lastContactAtMs: 0, syncedAtMs: 0 },
+  ...{ failedKeys: [], failedCount: 0, keysSent: 0, keysReceived: 0, keysLeft: 0 },
+};
+const EXAMPLE: LinkReport = { ...NOTHING, failedKeys: [{ bucket: "", key: "", sort: "", reason: "" }] };
+
+type Heard = LinkReport & { readonly via: string };
+
+export class LinkReports {
+  readonly #parsed = new WeakMap<Uint8Array, LinkReport | undefined>();
+
+  constructor(readonly options: ReportsOptions) {}
+
+  /** The times that `news` lacks stay as they were. Without a state, it has only times. */
+  publish(link: SiteLink, news: Partial<LinkReport>): void {
+    const { environment, facts, membership } = this.options;
+    const all = this.#heard(link);
+    const { via: _, ...own } = all.find(({ via }) => via === environment.self) ?? { ...NOTHING, via: "" };
+    const state = news.state && { ...NOTHING, ...news, reason: plainText(news.reason ?? ""), terms: termsText(link) };
+    const report = { ...(state ?? own), ...this.#times([...all, { ...NOTHING, ...news }]), serial: own.serial };
+    const isLatest = state === undefined || isConnected(own) || own.serial === all[0]?.serial;
+    if (isLatest && JSON.stringify(report) === JSON.stringify(own)) return;
+    facts.say(PREFIX + link.id, this.#encode({ ...report, serial: state ? (all[0]?.serial ?? 0) + 1 : own.serial }));
+    if (report.state !== own.state) membership.spread();
+  }
+
+  /** The members that are up and hold a connection. */
+  connected(link: SiteLink): string[] {
+    return this.#heard(link)
+      .filter((report) => this.#holds(report))
+      .map(({ via }) => via);
+  }
+
+  view(link: SiteLink): LinkView {
+    const { identity, clock } = this.options.environment;
+    const [{ name, to, buckets, tokenAt }, all] = [link.terms, this.#heard(link)];
+    const current = all.filter(({ terms }) => terms === termsText(link));
+    const holder = current.find((report) => this.#holds(report));
+    const { serial: _serial, terms: _terms, ...shown } = holder ?? { ...NOTHING, via: "" };
+    const times = this.#times(all);
+    const lagMs = Math.max(0, wallOf(clock) - (times.syncedAtMs || stampMs(tokenAt as Stamp)));
+    const restored = restoredHalt(link, clusterIdText(identity.clusterId));
+    const { state, reason } = restored ?? holder ?? haltOf(link, current[0]);
+    const advice = state === "diverged" ? `. ${adviceFor(link, restored)}` : "";
+    return { name, to, buckets, ...shown, ...times, lagMs, state, reason: reason + advice };
+  }
+
+  /** Times from a clock that was ahead would hide all later ones. */
+  #times(reports: readonly LinkReport[]): Pick<LinkReport, "lastContactAtMs" | "syncedAtMs"> {
+    const untilMs = this.options.environment.clock.wallMs() + 1_000;
+    const latest = (time: "lastContactAtMs" | "syncedAtMs"): number =>
+      Math.max(0, ...reports.map((report) => report[time]).filter((atMs) => atMs <= untilMs));
+    return { lastContactAtMs: latest("lastContactAtMs"), syncedAtMs: latest("syncedAtMs") };
+  }
+
+  #holds(report: Heard): boolean {
+    const { environment, membership } = this.options;
+    return isConnected(report) && (report.via === environment.self || membership.seemsAlive(report.via));
+  }
+
+  /** The newest first. */
+  #heard({ id }: SiteLink): Heard[] {
+    const { facts, membership } = this.options;
+    const all = membership.memberTable.members().flatMap(({ name, instance }) => {
+      const value = facts.gossip.get(instance, PREFIX + id);
+      const report = value && this.#decode(value);
+      return report === undefined ? [] : { ...report, via: name };
+    });
+    return all.sort((a, b) => b.serial - a.serial);
+  }
+
+  #encode(report: LinkReport): Uint8Array {
+    const writer = new Writer(this.options.environment.primitives.text);
+    writer.u8(FACT_VERSION);
+    writer.string(JSON.stringify(report));
+    const bytes = writer.take();
+    return bytes.length <= limits.gossipValueBytesMax
+      ? bytes
+      : this.#encode({ ...report, failedKeys: report.failedKeys.slice(0, -1) });
+  }
+
+  #decode(value: Uint8Array): LinkReport | undefined {
+    if (!this.#parsed.has(value) && value[0] === FACT_VERSION) {
+      const reader = new Reader(this.options.environment.primitives.text, value, 1);
+      const report = unlessMalformed(() => parseLike(EXAMPLE, reader.string()));
+      this.#parsed.set(value, report && linkStates.includes(report.state) ? report : undefined);
+    }
+    return this.#parsed.get(value);
+  }
+}
+
+function isConnected({ state }: LinkReport): boolean {
+  return state === "live" || state === "syncing";
+}
+
+function termsText({ terms }: SiteLink): string {
+  return `${terms.tokenAt} ${terms.mergeAt} ${terms.resyncs}`;
+}
+
+function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state" | "reason"> {
+  if (last !== undefined)
+    return isConnected(last) ? { state: "offline", reason: `${last.via} held the connection, and is down` } : last;
+  const reason = isCalling(link) ? "connecting" : "the other site has not called yet";
+  return { state: link.pairing === undefined ? "waiting" : "offline", reason };
+}
+
+function adviceFor(link: SiteLink, restored: Halt | undefined): string {
+  const name = operands(link.terms.name);
+  // A backup has no key for the token.
+  const command =
+    restored && isCalling(link)
+      ? `add --merge --to ${link.terms.to} --link-token TOKEN ${name}`
+      : `resync --merge ${name}`;
+  return `\`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, remove the link on both sides, delete its buckets at the outdated site, and let that site call a new link`;
+}

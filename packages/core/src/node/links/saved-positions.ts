@@ -1,0 +1,86 @@
+/** Keeps a link's position in the other site's feeds as a key of `_kvorum`, so that any member can go on from there. */
+import { Reader, Writer } from "../../base/bytes.js";
+import { ok } from "../../base/failure.js";
+import { idOf } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import { furthest, type Cursor } from "../../links/feed.js";
+import type { SiteLink } from "../../links/link.js";
+import { readCursors, writeCursors } from "../../links/messages.js";
+import { pairingText } from "../../links/pairing.js";
+import { unlessMalformed } from "../../links/shapes.js";
+import { NO_CHANGES, type PutCommand } from "../../wire/put-messages.js";
+import type { NodeApi, Reply } from "../api/api.js";
+import type { Environment } from "../environment.js";
+import type { States } from "../replica/states.js";
+
+export interface SavedPosition {
+  readonly cursors: readonly Cursor[];
+  /** For the status after all members have restarted. */
+  readonly syncedAtMs: number;
+  readonly savedAtMs: number;
+}
+
+const VERSION = 1;
+const BY_NODE = { door: "node", timeoutMs: limits.requestTimeoutMs } as const;
+
+export class SavedPositions {
+  constructor(
+    readonly environment: Environment,
+    readonly states: States,
+    readonly node: Pick<NodeApi, "request" | "get" | "put">,
+  ) {}
+
+  read(link: SiteLink, reply: Reply<SavedPosition & { readonly context: Uint8Array }>): void {
+    const id = this.#idOf(link);
+    const command = { kind: "get", id, r: "quorum", sloppy: false, local: false, hops: 0 } as const;
+    this.node.get(this.node.request(id, BY_NODE), command, (got) => {
+      if (!got.ok) return reply(got);
+      const { body, context } = got.value;
+      const { siblings } = this.states.stateOf(body.length === 0 ? undefined : { body });
+      const all = siblings.flatMap(({ value }) => unlessMalformed(() => this.#decode(value)) ?? []);
+      const latest = (time: "syncedAtMs" | "savedAtMs"): number => Math.max(0, ...all.map((each) => each[time]));
+      const cursors = furthest(all.flatMap((each) => each.cursors));
+      reply(
+        ok({ cursors, syncedAtMs: latest("syncedAtMs"), savedAtMs: latest("savedAtMs"), context: context.slice() }),
+      );
+    });
+  }
+
+  /** `change` returns undefined to delete the position. */
+  update(link: SiteLink, change: (saved: SavedPosition) => SavedPosition | undefined, reply: Reply<unknown>): void {
+    this.read(link, (read) => {
+      if (!read.ok) return reply(read);
+      const [id, changed] = [this.#idOf(link), change(read.value)];
+      const command: PutCommand = {
+        ...{ kind: "put", id, value: changed && this.#encode(changed), contentType: "application/octet-stream" },
+        ...{ context: read.value.context, w: "quorum", sloppy: false, ifAbsent: false, operation: undefined, hops: 0 },
+        ...(changed && { ttlSeconds: 0, changes: NO_CHANGES }),
+      };
+      this.node.put(this.node.request(id, BY_NODE), command, reply);
+    });
+  }
+
+  /** A connection of an earlier pairing may still write, so each pairing has its own key. */
+  #idOf({ id, pairing }: SiteLink): Uint8Array {
+    const { primitives } = this.environment;
+    const writer = new Writer(primitives.text);
+    writer.string(pairing === undefined ? "" : pairingText(pairing));
+    return idOf(primitives, SYSTEM_BUCKET, `link/${id}/${primitives.hash64(writer.view()).toString(16)}`, "plain");
+  }
+
+  #encode({ cursors, syncedAtMs, savedAtMs }: SavedPosition): Uint8Array {
+    const writer = new Writer(this.environment.primitives.text);
+    writer.u8(VERSION);
+    writeCursors(writer, cursors);
+    writer.u48(syncedAtMs);
+    writer.u48(savedAtMs);
+    return writer.take();
+  }
+
+  #decode(value: Uint8Array): SavedPosition | undefined {
+    const reader = new Reader(this.environment.primitives.text, value);
+    if (reader.u8() !== VERSION) return undefined;
+    return { cursors: readCursors(reader), syncedAtMs: reader.u48(), savedAtMs: reader.u48() };
+  }
+}

@@ -1,0 +1,179 @@
+/** Reads the feeds of all members for one connection, and tells how far they have crossed. */
+import { FeedReading, type Backlog } from "../../links/backlog.js";
+import { feedName, type Cursor } from "../../links/feed.js";
+import { linkLimits } from "../../links/limits.js";
+import { rolledBack } from "../../links/pairing.js";
+import { majority, neededReplies } from "../../quorum/needed.js";
+import type { FeedSaid } from "../../wire/link-messages.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Membership } from "../membership/membership.js";
+import type { Agreement } from "./handshake.js";
+import { problemOf, type MemberCalls } from "./member-calls.js";
+
+export interface SiteFeedsOptions {
+  readonly environment: Environment;
+  readonly membership: Membership;
+  readonly buckets: Buckets;
+  readonly memberCalls: MemberCalls;
+}
+
+interface Source {
+  readonly name: string;
+  readonly instance: number;
+  /** One for each bucket. */
+  readonly feeds: readonly FeedReading[];
+  isBusy: boolean;
+  isChecked: boolean;
+  /** Why its last answer was of no use. */
+  problem: string | undefined;
+  entriesLeft: number;
+}
+
+const RETRY_MS = 250;
+
+export class SiteFeeds {
+  readonly #sources = new Map<number, Source>();
+  readonly #saved = new Map<string, Cursor>();
+  #gaveUpAtMs = 0;
+  /** Until then, the members only check the saved position. */
+  isFlowing = false;
+  onAnswer: () => void = () => {};
+
+  constructor(
+    readonly options: SiteFeedsOptions,
+    readonly agreement: Agreement,
+    readonly backlog: Backlog,
+  ) {
+    this.saved({ cursors: agreement.cursors, gone: [] });
+  }
+
+  /** Whether all members were asked, and a majority has found the saved position in its feeds. */
+  get isChecked(): boolean {
+    const all = [...this.#sources.values()];
+    const checked = all.filter(({ isChecked }) => isChecked).length;
+    return checked >= majority(all.length) && all.every(({ isChecked, problem }) => isChecked || problem !== undefined);
+  }
+
+  get problem(): string | undefined {
+    return [...this.#sources.values()].find(({ problem }) => problem !== undefined)?.problem;
+  }
+
+  get keysLeft(): number {
+    const entries = [...this.#sources.values()].reduce((sum, { entriesLeft }) => sum + entriesLeft, 0);
+    return this.backlog.size + Math.ceil(entries / this.#owners);
+  }
+
+  /**
+   * Writes that were acknowledged before this time have crossed; on the monotonic clock, or 0. Each is in W feeds, so
+   * fewer than W members that do not answer can be left out. A copy that has moved is in a feed that was read after that (I651).
+   */
+  get completeMs(): number {
+    const all = [...this.#sources.values()];
+    const heard = all.filter(({ name }) => this.options.memberCalls.isUp(name));
+    const counted = all.length - heard.length < this.#copies ? heard : all;
+    const atMs = Math.min(...counted.flatMap(({ feeds }) => feeds.map(({ completeMs }) => completeMs)));
+    return atMs > this.#gaveUpAtMs && atMs !== Infinity ? Math.floor(atMs) : 0;
+  }
+
+  /** What the other site has yet to save. */
+  unsaved(): { cursors: Cursor[]; gone: number[] } {
+    const { memberTable } = this.options.membership;
+    const cursors = [...this.#sources.values()].flatMap(({ feeds }) => feeds.map(({ crossed }) => crossed));
+    const instances = new Set([...this.#saved.values()].map(({ instance }) => instance));
+    return {
+      cursors: cursors.filter((cursor) => cursor.reached > 0n && cursor !== this.#saved.get(feedName(cursor))),
+      gone: [...instances].filter((instance) => {
+        const name = this.#sources.has(instance) ? undefined : memberTable.addressOfInstance(instance)?.name;
+        return name !== undefined && memberTable.refusalOf(name, instance) !== undefined;
+      }),
+    };
+  }
+
+  saved({ cursors, gone }: { cursors: readonly Cursor[]; gone: readonly number[] }): void {
+    for (const cursor of cursors) this.#saved.set(feedName(cursor), cursor);
+    for (const [name, { instance }] of this.#saved) if (gone.includes(instance)) this.#saved.delete(name);
+  }
+
+  /** Asks each member that is not being asked. */
+  poll(): void {
+    const { memberTable } = this.options.membership;
+    for (const instance of this.#sources.keys()) {
+      if (memberTable.nameOf(instance) !== undefined) continue;
+      this.#sources.delete(instance);
+      this.#gaveUpAtMs = this.options.environment.clock.monotonicMs();
+    }
+    for (const { name, instance } of memberTable.members())
+      if (!this.#sources.has(instance)) this.#sources.set(instance, this.#sourceOf(name, instance));
+    for (const source of this.#sources.values()) {
+      const isDue = this.isFlowing ? !this.backlog.isFull : !source.isChecked;
+      if (isDue && !source.isBusy && this.agreement.channel.isOpen) this.#ask(source);
+    }
+  }
+
+  #sourceOf(name: string, instance: number): Source {
+    const { link, pass } = this.agreement;
+    const feeds = link.terms.buckets.map((bucket) => {
+      const saved = this.#savedOf({ instance, bucket });
+      return new FeedReading(saved.pass >= pass ? saved : { ...saved, pass, reached: 0n, count: 0 });
+    });
+    return { name, instance, feeds, isBusy: false, isChecked: false, problem: undefined, entriesLeft: 0 };
+  }
+
+  #savedOf({ instance, bucket }: Pick<Cursor, "instance" | "bucket">): Cursor {
+    const known = this.#saved.get(feedName({ instance, bucket }));
+    return known ?? { instance, bucket, pass: 0, reached: 0n, end: 0n, mark: 0, count: 0 };
+  }
+
+  #ask(source: Source): void {
+    const { environment, memberCalls } = this.options;
+    const { channel, link, of, keepDeletesMs, otherMs } = this.agreement;
+    const feeds = source.feeds.map(({ read }) => ({ saved: this.#savedOf(read), after: read.reached }));
+    const share = Math.min(linkLimits.batchKeysMax, Math.ceil(linkLimits.backlogKeysMax / this.#sources.size));
+    const ask = { kind: "link-feed", ...of, feeds, limit: this.isFlowing ? share : 0, keepDeletesMs, otherMs } as const;
+    const askedMs = environment.clock.monotonicMs();
+    source.isBusy = true;
+    memberCalls.ask(source.name, ask, (reply) => {
+      const said = reply.kind === "link-feed-said" ? reply : undefined;
+      if (said && said.verdict !== "fits") return channel.halt(rolledBack(link, said.verdict === "ahead"));
+      source.problem = said ? undefined : problemOf(source.name, reply);
+      source.isChecked ||= said !== undefined;
+      // Unless a feed was rewound meanwhile.
+      if (said && source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after))
+        this.#take(source, said, askedMs);
+      channel.after(said ? 0 : RETRY_MS, () => {
+        source.isBusy = false;
+        this.onAnswer();
+      });
+    });
+  }
+
+  #take(source: Source, { pages, end, mark, waitedMs, steadyMs }: FeedSaid, askedMs: number): void {
+    this.#gaveUpAtMs = Math.max(this.#gaveUpAtMs, this.options.environment.clock.monotonicMs() - steadyMs);
+    source.entriesLeft = 0;
+    for (const [at, { entries, hasMore, keys }] of pages.slice(0, source.feeds.length).entries()) {
+      const [feed, last] = [source.feeds[at] as FeedReading, entries.at(-1)];
+      const { read } = feed;
+      const cursor = last ? { ...read, reached: last.number, end, mark, count: read.count + entries.length } : read;
+      this.backlog.add(feed, entries, cursor, hasMore ? 0 : askedMs + waitedMs);
+      // In a first copy, the keys that are not read yet. Later, at most the changes since.
+      if (hasMore)
+        source.entriesLeft +=
+          keys > cursor.count ? keys - cursor.count : Math.max(0, Math.min(keys, Number(end - cursor.reached)));
+    }
+  }
+
+  get #owners(): number {
+    return Math.max(1, Math.min(this.options.environment.identity.replicas, this.#sources.size));
+  }
+
+  /** The fewest copies with which a bucket of the link acknowledges a write. */
+  get #copies(): number {
+    const counts = this.agreement.link.terms.buckets.map((bucket) => {
+      const { n, w } = this.options.buckets.config(bucket);
+      const needed = neededReplies(w, n, this.#owners);
+      return needed.kind === "needed" ? needed.count : Infinity;
+    });
+    return Math.min(majority(this.#owners), ...counts);
+  }
+}

@@ -1,0 +1,102 @@
+/** The links that are in force on this member. Each part of a link is a fact `fact/link/ID/PART`, which any member may publish. */
+import { compareBytes, equalBytes, Reader, Writer } from "../../base/bytes.js";
+import { fail, ok } from "../../base/failure.js";
+import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
+import type { Primitives } from "../../base/primitives.js";
+import { EXAMPLE_PARTS, linkBucketsProblem, linkNameProblem, type LinkParts, type SiteLink } from "../../links/link.js";
+import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import type { Reply } from "../api/api.js";
+import type { FactStore } from "./fact-store.js";
+import { FACT_VERSION, factProblem, linkPrefix } from "./facts.js";
+
+const NO_LINKS: readonly SiteLink[] = [];
+
+export class LinkFacts {
+  /** The newest value of each fact. */
+  readonly #newest = new Map<string, { readonly stamp: Stamp; readonly value: Uint8Array }>();
+  readonly #parts = new Map<string, Partial<SiteLink>>();
+  readonly #links = new Map<string, SiteLink>();
+  readonly #byBucket = new Map<string, readonly SiteLink[]>();
+  readonly listeners = new Set<() => void>();
+
+  constructor(
+    readonly primitives: Primitives,
+    readonly facts: FactStore,
+    readonly stamp: (floor: Stamp) => Stamp,
+  ) {
+    for (const { key, value } of facts.entries(linkPrefix)) this.#learn(key, value);
+    facts.watch(linkPrefix, ({ key, value }) => this.#heard(key, value), { isUrgent: true });
+  }
+
+  get isEmpty(): boolean {
+    return this.#links.size === 0;
+  }
+
+  all(): SiteLink[] {
+    return [...this.#links.values()];
+  }
+
+  /** A link is a new object after each change. */
+  get(id: string): SiteLink | undefined {
+    return this.#links.get(id);
+  }
+
+  of(bucket: string): readonly SiteLink[] {
+    return this.#byBucket.get(bucket) ?? NO_LINKS;
+  }
+
+  /** Answers when the part is on this member's disk. */
+  publish<Part extends keyof LinkParts>(id: string, part: Part, content: LinkParts[Part], reply: Reply<true>): void {
+    const key = `${linkPrefix}${id}/${part}`;
+    const writer = new Writer(this.primitives.text);
+    writer.u8(FACT_VERSION);
+    writer.uvarint(this.stamp(this.#newest.get(key)?.stamp ?? NO_STAMP));
+    writer.string(JSON.stringify(content));
+    const value = writer.take();
+    const problem = factProblem(this.primitives, key, value);
+    if (problem !== undefined) return reply(fail("too-large", `the link can't be stored: ${problem}`));
+    this.facts.publish(key, value, (error) => {
+      if (error === undefined) this.#learn(key, value);
+      reply(error === undefined ? ok(true) : NOT_KEPT);
+    });
+  }
+
+  /** An author that was started from an old copy of its folder takes facts back. This member then publishes them (I80). */
+  #heard(key: string, value: Uint8Array | undefined): void {
+    if (value !== undefined) this.#learn(key, value);
+    const known = this.#newest.get(key)?.value;
+    if (known !== undefined && !this.facts.gossip.entriesWithPrefix(key).some((each) => equalBytes(each.value, known)))
+      this.facts.publish(key, known, () => {});
+  }
+
+  #learn(key: string, value: Uint8Array): void {
+    const [id = "", part = ""] = key.slice(linkPrefix.length).split("/");
+    if (value[0] !== FACT_VERSION || !Object.hasOwn(EXAMPLE_PARTS, part)) return;
+    const reader = new Reader(this.primitives.text, value, 1);
+    const [stamp, known] = [readStamp(reader), this.#newest.get(key)];
+    if (known !== undefined && (stamp - known.stamp || compareBytes(value, known.value)) <= 0) return;
+    const content = unlessMalformed(() => parseLike(EXAMPLE_PARTS[part as keyof LinkParts], reader.string()));
+    const parts = { ...this.#parts.get(id), [part]: content };
+    const { terms } = parts;
+    if (content === undefined || (terms && (linkNameProblem(terms.name) ?? linkBucketsProblem(terms.buckets)))) return;
+    this.#newest.set(key, { stamp, value });
+    this.#parts.set(id, parts);
+    this.#apply(id, terms && parts.removed === undefined ? { ...parts, id, terms } : undefined);
+  }
+
+  #apply(id: string, link: SiteLink | undefined): void {
+    for (const bucket of this.#links.get(id)?.terms.buckets ?? [])
+      this.#byBucket.set(
+        bucket,
+        this.of(bucket).filter((each) => each.id !== id),
+      );
+    if (link === undefined) this.#links.delete(id);
+    else {
+      this.#links.set(id, link);
+      for (const bucket of link.terms.buckets) this.#byBucket.set(bucket, [...this.of(bucket), link]);
+    }
+    for (const listener of this.listeners) listener();
+  }
+}
+
+const NOT_KEPT = fail("storage-failed", "this member could not write the link to its disk; ask another", "unknown");

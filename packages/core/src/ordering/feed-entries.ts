@@ -1,0 +1,31 @@
+/** The space `feed`: for each linked bucket, its records in the order of their last change (docs/formats/order.md). */
+import { high32, low32, u32At, u64At } from "../base/bytes.js";
+import { slashOf } from "../base/key-id.js";
+import { bucketEntry, gapOf, idInBucketEntry, spaces } from "./spaces.js";
+import type { Span } from "./span.js";
+
+/** Where the fields lie behind the number, which has 96 bits here. */
+const [DIGEST, BYTES, GAP] = [12, 20, 24];
+
+export function feedEntry(id: Uint8Array, number: bigint, digest: bigint, bytes: number): Uint8Array {
+  const entry = bucketEntry(spaces.feed, id, GAP);
+  let at = gapOf(id);
+  for (const word of [Number(number >> 64n), high32(number), low32(number), high32(digest), low32(digest), bytes])
+    for (let shift = 24; shift >= 0; shift -= 8) entry[at++] = word >>> shift;
+  return entry;
+}
+
+export function feedIn(entry: Uint8Array): { id: Uint8Array; number: bigint; digest: bigint; bytes: number } {
+  const at = slashOf(entry) + 2;
+  return {
+    id: idInBucketEntry(entry, GAP),
+    number: (BigInt(u32At(entry, at)) << 64n) | u64At(entry, at + 4),
+    digest: u64At(entry, at + DIGEST),
+    bytes: u32At(entry, at + BYTES),
+  };
+}
+
+/** The entries behind `after`, up to `end`. `prefix`: what the ids of the bucket begin with. */
+export function feedSpan(prefix: Uint8Array, after: bigint, end: bigint): Span {
+  return { from: feedEntry(prefix, after + 1n, 0n, 0), to: feedEntry(prefix, end + 1n, 0n, 0), reverse: false };
+}
