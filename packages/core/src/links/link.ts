@@ -8,6 +8,8 @@ export interface LinkTerms {
   readonly buckets: readonly string[];
   /** The other site's addresses, with commas between them. Empty at the site that has invited it. */
   readonly to: string;
+  /** Whether they may be on other machines without TLS. */
+  readonly insecure: boolean;
   /** The token's hash at the inviting site, and the sealed token at the calling one. */
   readonly secret: string;
   readonly keepDeletesMs: number;
@@ -49,7 +51,17 @@ export interface SiteLink extends Partial<LinkParts> {
 export const ANY_SIDE: LinkSide = { cluster: "", link: "", mergeAt: 0 };
 
 export const EXAMPLE_PARTS: LinkParts = {
-  terms: { name: "", buckets: [""], to: "", secret: "", keepDeletesMs: 0, tokenAt: 0, mergeAt: 0, resyncs: 0 },
+  terms: {
+    name: "",
+    buckets: [""],
+    to: "",
+    insecure: false,
+    secret: "",
+    keepDeletesMs: 0,
+    tokenAt: 0,
+    mergeAt: 0,
+    resyncs: 0,
+  },
   pairing: { own: ANY_SIDE, other: ANY_SIDE, tokenAt: 0 },
   ca: "",
   removed: true,

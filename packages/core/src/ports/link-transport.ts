@@ -1,4 +1,5 @@
 /** The port for connections between sites. Frames arrive whole, in order and at most once. None of its calls calls back before it returns. */
+import type { Outcome } from "../base/failure.js";
 
 export interface LinkSocket {
   /** The transport may keep the bytes. Frames that are sent before the connection is open wait for it. */
@@ -19,6 +20,11 @@ export interface LinkTarget {
   readonly to: string;
   readonly token: string;
   readonly ca: string | undefined;
+  /** Allows an address on another machine without TLS. */
+  readonly insecure?: boolean | undefined;
 }
+
+/** Checks where a link is to call, and gives it in the form that is stored. Here `to` may have several addresses. */
+export type LinkTargetCheck = (target: LinkTarget) => Outcome<LinkTarget>;
 
 export type LinkDialer = (target: LinkTarget, listener: LinkListener) => LinkSocket;

@@ -35,7 +35,7 @@ export interface LinkAdminOptions {
   readonly positions: SavedPositions;
 }
 
-const NEW_TERMS = { to: "", keepDeletesMs: linkLimits.keepDeletesMs, mergeAt: 0, resyncs: 0 };
+const NEW_TERMS = { to: "", insecure: false, keepDeletesMs: linkLimits.keepDeletesMs, mergeAt: 0, resyncs: 0 };
 
 export class LinkAdmin implements LinkAdminApi {
   constructor(readonly options: LinkAdminOptions) {}
@@ -64,13 +64,16 @@ export class LinkAdmin implements LinkAdminApi {
     });
   }
 
-  add(name: string, order: LinkOrder, reply: Reply<LinkView>): void {
+  add(name: string, given: LinkOrder, reply: Reply<LinkView>): void {
+    const target = this.options.links.checkTarget({ ca: undefined, ...given });
+    if (!target.ok) return reply(target);
+    const order = { ...given, ...target.value };
     const problem = linkNameProblem(name) ?? orderProblem(order);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     if (order.buckets !== undefined) return this.#add(name, order, order.buckets, reply);
     let failure: Outcome<never> | undefined;
     const ask = (to: string, next: () => void): void =>
-      this.options.links.probe({ to, token: order.token, ca: order.ca }, (greeting) => {
+      this.options.links.probe({ ...target.value, to }, (greeting) => {
         if (greeting.ok)
           return this.#add(
             name,
@@ -86,7 +89,7 @@ export class LinkAdmin implements LinkAdminApi {
 
   #add(
     name: string,
-    { to, token, ca = "", merge = false }: LinkOrder,
+    { to, token, ca = "", insecure = false, merge = false }: LinkOrder,
     named: readonly string[],
     reply: Reply<LinkView>,
   ): void {
@@ -95,14 +98,15 @@ export class LinkAdmin implements LinkAdminApi {
     this.#change(name, reply, (known, done) => {
       const refusal = this.#refusal(name, known, buckets, true);
       if (refusal !== undefined) return done(refusal);
-      if (known?.terms.to === to && known.terms.secret === secret && (known.ca ?? "") === ca && !merge)
-        return done(ok(true));
+      const isSameWay = known?.terms.to === to && known.terms.insecure === insecure && (known.ca ?? "") === ca;
+      if (isSameWay && known.terms.secret === secret && !merge) return done(ok(true));
       const [id, tokenAt] = [known?.id ?? this.#newId(), this.#stamp(known)];
       const terms = {
         ...(known?.terms ?? NEW_TERMS),
         name,
         buckets,
         to,
+        insecure,
         secret,
         tokenAt,
         ...(merge && { mergeAt: tokenAt }),

@@ -1,6 +1,6 @@
 /** Links to other clusters, as the doors see them. */
 import type { Outcome } from "../../base/failure.js";
-import type { LinkDialer, LinkListener, LinkSocket } from "../../ports/link-transport.js";
+import type { LinkDialer, LinkListener, LinkSocket, LinkTargetCheck } from "../../ports/link-transport.js";
 
 type Reply<T> = (outcome: Outcome<T>) => void;
 
@@ -51,6 +51,8 @@ export interface LinkOrder {
   readonly to: string;
   readonly token: string;
   readonly ca?: string | undefined;
+  /** Allows addresses on other machines without TLS. */
+  readonly insecure?: boolean | undefined;
   readonly merge?: boolean | undefined;
   /** With these, the link is added without calling. Otherwise the other site is asked for them. */
   readonly buckets?: readonly string[] | undefined;
@@ -59,6 +61,8 @@ export interface LinkOrder {
 export interface LinkApi {
   /** The runtime sets this. Without it, this member calls no site. */
   dialer: LinkDialer | undefined;
+  /** The runtime sets this too, since only the transport knows what an address is. */
+  checkTarget: LinkTargetCheck;
   /** Undefined if no link has this token. Otherwise what takes the connection once it is open. */
   admit(token: string): ((socket: LinkSocket) => LinkListener) | undefined;
   /** By name. It asks no other member. */

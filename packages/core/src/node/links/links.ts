@@ -8,7 +8,7 @@ import { linkLimits } from "../../links/limits.js";
 import { isCalling, type SiteLink } from "../../links/link.js";
 import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../links/pairing.js";
 import { openToken, sealToken } from "../../links/sealed-token.js";
-import type { LinkDialer, LinkListener, LinkSocket, LinkTarget } from "../../ports/link-transport.js";
+import type { LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "../../ports/link-transport.js";
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { LinkApi, LinkView } from "../api/links.js";
@@ -56,6 +56,7 @@ export class Links implements LinkApi {
   #cancel: (() => void) | undefined;
   #isRunning = false;
   dialer: LinkDialer | undefined;
+  checkTarget: LinkTargetCheck = ok;
 
   constructor(options: LinksOptions) {
     this.#options = options;
@@ -204,7 +205,8 @@ export class Links implements LinkApi {
     const [token, addresses] = [this.tokenOf(link), link.terms.to.split(",")];
     if (token === undefined) return this.#ended(running, link, NO_TOKEN);
     const to = addresses[running.dials++ % addresses.length] as string;
-    this.#connect(link, (listener) => dialer({ to, token, ca: link.ca || undefined }, listener));
+    const target = { to, token, ca: link.ca || undefined, insecure: link.terms.insecure };
+    this.#connect(link, (listener) => dialer(target, listener));
   }
 
   #callersOf({ id }: SiteLink): string[] {
