@@ -152,7 +152,8 @@ export class Backlog {
   #put(key: WaitingKey): void {
     const known = this.#waiting.get(key.name);
     if (known === undefined) return void this.#waiting.set(key.name, key);
-    known.bytes = key.bytes;
+    // The merge of the copies may be larger than the last one that was named. A refused key may have shrunk.
+    known.bytes = known.failures > 0 ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);

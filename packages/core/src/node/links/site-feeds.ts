@@ -31,6 +31,8 @@ interface Source {
 }
 
 const RETRY_MS = 250;
+/** After a feed's end. Each page costs its member a flush. */
+const PAUSE_MS = 25;
 
 export class SiteFeeds {
   readonly #sources = new Map<number, Source>();
@@ -141,7 +143,7 @@ export class SiteFeeds {
       // Unless a feed was rewound meanwhile.
       if (said && source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after))
         this.#take(source, said, askedMs);
-      channel.after(said ? 0 : RETRY_MS, () => {
+      channel.after(said ? (said.pages.some(({ hasMore }) => hasMore) ? 0 : PAUSE_MS) : RETRY_MS, () => {
         source.isBusy = false;
         this.onAnswer();
       });

@@ -7,6 +7,7 @@ import { replicaMessages } from "./replica-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { backgroundMessages } from "./background-messages.js";
 import { clusterMessages } from "./cluster-messages.js";
+import { linkMessages } from "./link-messages.js";
 
 export const messagesByKind: ByKind = {
   ...clientMessages,
@@ -14,6 +15,7 @@ export const messagesByKind: ByKind = {
   ...registerMessages,
   ...backgroundMessages,
   ...clusterMessages,
+  ...linkMessages,
   "aliased-put": fc.record({
     kind: kind("aliased-put"),
     alias: fc.record({ id: fc.uint8Array({ minLength: 16, maxLength: 16 }), check: u64 }),
