@@ -99,5 +99,6 @@ export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
 export { OVERTAKEN } from "./node/transactions/first-attempts.js";
 export { linkLimits } from "./links/limits.js";
 export { LINK_PROTOCOL } from "./links/messages.js";
+export * from "./node/api/link-status.js";
 export * from "./node/api/links.js";
 export type * from "./ports/link-transport.js";

@@ -89,10 +89,12 @@ export class LinkAdmin implements LinkAdminApi {
 
   #add(
     name: string,
-    { to, token, ca = "", insecure = false, merge = false }: LinkOrder,
+    { to, token, ca = "", insecure = false, merge = false, forbids }: LinkOrder,
     named: readonly string[],
     reply: Reply<LinkView>,
   ): void {
+    const denial = forbids?.(named);
+    if (denial !== undefined) return reply(fail("forbidden", denial));
     const { links, linkFacts } = this.options;
     const [buckets, secret] = [[...new Set(named)].sort(), links.secretOf(token, true)];
     this.#change(name, reply, (known, done) => {

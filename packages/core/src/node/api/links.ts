@@ -56,6 +56,8 @@ export interface LinkOrder {
   readonly merge?: boolean | undefined;
   /** With these, the link is added without calling. Otherwise the other site is asked for them. */
   readonly buckets?: readonly string[] | undefined;
+  /** Why the caller may not link these buckets; undefined if it may. */
+  readonly forbids?: (buckets: readonly string[]) => string | undefined;
 }
 
 export interface LinkApi {

@@ -20,6 +20,7 @@ import { Events } from "./events.js";
 import type { DoorContext, Exchange } from "./exchange.js";
 import { historyRoutes } from "./keys/history-routes.js";
 import { kvRoutes } from "./keys/routes.js";
+import { linkRoutes } from "./links/routes.js";
 import { listRoutes } from "./keys/list-routes.js";
 import { liveDocuments } from "./console/live-documents.js";
 import type { Usage } from "../../observability/metrics/usage.js";
@@ -74,6 +75,7 @@ export const routes: readonly Route[] = [
   ...trafficRoutes,
   ...backupRoutes,
   ...tokenRoutes,
+  ...linkRoutes,
   ...nodeRoutes,
   ...consoleRoutes,
 ];

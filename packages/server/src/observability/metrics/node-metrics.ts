@@ -37,6 +37,7 @@ export type Operation =
   | "leave"
   | "remove"
   | "tokens"
+  | "links"
   | "other"
   /** Those of DynamoDB's API have Amazon's names, such as `GetItem`. */
   | Capitalize<string>;

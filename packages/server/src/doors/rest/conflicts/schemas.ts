@@ -6,6 +6,7 @@ import { rules } from "../../../inbox/history.js";
 import type { batchDocuments } from "../batches/schemas.js";
 import type { tableDocuments } from "../tables/schemas.js";
 import { envelope } from "../keys/schemas.js";
+import type { linkDocuments } from "../links/schemas.js";
 import type { SchemaName } from "../openapi/schemas.js";
 import type { overviewDocuments } from "../console/overview-schemas.js";
 import type { transactionDocuments } from "../transactions/schemas.js";
@@ -348,6 +349,7 @@ export type DocumentName =
   | keyof typeof conflictDocuments
   | keyof typeof overviewDocuments
   | keyof typeof tokenDocuments
+  | keyof typeof linkDocuments
   | keyof typeof batchDocuments
   | keyof typeof tableDocuments
   | keyof typeof transactionDocuments

@@ -11,6 +11,8 @@ import { conflictOperations } from "../conflicts/openapi.js";
 import { bucketOperations } from "../buckets/openapi.js";
 import { clusterOperations } from "../cluster/openapi.js";
 import { keyOperations } from "../keys/openapi.js";
+import { linkOperations } from "../links/openapi.js";
+import { linkDocuments } from "../links/schemas.js";
 import { nodeOperations } from "../node/openapi.js";
 import { trafficOperations } from "../traffic/openapi.js";
 import { transactionOperations } from "../transactions/openapi.js";
@@ -49,6 +51,7 @@ export function openApiDocument(): Json {
       { name: "conflicts", description: "Keys with several versions: compare, decide, undo" },
       { name: "cluster", description: "Members, the ring, and what replicas hold" },
       { name: "access", description: "Tokens: who may do what" },
+      { name: "links", description: "Buckets that are merged with those of other clusters" },
       { name: "traffic", description: "What clients asked for in the last hour" },
       { name: "node", description: "The process that answers" },
     ],
@@ -76,6 +79,7 @@ function pathsOf(): Json {
     ...conflictOperations,
     ...trafficOperations,
     ...tokenOperations,
+    ...linkOperations,
   ];
   for (const { method, path, ...operation } of all) (paths[path] ??= {})[method] = operation;
   return paths;
@@ -89,6 +93,7 @@ function componentSchemas(): Json {
     ...overviewDocuments,
     ...trafficDocuments,
     ...tokenDocuments,
+    ...linkDocuments,
     ...transactionDocuments,
     ...batchDocuments,
     ...tableDocuments,
