@@ -2,7 +2,7 @@
  * The keys that a sender has read from the feeds, until the other site has them. They cross in any order, but a feed's
  * cursor passes a page only when all keys of that page and of the earlier ones have (I647).
  */
-import type { Cursor, FeedEntry } from "./feed.js";
+import type { Cursor, FeedEntry, FeedNumber } from "./feed.js";
 import { linkLimits } from "./limits.js";
 import type { Offered } from "./messages.js";
 
@@ -61,6 +61,8 @@ export class FeedReading {
 export interface Naming {
   readonly feed: FeedReading;
   readonly page: Page;
+  /** Of the feed's last entry for the key. */
+  number: FeedNumber;
   digest: bigint;
 }
 
@@ -99,11 +101,19 @@ export class Backlog {
 
   add(feed: FeedReading, entries: readonly FeedEntry[], cursor: Cursor, completeMs: number): void {
     const page = feed.begin(cursor, completeMs);
-    for (const { id, digest, bytes } of entries) {
+    for (const { number, id, digest, bytes } of entries) {
       if (this.#isKnown(digest)) continue;
       page.open++;
       const name = String.fromCharCode.apply(undefined, id as unknown as number[]);
-      this.#put({ name, id: id.slice(), bytes, namings: [{ feed, page, digest }], failures: 0, problem: "", dueMs: 0 });
+      this.#put({
+        name,
+        id: id.slice(),
+        bytes,
+        namings: [{ feed, page, number, digest }],
+        failures: 0,
+        problem: "",
+        dueMs: 0,
+      });
     }
     feed.end(page);
   }
@@ -159,7 +169,7 @@ export class Backlog {
       if (other === undefined) known.namings.push(naming);
       else {
         // The earlier page holds the cursor back for both.
-        other.digest = naming.digest;
+        if (naming.number > other.number) [other.number, other.digest] = [naming.number, naming.digest];
         naming.feed.end(naming.page);
       }
     }
