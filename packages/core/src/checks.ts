@@ -13,6 +13,7 @@ export * from "./deciding/part-names.js";
 export * from "./deciding/write-back.js";
 export * from "./base/closest.js";
 export * from "./base/duration.js";
+export { durationText } from "./base/duration-text.js";
 export * from "./base/entity-tag.js";
 export * from "./base/limits.js";
 export * from "./base/memory-shares.js";

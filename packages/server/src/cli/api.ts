@@ -12,6 +12,7 @@ import type {
   ConflictViews,
   Explanation,
   KeyPage,
+  LinkStatus,
   PlaceView,
   ChangeView,
   RemovalFlags,
@@ -203,7 +204,7 @@ export class KvorumApi {
     expect(await this.http.send({ method: "DELETE", path: `/v1/buckets/${bucketSegment(bucket)}` }), 204);
   }
 
-  cluster(): Promise<ClusterView & OwnResources> {
+  cluster(): Promise<ClusterView & OwnResources & { readonly links?: readonly LinkStatus[] }> {
     return this.json("/v1/cluster");
   }
 

@@ -72,6 +72,12 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum import images --dir ./images",
   ],
   export: ["kvorum export carts > carts.jsonl", "kvorum export carts --siblings all --settings > whole.jsonl"],
+  link: [
+    "kvorum link invite shop7 --bucket carts,stock > link.token  # at hq",
+    "kvorum link add hq --to https://hq.example --link-token-file link.token",
+    "kvorum link wait hq --timeout 1h",
+    "kvorum link list",
+  ],
   login: ["kvorum login < ./n1/admin-token"],
   token: ["kvorum token create shop --right read,write --bucket carts", "kvorum token revoke shop"],
   "join-token": ["kvorum join-token n4 --expires 10m"],

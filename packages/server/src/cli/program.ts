@@ -69,6 +69,7 @@ export const groups: readonly Group[] = [
   { commands: ["health"], add: async (to, cli) => (await import("./commands/health.js")).addHealthCommand(to, cli) },
   { commands: ["repair"], add: async (to, cli) => (await import("./commands/repair.js")).addRepairCommand(to, cli) },
   { commands: ["risk"], add: async (to, cli) => (await import("./commands/risk.js")).addRiskCommand(to, cli) },
+  { commands: ["link"], add: async (to, cli) => (await import("./commands/link.js")).addLinkCommand(to, cli) },
   {
     commands: ["import", "export"],
     add: async (to, cli) => (await import("./commands/bulk.js")).addBulkCommands(to, cli),
@@ -114,7 +115,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
     "export",
   ],
   "Conflicts:": ["conflicts", "resolve", "explain"],
-  "Cluster:": ["status", "health", "members", "ring", "hot", "risk", "repair", "plan", "leave", "remove"],
+  "Cluster:": ["status", "health", "members", "ring", "hot", "risk", "repair", "plan", "leave", "remove", "link"],
   "Access:": ["login", "token", "join-token", "certs"],
   "Backups and data folders:": ["backup", "backups", "backup-key", "restore", "check", "reinstate"],
 };

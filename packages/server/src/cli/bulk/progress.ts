@@ -34,7 +34,7 @@ export function progressBar(stream: OutputStream, total: number, wanted = true):
   };
 }
 
-function barOf(share: number): string {
+export function barOf(share: number): string {
   const full = Math.min(CELLS, Math.floor(share * CELLS));
   const percent = String(Math.min(100, Math.floor(share * 100))).padStart(3);
   return `${"█".repeat(full)}${"░".repeat(CELLS - full)} ${percent}%`;

@@ -5,6 +5,7 @@ import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { usageError } from "../exit.js";
 import { rememberMembers } from "../known-members.js";
+import { linkTable } from "../links/link-text.js";
 import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
 import { resourcesText } from "../own-resources.js";
 import { columns } from "../table.js";
@@ -21,6 +22,7 @@ export function addClusterCommands(program: Command, cli: Cli): void {
       await cli.print(
         `${summary(cluster)}\n\n${memberTable(cluster, cli.colours)}${transferTable(cluster, cli.colours)}`,
       );
+      if (cluster.links !== undefined) await cli.print(`\n${linkTable(cli, cluster.links)}`);
       await cli.print(resourcesText(cluster.node, cluster, cli.colours));
     }),
   );

@@ -2,7 +2,7 @@
  * The cluster over HTTP: its members, its ring, its risks and repairs, and the state of one key on all replicas.
  * Changes of the membership are in member-changes.ts.
  */
-import { withKeyHidden, type Explanation, type RepairView, type RiskView } from "@kvorum/core";
+import { linkStatusOf, withKeyHidden, type Explanation, type RepairView, type RiskView } from "@kvorum/core";
 import { asked } from "../../../node-failure.js";
 import { STATED_TOPIC, statedLines } from "../../../tables/unprovided.js";
 import type { Exchange } from "../exchange.js";
@@ -44,8 +44,10 @@ function cluster(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   const view = exchange.door.node.cluster();
   const { oldest } = view.tombstones;
-  const shown = oldest && withKeyHidden(oldest, (bucket) => exchange.caller.may("list", bucket));
-  exchange.json(200, { ...view, tombstones: { ...view.tombstones, oldest: shown }, ...exchange.door.resources?.() });
+  const mayList = (bucket: string): boolean => exchange.caller.may("list", bucket);
+  const tombstones = { ...view.tombstones, oldest: oldest && withKeyHidden(oldest, mayList) };
+  const links = exchange.door.node.links.list().map((link) => linkStatusOf(link, mayList));
+  exchange.json(200, { ...view, tombstones, ...(links.length > 0 && { links }), ...exchange.door.resources?.() });
 }
 
 /** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */

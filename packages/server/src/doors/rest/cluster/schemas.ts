@@ -13,6 +13,7 @@ import type {
   StayView,
 } from "@kvorum/core";
 import { z } from "zod";
+import { linkStatus } from "../links/schemas.js";
 import { count, dot, name, status, timestamp } from "../openapi/schema-parts.js";
 import { ownResources } from "./resource-schemas.js";
 
@@ -31,6 +32,7 @@ export const cluster = z.object({
   }),
   waitingFor,
   waiting: z.string().optional().meta({ description: "The same for people, with what to do" }),
+  links: z.array(linkStatus).optional().meta({ description: "Left out if the cluster has no links" }),
   underReplicated: z.boolean().meta({ description: "Fewer members than replicas wanted" }),
   isolated: z.boolean().meta({
     description: "Since this node was started it has reached no other member: give it the address of one as a seed",

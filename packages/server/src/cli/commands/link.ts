@@ -1,0 +1,158 @@
+/** `link`: merges buckets with those of another cluster (decision 85). */
+import type { LinkStatus } from "@kvorum/core";
+import { operands } from "@kvorum/core/checks";
+import { Argument, type Command } from "commander";
+import type { KvorumApi } from "../api.js";
+import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
+import { usageError } from "../exit.js";
+import { segment } from "../http/paths.js";
+import { expect } from "../http/replies.js";
+import { readCa, readLinkToken, type LinkTokenOptions } from "../links/credentials.js";
+import { linkTable, stateText } from "../links/link-text.js";
+import { afterConnecting, listLinks, waitForSync } from "../links/waiting.js";
+import { printable } from "../output.js";
+
+interface LinkOptions extends ClientOptions, LinkTokenOptions {
+  readonly bucket?: readonly string[];
+  readonly keepDeletes?: number;
+  readonly to?: readonly string[];
+  readonly ca?: string;
+  readonly insecure?: boolean;
+  readonly merge?: boolean;
+}
+
+type Action = keyof typeof optionsOf;
+
+/** Those that an action takes, beside the options of all client commands. */
+const optionsOf = {
+  invite: ["bucket", "keepDeletes"],
+  add: ["to", "linkToken", "linkTokenFile", "ca", "insecure", "merge"],
+  list: [],
+  wait: ["timeout"],
+  resync: ["merge"],
+  remove: [],
+} satisfies Record<string, (keyof LinkOptions)[]>;
+
+const ACTIONS_HELP = `
+Actions:
+  invite NAME  let one other site call this one; prints the link's token
+  add NAME     call the site that has invited this one
+  list         show each link's state and lag
+  wait NAME    until all earlier writes are on both sites
+  resync NAME  compare all keys again
+  remove NAME  end the link at this site; the buckets keep their keys`;
+
+const WAIT_MS = 10 * 60_000;
+/** The node calls one address after the other, and then asks its own members. */
+const ADD_MS = { eachAddress: 20_000, afterwards: 30_000 };
+const MERGE_WARNING =
+  "warning: --merge keeps the data of both sites, so a deleted key returns if one site has reaped its tombstone and the other still has its value";
+
+export function addLinkCommand(program: Command, cli: Cli): void {
+  addClientCommand(program, "link", "merge buckets with those of another cluster, in both directions")
+    .addArgument(new Argument("<action>").choices(Object.keys(optionsOf)))
+    .argument("[name]", "of the link at this site; usually that of the other site")
+    .option("--bucket <bucket,…>", "invite: the buckets of the link", items)
+    .option(
+      "--keep-deletes <duration>",
+      "invite: how long a tombstone stays after the other site has it (default: 2d; at least 10m)",
+      duration,
+    )
+    .option("--to <url,…>", "add: the other site's HTTP address, or those of several members", items)
+    .option("--link-token <token>", "add: what invite has printed, or - for stdin (default: KVORUM_LINK_TOKEN)")
+    .option("--link-token-file <file>", "add: a file with that token")
+    .option("--ca <file>", "add: the other site's ca.crt, unless a public authority has signed its certificate")
+    .option("--insecure", "add: allow http:// beyond loopback, where others can read token and data")
+    .option("--merge", "add, resync: keep the data of both sites; deleted keys may return")
+    .option("--timeout <duration>", "wait: fail after this time (default: 10m)", duration)
+    .addHelpText("after", ACTIONS_HELP)
+    .action((action: Action, name: string | undefined, options: LinkOptions, command: Command) => {
+      refuseOtherOptions(command, action);
+      if (action === "list") {
+        if (name !== undefined) throw usageError("list takes no name");
+        return cli.client(options, (api) => list(cli, api, options));
+      }
+      if (!name) throw usageError(`${action} needs the link's name, such as: kvorum link ${action} hq`);
+      const run = { invite, add, wait, resync, remove }[action];
+      // The timeout of `wait` is not that of its requests, which get the shortest one.
+      return cli.client(action === "wait" ? { ...options, timeout: 0 } : options, (api) =>
+        run(cli, api, name, options),
+      );
+    });
+}
+
+function items(list: string, before: readonly string[] = []): readonly string[] {
+  return [...before, ...list.split(/[,\s]/).filter((item) => item !== "")];
+}
+
+/** Ignoring one would mislead: `add --bucket carts` would link all buckets of the invitation. */
+function refuseOtherOptions(command: Command, action: Action): void {
+  for (const option of command.options) {
+    const name = option.attributeName();
+    const takers = Object.entries<string[]>(optionsOf).flatMap(([each, names]) => (names.includes(name) ? each : []));
+    if (takers.length > 0 && !takers.includes(action) && command.getOptionValue(name) !== undefined)
+      throw usageError(`${option.long} is for ${takers.join(" and ")}, not for ${action}`);
+  }
+}
+
+async function list(cli: Cli, api: KvorumApi, options: LinkOptions): Promise<void> {
+  const found = await listLinks(api);
+  if (options.json === true) return await cli.printJson(found);
+  if (found.links.length > 0) return await cli.print(linkTable(cli, found.links));
+  cli.say(`this cluster has no links; see ${cli.command("link --help")}`);
+}
+
+async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
+  const { bucket: buckets = [], keepDeletes } = options;
+  if (buckets.length === 0) throw usageError("--bucket is missing, such as --bucket carts,stock");
+  const order = { buckets, keepDeletes: keepDeletes && keepDeletes / 1_000 };
+  const link = await api.submit<LinkStatus & { readonly token: string }>("PUT", pathOf(name), order);
+  if (options.json === true) return await cli.printJson(link);
+  await cli.print(`${link.token}\n`);
+  // A script keeps stdout secret, but its stderr often goes to a log.
+  const token = cli.io.stdout.isTTY === true && cli.io.stderr.isTTY === true ? link.token : "TOKEN";
+  const ca = api.http.security.tls === undefined ? "" : " --ca ca.crt";
+  const earlier = link.state === "waiting" ? "" : " The earlier one is revoked.";
+  cli.say(`This token is for ${printable(link.buckets.join(", "))}, and is shown only now.${earlier}`);
+  cli.say("Run this at the other site, with a name for this site and an address that it can reach:");
+  cli.say(`  ${cli.command("link add")} NAME --to ${operands(api.http.url)}${ca} --link-token ${token}`);
+}
+
+async function add(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
+  const { to = [], insecure, merge } = options;
+  if (to.length === 0) throw usageError("--to is missing, such as --to https://hq.example");
+  const ca = options.ca === undefined ? undefined : readCa(options.ca);
+  const order = { to: to.join(), token: await readLinkToken(cli, options), ca, insecure, merge };
+  if (cli.io.stderr.isTTY === true && options.json !== true) cli.say("calling the other site…");
+  const patienceMs = to.length * ADD_MS.eachAddress + ADD_MS.afterwards;
+  await report(cli, api, await api.submit("PUT", pathOf(name), order, 200, patienceMs), options);
+}
+
+async function resync(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
+  await report(cli, api, await api.submit("POST", `${pathOf(name)}/resync`, { merge: options.merge }), options);
+}
+
+async function report(cli: Cli, api: KvorumApi, changed: LinkStatus, options: LinkOptions): Promise<void> {
+  if (options.merge === true) cli.say(MERGE_WARNING);
+  const link = await afterConnecting(api, changed);
+  if (options.json === true) return await cli.printJson(link);
+  cli.say(printable(`the link ${link.name} for ${link.buckets.join(", ")} is ${stateText(link)}`));
+  if (link.state !== "diverged") cli.say(`to wait for all keys: ${cli.command("link wait")} ${operands(link.name)}`);
+}
+
+async function wait(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
+  const link = await waitForSync(cli, api, name, options.timeout ?? WAIT_MS, options.json !== true);
+  if (options.json === true) return await cli.printJson(link);
+  cli.say(printable(`${name}: all earlier writes to ${link.buckets.join(", ")} are on both sites`));
+}
+
+async function remove(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
+  expect(await api.http.send({ method: "DELETE", path: pathOf(name) }), 204);
+  if (options.json === true) return await cli.printJson({ removed: name });
+  cli.say(`removed the link ${printable(name)}; its buckets keep their keys`);
+  cli.say("the other site keeps its tombstones until its end of the link is removed too");
+}
+
+function pathOf(name: string): string {
+  return `/v1/links/${segment(name)}`;
+}

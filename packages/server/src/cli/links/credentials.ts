@@ -1,0 +1,55 @@
+/** Reads what `link add` needs to call another site: the link's token, and that site's authority. */
+import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { checkTls } from "@kvorum/client/tls";
+import { tokenIdOf } from "@kvorum/core/checks";
+import { savedText } from "../../config/typed-text.js";
+import type { Cli } from "../cli.js";
+import { messageOf, usageError } from "../exit.js";
+import { readAll } from "../io.js";
+
+export interface LinkTokenOptions {
+  readonly linkToken?: string;
+  readonly linkTokenFile?: string;
+}
+
+/** @throws CliError, which does not repeat the text: it may be a token with a mistake */
+export async function readLinkToken(cli: Cli, options: LinkTokenOptions): Promise<string> {
+  const token = (await textOf(cli, options)).trim();
+  if (tokenIdOf(token) !== undefined) return token;
+  throw usageError(
+    "the link's token is not valid: give the line that kvorum link invite has printed at the other site",
+  );
+}
+
+async function textOf(cli: Cli, { linkToken, linkTokenFile }: LinkTokenOptions): Promise<string> {
+  if (linkTokenFile !== undefined) {
+    if (linkToken !== undefined) throw usageError("give --link-token or --link-token-file, not both");
+    if (tokenIdOf(linkTokenFile) !== undefined) throw usageError("give the token itself with --link-token");
+    if (linkTokenFile !== "-") return reading("--link-token-file", () => savedText(readFileSync(linkTokenFile)));
+  }
+  const given = linkTokenFile ?? linkToken ?? cli.io.env["KVORUM_LINK_TOKEN"];
+  if (given === undefined)
+    throw usageError(
+      "--link-token is missing: kvorum link invite prints it at the other site. --token is for this one",
+    );
+  if (given !== "-") return given;
+  if (cli.io.stdin.isTTY === true) cli.say("paste the token, then press Enter and Ctrl-D:");
+  return savedText(await readAll(cli.io.stdin));
+}
+
+/** As for `--tls`, `path` may be a folder with `ca.crt`. Returns only certificates, so a key in the file is not sent. */
+export function readCa(path: string): string {
+  return reading("--ca", () => {
+    const name = statSync(path).isDirectory() ? join(path, "ca.crt") : path;
+    return checkTls({ ca: { name, content: readFileSync(name) } }, [], Date.now()).pem.ca;
+  });
+}
+
+function reading(flag: string, read: () => string): string {
+  try {
+    return read();
+  } catch (error) {
+    throw usageError(`${flag}: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,44 @@
+/** The status of links, for people. */
+import type { LinkState, LinkStatus } from "@kvorum/core";
+import { durationText, shownNames } from "@kvorum/core/checks";
+import type { Cli } from "../cli.js";
+import { asTyped } from "../examples.js";
+import { plural, printable, type Colours } from "../output.js";
+import { columns } from "../table.js";
+
+/** Reasons are too long for a column, so they follow the table. */
+export function linkTable({ colours, invocation }: Cli, links: readonly LinkStatus[]): string {
+  const rows = links.map((link) => [
+    printable(link.name),
+    stateCell(link.state, colours),
+    durationText(link.lagSeconds * 1_000) + (link.syncedAt === null ? ", never synced" : ""),
+    ...[link.buckets.join(" "), link.via ?? "-", link.to ?? "(calls this site)"].map(printable),
+  ]);
+  const notes = links.flatMap(notesOn).map((note) => `${asTyped(printable(note), invocation)}\n`);
+  const table = columns(colours, ["link", "state", "lag", "buckets", "via", "to"], rows);
+  return notes.length === 0 ? table : `${table}\n${notes.join("")}`;
+}
+
+/** Such as `syncing: about 1,200 keys left`. It has another site's words, so it must be made printable. */
+export function stateText(link: LinkStatus): string {
+  const details = detailsOf(link);
+  return details === "" ? link.state : `${link.state}: ${details}`;
+}
+
+function detailsOf({ state, reason, keysLeft, failedCount }: LinkStatus): string {
+  const left = state === "syncing" && keysLeft > failedCount && `about ${plural(keysLeft, "key")} left`;
+  const failed = failedCount > 0 && `${plural(failedCount, "key does", "keys do")} not cross`;
+  return [left, failed, reason].filter(Boolean).join("; ");
+}
+
+function notesOn(link: LinkStatus): string[] {
+  const isRepeated = link.reason === link.failedKeys[0]?.reason;
+  const details = detailsOf(isRepeated ? { ...link, reason: null } : link);
+  const keys = link.failedKeys.map((failed) => `  ${shownNames(failed)}: ${failed.reason}`);
+  return details === "" ? [] : [`${link.name}: ${details}`, ...keys];
+}
+
+function stateCell(state: LinkState, colours: Colours): string {
+  if (state === "live") return colours.green(state);
+  return state === "blocked" || state === "diverged" ? colours.red(state) : colours.yellow(printable(state));
+}

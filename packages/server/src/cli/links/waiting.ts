@@ -1,0 +1,108 @@
+/** Follows the status of a link until it has connected, or has carried all earlier writes. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { LinkStatus } from "@kvorum/core";
+import { quote } from "@kvorum/core/checks";
+import { formatDuration } from "../../config/duration.js";
+import type { KvorumApi } from "../api.js";
+import type { Cli } from "../cli.js";
+import { CliError, failedError, problemError } from "../exit.js";
+import { ConnectionError } from "../http/connection-error.js";
+import { stateText } from "./link-text.js";
+import { SyncProgress } from "./progress.js";
+
+export interface LinkList {
+  readonly links: readonly LinkStatus[];
+  readonly now: number;
+}
+
+const LOOK_MS = 200;
+/** A link that another member has just made may be unknown for a few looks. */
+const UNKNOWN_LOOKS = 5;
+/** Longer than the longest pause between two calls of a link. */
+const CONNECTING_LOOKS = 25;
+
+export function listLinks(api: KvorumApi): Promise<LinkList> {
+  return api.json("/v1/links");
+}
+
+/**
+ * The status a few seconds after a change, at the latest. Until the sites have connected, it says nothing about the
+ * result, and the other site may still report `diverged`.
+ */
+export async function afterConnecting(api: KvorumApi, changed: LinkStatus): Promise<LinkStatus> {
+  let link = changed;
+  for (let looks = 0; looks < CONNECTING_LOOKS && link.via === null && link.state !== "diverged"; looks++) {
+    await sleep(LOOK_MS);
+    // The change is made, also if the token may not observe.
+    const found = (await listLinks(api).catch(() => undefined))?.links.find(({ name }) => name === changed.name);
+    if (found === undefined) break;
+    link = found;
+  }
+  return link;
+}
+
+/** Only the cluster's times are compared, since this machine's clock may differ. @throws CliError */
+export async function waitForSync(
+  cli: Cli,
+  api: KvorumApi,
+  name: string,
+  timeoutMs: number,
+  showsProgress: boolean,
+): Promise<LinkStatus> {
+  const endMs = performance.now() + timeoutMs;
+  const first = await listLinks(api);
+  await cli.keepToCluster(api).catch(() => false);
+  const progress = showsProgress ? new SyncProgress(cli, name) : undefined;
+  let link: LinkStatus | undefined;
+  let unknownLooks = 0;
+  try {
+    for (let seen: LinkList | CliError = first; ; seen = await lookAgain(api)) {
+      const isLate = performance.now() >= endMs;
+      if (seen instanceof CliError) {
+        if (isLate) throw timedOut(name, timeoutMs, link, `. Since then: ${seen.message}`);
+        progress?.tell(`${api.http.url} does not answer; trying again`);
+        continue;
+      }
+      link = seen.links.find((each) => each.name === name);
+      if (link === undefined) {
+        if (isLate || ++unknownLooks > UNKNOWN_LOOKS) throw unknownLink(name, seen);
+        continue;
+      }
+      if (link.state === "diverged")
+        throw failedError("link-refused", "The link has diverged", `the link ${name} is ${stateText(link)}`, { link });
+      if (link.syncedAt !== null && link.syncedAt > first.now) return link;
+      if (isLate) throw timedOut(name, timeoutMs, link);
+      progress?.show(link);
+    }
+  } finally {
+    progress?.clear();
+  }
+}
+
+/** Returns the errors that pass: those of a node that restarts or is busy, and those of its proxy. */
+async function lookAgain(api: KvorumApi): Promise<LinkList | CliError> {
+  await sleep(LOOK_MS);
+  const { url } = api.http;
+  try {
+    return await listLinks(api);
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const { status = 0 } = error.problem;
+    if (!(error instanceof ConnectionError) && status < 500 && status !== 429) throw error;
+    // The client itself moves on only from a node that refuses the connection, not from a silent one.
+    if (error instanceof ConnectionError && !error.isUnconnected) await api.http.moveFrom(url);
+    return error;
+  }
+}
+
+function timedOut(name: string, timeoutMs: number, link: LinkStatus | undefined, since = ""): CliError {
+  const state = link === undefined ? "" : `; it ${since === "" ? "is" : "was"} ${stateText(link)}`;
+  const detail = `the link ${name} has not synced within ${formatDuration(timeoutMs)}${state}${since}`;
+  return failedError("timeout", "The link has not synced in time", detail, { link });
+}
+
+function unknownLink(name: string, { links }: LinkList): CliError {
+  const known = links.length === 1 ? `; this site's link is named ${links[0]?.name}` : "; see kvorum link list";
+  const detail = `there is no link named ${quote(name)}${known}`;
+  return problemError({ type: "urn:kvorum:not-found", title: "Not found", status: 404, detail }, 404);
+}
