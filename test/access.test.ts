@@ -97,7 +97,7 @@ describe("over HTTP", () => {
           path,
         );
         expect([method, path, statuses.slice(0, 2)]).toEqual([method, path, [401, 401]]);
-        if (!isList) expect([method, path, statuses[2]]).toEqual([method, path, 403]);
+        if (!isList) expect([method, path, statuses[2]]).toEqual([method, path, path === "/v1/link" ? 401 : 403]);
         tried.push(path);
       }
     }

@@ -4,7 +4,7 @@ import type { Outcome } from "../base/failure.js";
 export interface LinkSocket {
   /** The transport may keep the bytes. Frames that are sent before the connection is open wait for it. */
   send(frame: Uint8Array): void;
-  /** Sends what waits, and closes. The listener hears nothing more. */
+  /** Sends what waits if the connection is open, but only for a short time, and closes. The listener hears nothing more. */
   close(): void;
 }
 

@@ -135,6 +135,11 @@ export class Connections {
     for (const { running } of this.#open.values()) running?.giveUp();
   }
 
+  /** Node's server waits for connections that have asked for an upgrade, but does not close them. */
+  closeAll(): void {
+    for (const socket of this.#open.keys()) socket.destroy();
+  }
+
   /**
    * Accepts a connection. If there is no memory left for it, another connection that waits for its client is closed. So
    * health checks and ordinary clients are served even if thousands of connections send nothing.
@@ -162,7 +167,8 @@ export class Connections {
 
   #isQuiet(): boolean {
     if (this.requests > 0) return false;
-    for (const socket of this.#open.keys()) if (socket.writableLength > 0) return false;
+    for (const { socket, isUpgraded } of this.#open.values())
+      if (socket.writableLength > 0 && !isUpgraded) return false;
     return true;
   }
 }
@@ -173,6 +179,8 @@ export class Connection {
   #isBusy = false;
   /** Whether pieces of an answer are still to be passed to Node. */
   #isWriting = false;
+  /** It carries no requests any more. It is never idle, and a node that stops does not wait for it. */
+  isUpgraded = false;
   readonly hangup = new Hangup();
   /** The request that has begun and is not answered. */
   running: { giveUp(): void } | undefined;
@@ -238,6 +246,7 @@ export class Connection {
    */
   answered(response: ServerResponse, heldBytes: number): void {
     this.running = undefined;
+    if (this.isUpgraded) return;
     const unreadBytes = response.writableLength;
     if (unreadBytes === 0 && !this.#isWriting && this.#waiting.length === 0) return this.#end(heldBytes);
     // From now on the node waits for the client to read the answer, whose memory is already counted.

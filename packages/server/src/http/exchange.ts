@@ -258,6 +258,14 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     });
   }
 
+  /** Another protocol has answered the request, and keeps the connection. */
+  upgraded(): void {
+    this.response.detachSocket(this.request.socket);
+    this.response.statusCode = 101;
+    this.connection.isUpgraded = true;
+    this.#close("ok");
+  }
+
   /** The node stops, and waits no longer for this request. An answer that has begun can only be cut off. */
   giveUp(): void {
     if (!this.response.headersSent) this.fail(NO_TIME);

@@ -15,6 +15,7 @@ import { ReadRoom } from "./reading.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 import { RequestGroups } from "./request-groups.js";
 import { Room } from "./room.js";
+import { responseToUpgrade, UpgradableRequest } from "./upgrades.js";
 
 export interface HttpServerOptions {
   readonly clock: Clock;
@@ -72,7 +73,10 @@ export class HttpServer {
   /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */
   async listen(door: HttpDoor, host: string, port: number): Promise<AddressInfo> {
     const { limits, connections, groups } = this.context;
-    const server = createServer({ maxHeaderSize: limits.httpHeaderBytesMax });
+    const server: Server = createServer<typeof IncomingMessage>({
+      maxHeaderSize: limits.httpHeaderBytesMax,
+      IncomingMessage: UpgradableRequest,
+    });
     server.headersTimeout = limits.httpHeadTimeoutMs;
     server.requestTimeout = limits.httpReceiveTimeoutMs;
     server.keepAliveTimeout = limits.httpIdleTimeoutMs;
@@ -80,6 +84,10 @@ export class HttpServer {
     // request is checked first, and body.ts agrees.
     for (const event of ["request", "checkContinue", "checkExpectation"])
       server.on(event, (request: IncomingMessage, response: ServerResponse) => door.serve(request, response));
+    server.on("upgrade", (request, socket, head) => {
+      const response = responseToUpgrade(request, socket as Socket, head);
+      if (response !== undefined) door.serve(request, response);
+    });
     server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, door, limits));
     connections.watch(server);
     // A client may close its side right after its request. Node discards the request then, so it must begin first.
@@ -112,6 +120,7 @@ export class HttpServer {
       server.closeAllConnections();
       return closed;
     });
+    connections.closeAll();
     await Promise.all(closing);
   }
 }

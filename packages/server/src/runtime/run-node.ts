@@ -37,6 +37,7 @@ import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
 import type { Tables } from "../doors/rest/exchange.js";
 import { httpLimits } from "../http/limits.js";
 import { HttpServer, type HttpDoor } from "../http/server.js";
+import { LinkTransport } from "../links/transport.js";
 import { memoryOfStore, memoryReport, storeReport, type MemoryReport } from "../observability/memory-report.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../observability/metrics/disk-metrics.js";
@@ -184,6 +185,7 @@ async function startOn(
   const folderWatch = watchFolder(folder, onGone);
   const usage = watchUsage(folder.path, stats && (() => storeReport(stats()).diskBytes));
   const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
+  const linkTransport = new LinkTransport({ clock: systemClock, faults, insecure: config.insecure });
   const catalogue = new Catalogue();
   const { dynamodbProvided: provided = [] } = config;
   logUnprovided(catalogue, provided, log);
@@ -213,6 +215,7 @@ async function startOn(
     },
     onNode: (node, begin) => {
       catalogue.follow(node.tableBuckets, log);
+      linkTransport.serve(node.links);
       // Without HTTP, no backup could fetch the snapshot.
       if (snapshot && snapshots && config.http) node.cuts.onSnapshot = (id) => snapshots.cuts.keep(id, snapshot());
       composed.send({ node, begin });
@@ -252,6 +255,7 @@ async function startOn(
     rest?.close();
     await server.close();
     await called((done) => (node === undefined ? done() : node.stop(done)));
+    linkTransport.close();
     workers.close();
     await called((done) => tcp.close(done));
     await called((done) => storage.close(done));
@@ -298,7 +302,7 @@ async function startOn(
       ]);
     addMemoryMetrics(metrics.registry, memoryNow);
     rest = createRestDoor(server.context, {
-      ...{ ...doors, metrics, tables, snapshots, slowRequests, usage: usage.now },
+      ...{ ...doors, metrics, tables, snapshots, slowRequests, linkTransport, usage: usage.now },
       resources: () => ({ memory: memoryNow(), store: stats && storeReport(stats()) }),
       certificate: certificates && (() => certificates.report),
     });

@@ -53,9 +53,11 @@ const ask = (method: string, path: string, token?: string, body?: string): Promi
 const rightsIn = (needs: Needs): readonly Right[] => (typeof needs === "string" ? [needs] : needs) as readonly Right[];
 const asked = (): number => door.node.gets.length + door.node.puts.length;
 
-test("only health checks and the files of the console are open", () => {
+test("only health checks and the files of the console are open", async () => {
   const open = routes.filter(({ needs }) => needs === "nothing").map(({ path }) => path);
-  expect(open).toEqual(["/health/live", "/health/ready", "/", "/assets/:file"]);
+  expect(open).toEqual(["/v1/link", "/health/live", "/health/ready", "/", "/assets/:file"]);
+  // It asks for a link's token itself.
+  expect((await ask("GET", "/v1/link")).status).toBe(401);
 });
 
 test("without a valid token, every path has the same answer, whether it exists or not", async () => {

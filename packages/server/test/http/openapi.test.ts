@@ -23,7 +23,7 @@ const operation = z.strictObject({
   parameters: z.array(parameter).optional(),
   requestBody: z.strictObject({ description: z.string().optional(), required: z.boolean(), content }).optional(),
   responses: z.record(
-    z.string().regex(/^[2-5]\d\d$/),
+    z.string().regex(/^(101|[2-5]\d\d)$/),
     z.strictObject({
       description: z.string().min(3),
       headers: z.record(z.string(), header).optional(),
@@ -96,7 +96,7 @@ test("every operation has its own name, known tags, unique parameters and a succ
     expect(it.tags.every((tag) => tags.has(tag))).toBe(true);
     const names = (it.parameters ?? []).map((one) => `${one.in} ${one.name}`);
     expect(new Set(names).size).toBe(names.length);
-    expect(Object.keys(it.responses).some((status) => status.startsWith("2"))).toBe(true);
+    expect(Object.keys(it.responses).some((status) => status.startsWith("2") || status === "101")).toBe(true);
     if (method === "head") expect(Object.values(it.responses).every((one) => one.content === undefined)).toBe(true);
   }
 });

@@ -26,6 +26,7 @@ import { liveDocuments } from "./console/live-documents.js";
 import type { Usage } from "../../observability/metrics/usage.js";
 import type { SlowRequests } from "../../observability/traffic/slow-requests.js";
 import { Traffic } from "../../observability/traffic/traffic.js";
+import { linkUpgradeRoutes } from "./link-upgrade/routes.js";
 import { refuseMangledKey } from "./mangled-paths.js";
 import { nodeRoutes } from "./node/routes.js";
 import { USAGE_TOPIC } from "./console/overview-schemas.js";
@@ -45,6 +46,7 @@ export interface RestDoorOptions {
   readonly metrics: DoorContext["metrics"];
   readonly snapshots?: Snapshots | undefined;
   readonly tables?: DoorContext["tables"];
+  readonly linkTransport?: DoorContext["linkTransport"];
   readonly slowRequests?: SlowRequests;
   /** Who may send requests; everybody if undefined. */
   readonly access?: AccessControl & TokenAdmin;
@@ -72,6 +74,7 @@ export const routes: readonly Route[] = [
   ...bucketRoutes,
   ...tableRoutes,
   ...clusterRoutes,
+  ...linkUpgradeRoutes,
   ...trafficRoutes,
   ...backupRoutes,
   ...tokenRoutes,
@@ -117,6 +120,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
     watching: new Set(),
     snapshots,
     tables: options.tables,
+    linkTransport: options.linkTransport,
     resources: options.resources,
   };
   return {

@@ -13,6 +13,7 @@ import type { NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
+import type { LinkTransport } from "../../links/transport.js";
 import { NodeFailure } from "../../node-failure.js";
 import { withPauses } from "../../pacing.js";
 import type { OwnResources } from "../../observability/memory-report.js";
@@ -50,6 +51,7 @@ export interface DoorContext extends HttpContext {
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;
   readonly tables?: Tables | undefined;
+  readonly linkTransport?: LinkTransport | undefined;
   readonly resources?: (() => OwnResources) | undefined;
 }
 

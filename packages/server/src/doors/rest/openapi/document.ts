@@ -14,6 +14,7 @@ import { keyOperations } from "../keys/openapi.js";
 import { linkOperations } from "../links/openapi.js";
 import { linkDocuments } from "../links/schemas.js";
 import { nodeOperations } from "../node/openapi.js";
+import { linkUpgradeOperations } from "../link-upgrade/openapi.js";
 import { trafficOperations } from "../traffic/openapi.js";
 import { transactionOperations } from "../transactions/openapi.js";
 import { transactionDocuments } from "../transactions/schemas.js";
@@ -75,6 +76,7 @@ function pathsOf(): Json {
     ...watchOperations,
     ...bucketOperations,
     ...clusterOperations,
+    ...linkUpgradeOperations,
     ...nodeOperations,
     ...conflictOperations,
     ...trafficOperations,

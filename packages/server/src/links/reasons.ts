@@ -1,0 +1,66 @@
+/** Says why a call to another site has failed, and whether waiting may help. */
+import type { IncomingMessage } from "node:http";
+
+export interface Ending {
+  readonly reason: string;
+  readonly isRefused: boolean;
+}
+
+/** Names the protocol in refusals of `GET /v1/link`. Those of proxies and of earlier releases lack it. */
+export const LINK_HEADER = "Kvorum-Link";
+
+export const offline = (reason: string): Ending => ({ reason, isRefused: false });
+export const refused = (reason: string): Ending => ({ reason, isRefused: true });
+
+const UNTRUSTED = /SELF_SIGNED|^UNABLE_TO_|^CERT_(?:UNTRUSTED|SIGNATURE_FAILURE)$/;
+const SHOWN_CHARS = 200;
+
+export function endingOfError(to: string, { code = "", message, syscall }: NodeJS.ErrnoException): Ending {
+  if (code === "ECONNREFUSED") return offline(`${to} refuses the connection: nothing listens there`);
+  // A machine without a network finds no names either.
+  if (syscall === "getaddrinfo") return offline(`the name of ${to} can't be found in DNS (${code})`);
+  if (code === "ECONNRESET" || code === "EPIPE") {
+    const advice = to.startsWith("http:") ? "; if it uses TLS, call it with https://" : "";
+    return offline(`${to} has closed the connection without an answer${advice}`);
+  }
+  if (UNTRUSTED.test(code))
+    return refused(`the certificate of ${to} is not trusted (${shown(message)}); give that of its authority with --ca`);
+  if (/CERT_|^INVALID_(?:CA|PURPOSE)$/.test(code))
+    return refused(`the certificate of ${to} is refused: ${shown(message)}`);
+  if (/wrong version number|packet length too long/.test(message)) return refused(`${to} does not answer with TLS`);
+  if (code === "EPROTO" || code.startsWith("ERR_SSL")) return refused(`TLS with ${to} has failed: ${shown(message)}`);
+  if (code === "" || code.startsWith("HPE_"))
+    return refused(`${to} does not answer as Kvorum's HTTP port does: ${shown(message)}`);
+  return offline(`${to} can't be reached (${code})`);
+}
+
+/** For an answer that does not open the connection. `body` may be only its beginning. */
+export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: IncomingMessage, body: string): Ending {
+  const [said, detail] = [`${to} answers ${status}`, detailOf(body)];
+  if (status >= 500 || status === 408 || status === 429)
+    return offline(`${said}: ${detail ?? "a proxy there reaches no member, or is overloaded"}`);
+  if (status >= 300 && status < 400)
+    return refused(`${said}, and a link follows no redirect; it leads to ${shown(headers.location ?? "no address")}`);
+  if (detail === undefined) return refused(`${said}, but not as Kvorum does; check the address, and any proxy there`);
+  // A cluster that asks for tokens answers 401 for a path that it does not know.
+  if ((status === 401 || status === 404) && headers[LINK_HEADER.toLowerCase()] === undefined)
+    return refused(`${said}: it runs a release before 0.3, which has no links, or the address has a wrong path`);
+  return refused(`${said}: ${detail}`);
+}
+
+function detailOf(body: string): string | undefined {
+  try {
+    const { type, detail } = JSON.parse(body) as Record<string, unknown>;
+    return String(type).startsWith("urn:kvorum:") && typeof detail === "string" ? shown(detail) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The other site's words reach terminals and logs. */
+function shown(text: string): string {
+  return text
+    .slice(0, SHOWN_CHARS)
+    .replaceAll(/[^\x20-\x7e]+/g, " ")
+    .trim();
+}

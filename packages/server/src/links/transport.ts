@@ -1,0 +1,97 @@
+/** Opens and accepts the WebSockets of a node's links. `ws` is loaded for the first of them, since most nodes have none. */
+import { lookup } from "node:dns";
+import type { IncomingMessage } from "node:http";
+import type { LookupFunction } from "node:net";
+import { LINK_PROTOCOL } from "@kvorum/core";
+import type { LinkApi, LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "@kvorum/core";
+import { Line, SOCKET_OPTIONS, type LineContext } from "./line.js";
+import { endingOfAnswer, endingOfError, offline, refused } from "./reasons.js";
+import { checkLinkTarget, isOnLoopback, LINK_PATH } from "./target.js";
+
+export interface LinkTransportOptions extends Pick<LineContext, "clock" | "faults"> {
+  /** The node's `--insecure`. */
+  readonly insecure: boolean;
+}
+
+/** Answers the request on its socket. Returns what is wrong with its headers, if it has written nothing for that reason. */
+export type Acceptor = (request: IncomingMessage, take: (socket: LinkSocket) => LinkListener) => string | undefined;
+
+const OPENING_MS = 10_000;
+const REFUSAL_CHARS_MAX = 4_096;
+
+/** Some systems ask DNS for names under `.localhost`, and its answer could lead to another machine. */
+const lookUpLoopback: LookupFunction = (_, options, found) => lookup("localhost", options, found);
+
+export class LinkTransport {
+  readonly #context: LineContext;
+  readonly #check: LinkTargetCheck;
+
+  constructor({ clock, faults, insecure }: LinkTransportOptions) {
+    this.#context = { clock, faults, lines: new Set(), unsentBytes: 0 };
+    this.#check = (target) => checkLinkTarget(target, insecure);
+  }
+
+  serve(links: Pick<LinkApi, "dialer" | "checkTarget">): void {
+    links.dialer = this.dial;
+    links.checkTarget = this.#check;
+  }
+
+  /** Never throws: the listener hears of each failure. */
+  readonly dial: LinkDialer = (target, listener) => {
+    const line = new Line(this.#context);
+    line.listen(() => listener);
+    line.endAfter(OPENING_MS, offline(`${target.to} does not answer`));
+    this.#call(target, line).catch((error: unknown) =>
+      line.end(refused(`${target.to} can't be called: ${String(error)}`)),
+    );
+    return line;
+  };
+
+  async acceptor(): Promise<Acceptor> {
+    const { WebSocketServer } = await import("ws");
+    return (request, take) => {
+      const options = { noServer: true, clientTracking: false, handleProtocols: () => LINK_PROTOCOL };
+      const server = new WebSocketServer({ ...SOCKET_OPTIONS, ...options });
+      let problem: string | undefined;
+      server.on("wsClientError", ({ message }) => (problem = message));
+      server.handleUpgrade(request, request.socket, Buffer.alloc(0), (socket) => {
+        const line = new Line(this.#context);
+        line.attach(socket);
+        line.listen(take);
+      });
+      return problem;
+    };
+  }
+
+  /** A site that does not answer the goodbye must not keep the process alive. */
+  close(): void {
+    for (const line of this.#context.lines) line.end(offline("a member has stopped"));
+  }
+
+  async #call(target: LinkTarget, line: Line): Promise<void> {
+    const { WebSocket } = await import("ws");
+    const checked = this.#check(target);
+    if (!checked.ok) return line.end(refused(checked.failure.detail));
+    if (line.isEnded) return;
+    const { to, token, ca } = checked.value;
+    const url = new URL(to + LINK_PATH);
+    const socket = new WebSocket(url, LINK_PROTOCOL, {
+      ...SOCKET_OPTIONS,
+      ...(ca !== undefined && { ca, allowPartialTrustChain: true }),
+      ...(isOnLoopback(url) && { lookup: lookUpLoopback }),
+      headers: { Authorization: `Bearer ${token}` },
+      followRedirects: false,
+      rejectUnauthorized: true,
+    });
+    line.attach(socket, (error) => endingOfError(to, error));
+    socket.on("unexpected-response", (_, answer) => {
+      let body = "";
+      const end = (): void => line.end(endingOfAnswer(to, answer, body));
+      answer.setEncoding("utf8").on("end", end).on("error", end);
+      answer.on("data", (piece: string) => {
+        body += piece;
+        if (body.length > REFUSAL_CHARS_MAX) end();
+      });
+    });
+  }
+}
