@@ -25,6 +25,7 @@ import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
 import type { Cuts } from "./backups/cuts.js";
+import type { Boot } from "./boot/boot.js";
 import { serveClient, serveItems } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
@@ -81,6 +82,7 @@ export interface DispatcherOptions {
   readonly rangeService: RangeService;
   readonly ownIndexes: OwnIndexes;
   readonly outbidding: Outbidding;
+  readonly boot: Pick<Boot, "hear">;
   readonly cuts: Cuts;
   readonly notes: Notes;
   readonly registers: Registers;
@@ -130,6 +132,7 @@ export class Dispatcher {
     if (link.hello.role === "member") {
       this.#check(message);
       if (message.kind !== "cut") this.#options.cuts.hear(link.hello.instance);
+      if (message.kind === "gossip" || message.kind === "start-said") this.#options.boot.hear(link.hello);
     }
     const isMember = link.hello.role === "member" && !this.#isRemoved(link.hello, message);
     const { taker, needs, carries } = descriptors[message.kind];

@@ -10,7 +10,7 @@ import { newestStamp } from "./key-state.js";
 import type { KeyState } from "./key-state.js";
 import { boundVector } from "./retire.js";
 import { vectorBytes } from "./vector-codec.js";
-import { VersionVector } from "./version-vector.js";
+import { VersionVector, type LifetimeEvents } from "./version-vector.js";
 
 export interface CausalContext {
   readonly vector: VersionVector;
@@ -38,6 +38,7 @@ export function contextOf(state: KeyState, expired = 0): CausalContext {
   const vector = boundContextVector(
     state.vector,
     state.siblings.map((sibling) => sibling.dot),
+    state.siblings,
   );
   const stamp = newestStamp(state);
   return { vector, stamp: stamp === NO_STAMP ? stamp : (Math.min(stamp + expired, STAMP_MAX) as Stamp) };
@@ -54,10 +55,17 @@ export function contextOfAdopted(request: CausalContext, dot: Dot, stamp: Stamp)
 /**
  * Shortens a vector until it fits into a token: first it drops chains without a dot in `keep`, then whole lifetimes,
  * oldest first. A write with a shortened context replaces fewer versions than its client saw; the others remain as
- * siblings, and the next read returns them again.
+ * siblings, and the next read returns them again. What the versions in `read` have replaced goes last.
  */
-export function boundContextVector(vector: VersionVector, keep: readonly Dot[]): VersionVector {
+export function boundContextVector(
+  vector: VersionVector,
+  keep: readonly Dot[],
+  read?: KeyState["siblings"],
+): VersionVector {
   if (vectorBytes(vector) <= CONTEXT_VECTOR_BYTES_MAX) return vector;
-  const fit = boundVector(vector, { keep, bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
+  const clocks = read?.slice(0, limits.siblingsMax).map(({ clock }) => clock) ?? [];
+  const isSpared = (events: LifetimeEvents): boolean =>
+    clocks.some((clock) => clock.runsOf(events.instance, events).length > 0);
+  const fit = boundVector(vector, { keep, isSpared, bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
   return boundVector(fit, { keep: keep.length === 1 ? keep : [], bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
 }

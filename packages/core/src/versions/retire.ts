@@ -23,6 +23,8 @@ export interface VectorBound {
   readonly bytesMax: number;
   /** Dots that must remain covered: those of the current siblings. */
   readonly keep: readonly Dot[];
+  /** Lifetimes that go last, because other replicas may still hold their versions (I660). */
+  readonly isSpared?: ((events: LifetimeEvents) => boolean) | undefined;
   /** The lifetime in which the caller creates dots. It is not shortened, because a dot might then be used twice. */
   readonly minting?: Lifetime & { readonly instance: number };
   /**
@@ -84,21 +86,24 @@ function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<n
 }
 
 /**
- * The lifetimes in the order in which they are removed: those of departed instances, then those followed by a later
- * lifetime of the same instance, then the others; each group oldest first.
+ * The lifetimes in the order in which they are removed: those of departed instances first, the spared ones last. Within
+ * each group, those go first that are followed by the most lifetimes of their instance. The starts of different instances
+ * can't be compared, and one that restarts daily must not push out the recent lifetimes of the others.
  */
 function inOrderOfRetirement(vector: VersionVector, bound: VectorBound): readonly LifetimeEvents[] {
   const { lifetimes } = vector;
-  const rank = (events: LifetimeEvents, i: number): number => {
-    if (bound.isCurrentInstance?.(events.instance) === false) return 0;
-    return lifetimes[i + 1]?.instance === events.instance ? 1 : 2;
+  const lastPlaces = new Map(lifetimes.map(({ instance }, i) => [instance, i]));
+  const rank = (events: LifetimeEvents): number => {
+    if (bound.isSpared?.(events) === true) return 2;
+    return bound.isCurrentInstance?.(events.instance) === false ? 0 : 1;
   };
   return lifetimes
-    .map((events, i) => ({ events, rank: rank(events, i) }))
+    .map((events, i) => ({ events, rank: rank(events), later: (lastPlaces.get(events.instance) as number) - i }))
     .filter(({ events }) => bound.minting === undefined || compareLifetimes(events, bound.minting) !== 0)
     .sort(
       (a, b) =>
         compareNumbers(a.rank, b.rank) ||
+        compareNumbers(b.later, a.later) ||
         compareNumbers(a.events.boot, b.events.boot) ||
         compareNumbers(a.events.birth, b.events.birth) ||
         compareNumbers(a.events.instance, b.events.instance),

@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.js";
 import { STAMP_MAX, type Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
-import type { Actor, Dot, Lifetime } from "./actor.js";
+import { compareLifetimes, type Actor, type Dot, type Lifetime } from "./actor.js";
 import { NO_CHAINS, lowestCoveredChain, runsDominate } from "./chain-runs.js";
 import type { CausalContext } from "./context.js";
 import { boundContextVector } from "./context.js";
@@ -105,16 +105,17 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   const dot = nextDot(state, minting, seen);
   const clock = seen.with(dot);
   const kept = state.siblings.filter((sibling) => !seen.covers(sibling.dot));
+  const held = state.siblings.filter((sibling) => seen.covers(sibling.dot));
 
   const dots = [dot, ...kept.map((sibling) => sibling.dot)];
   const bounded = boundVector(state.vector.union(clock), {
     bytesMax: limits.vectorBytesMax,
     keep: dots,
     minting,
+    isSpared: (events) => held.some((sibling) => compareLifetimes(sibling.dot.actor, events) === 0),
     isCurrentInstance: request.isCurrentInstance,
   });
   const boundedClock = clock.maskedBy(bounded.vector);
-  const held = state.siblings.filter((sibling) => seen.covers(sibling.dot));
   const { missing = [] } = request;
   const replaced = [...missing, ...operationsReplaced(held, request.stamp, request.origin.fallback)];
   const written = siblingOf(request, dot, boundedClock, replaced);

@@ -199,6 +199,46 @@ describe("retiring actors", () => {
   });
 });
 
+describe("a full vector (I660)", () => {
+  function restart(replica: Replica): void {
+    replica.boot++;
+    replica.births = 2 ** 46;
+    replica.lifetime = undefined;
+  }
+
+  function writeDaily(replica: Replica, days: number): void {
+    for (let day = 0; day < days; day++) {
+      restart(replica);
+      replica.put({ context: replica.read() });
+    }
+  }
+
+  it("keeps the dot that a write replaces, and so does a context that is too large", () => {
+    const [gone, till] = [new Replica(1), new Replica(2)];
+    writeDaily(till, 450);
+    gone.put();
+    till.receive(gone.state);
+    restart(till);
+    till.put({ context: till.read(), deleted: true, isCurrentInstance: (instance) => instance === 2 });
+    expect(valued(merge(till.state, gone.state, "siblings"))).toEqual([]);
+
+    const others = Array.from({ length: 300 }, (_, at) => ({ instance: 10 + at, boot: 2, birth: 1, runs: [1, 1] }));
+    till.receive({ ...EMPTY_STATE, vector: VersionVector.ofLifetimes(others) });
+    expect(till.read().vector.dominates(till.state.siblings[0]!.clock)).toBe(true);
+  });
+
+  it("keeps the last weeks of a new till beside the years of an old one", () => {
+    const [old, young] = [new Replica(1), new Replica(2)];
+    writeDaily(old, 600);
+    young.receive(old.state);
+    writeDaily(young, 1);
+    old.receive(young.state);
+    writeDaily(young, 30);
+    expect(young.retired).toBeGreaterThan(0);
+    expect(merge(old.state, young.state, "siblings").siblings).toEqual(young.state.siblings);
+  });
+});
+
 describe("a context too large for a header", () => {
   it("covers fewer siblings instead of failing the read; resolving repeatedly ends with one version", () => {
     let state = EMPTY_STATE;

@@ -4,6 +4,7 @@
  */
 import { limits } from "../../base/limits.js";
 import type { Storage } from "../../ports/storage.js";
+import type { Hello } from "../../wire/greeting-messages.js";
 import type { StartMark, StartAnswer } from "../../wire/start-messages.js";
 import { encodeDisowned } from "../api/identity.js";
 import type { Environment } from "../environment.js";
@@ -11,7 +12,7 @@ import type { FactStore } from "../membership/fact-store.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { Placements } from "../membership/placements.js";
 import { refusals } from "../membership/refusals.js";
-import { encodeBoot, provisionalBirth, type Actors, type BootRecord } from "../replica/actors.js";
+import { encodeBoot, provisionalBirth, smallBirth, type Actors, type BootRecord } from "../replica/actors.js";
 import type { Peers } from "../rpc/peers.js";
 import { CloneCheck } from "./clone-check.js";
 
@@ -27,6 +28,7 @@ export interface BootOptions {
   /** This start, after the earlier ones that no other member had confirmed when it began. */
   readonly starts: readonly StartMark[];
   readonly facts: FactStore;
+  readonly links: { readonly isEmpty: boolean };
   readonly hasEnded: () => boolean;
   /** This node's folder is a copy, or another process runs on a copy of it: this node must end. */
   readonly onDisowned: (reason: string) => void;
@@ -36,6 +38,8 @@ export interface BootOptions {
 export function startsToReport(record: BootRecord, drawn: number): readonly StartMark[] {
   return record.unproven.length > 0 ? record.unproven : [{ boot: record.boot, start: drawn }];
 }
+
+const WITNESSES_MAX = 16;
 
 export class Boot {
   readonly #options: BootOptions;
@@ -49,6 +53,8 @@ export class Boot {
   /** The number of starts. It is higher if another member claimed a higher one, and this node had to exceed it. */
   #number: number;
   #isContradicting = false;
+  /** The process of each other instance. */
+  readonly #processes = new Map<number, number>();
 
   constructor(options: BootOptions) {
     this.#options = options;
@@ -93,6 +99,13 @@ export class Boot {
     this.#check.ask();
   }
 
+  /** Must be called for each member that gossips, or answers the question about this start. */
+  hear({ instance, process }: Hello): void {
+    const { actors, record } = this.#options;
+    this.#processes.set(instance, process);
+    if (record.witnesses?.includes(process) === true) actors.witnessed();
+  }
+
   stop(): void {
     this.#check.stop();
   }
@@ -101,7 +114,8 @@ export class Boot {
   shutdownRecord(clean: boolean): BootRecord {
     const { actors, record } = this.#options;
     const closing = actors.closing(clean && !this.#isImitated);
-    return { ...closing, boot: this.#number, unproven: this.#unproven, key: record.key };
+    const witnesses = closing.clean ? [...this.#processes.values()].slice(-WITNESSES_MAX) : [];
+    return { ...closing, witnesses, boot: this.#number, unproven: this.#unproven, key: record.key };
   }
 
   /**
@@ -155,12 +169,13 @@ export class Boot {
   }
 
   #checked(confirmed: boolean): void {
-    const { environment, memberTable, placements, actors } = this.#options;
+    const { environment, memberTable, placements, actors, links } = this.#options;
     placements.isFolderInQuestion = false;
     if (confirmed) {
       this.#unproven = [];
       this.#writeRecord();
-      return actors.proven();
+      // Twins of a linked site are likely to meet, so it keeps the births with more random bits.
+      return actors.proven(links.isEmpty ? smallBirth(environment.rng.fork("small births").float()) : undefined);
     }
     if (memberTable.members().length <= 1) return;
     const event = "no other member could say that this data folder is not an old copy; going on with new actors";

@@ -16,6 +16,7 @@ export function composeDispatcher(
   const { outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, stateFormat, boot } =
     parts;
   return new Dispatcher({
+    boot: parts.boot,
     ...served,
     ...parts.receipts,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },

@@ -303,6 +303,7 @@ export class NodeParts {
       placements,
       actors,
       record: options.boot,
+      links: this.linkFacts,
       starts,
       facts,
       hasEnded: () => this.ended,

@@ -73,6 +73,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
   const { fence, releases } = parts;
   const forwarding = { self, identity, clock, rng, deadlines, peers, membership, placements, fence, releases };
   const writing = {
+    linkHolds: parts.linkHolds,
     self,
     identity,
     settings,

@@ -5,6 +5,10 @@
  * A dot may be sent to other members before its write is flushed. So after a crash, a damaged record or a failed flush,
  * this node may not know all dots that it has created. All earlier actors are then retired, because they could create
  * the same dot twice. This needs no additional flush.
+ *
+ * All members may also run on copies of their folders, and confirm each other. A link can bring the writes of such twins
+ * together. So each later start counts its births from a random number, and continues earlier lifetimes only if another
+ * member's process has run all the time (I659).
  */
 import { assert } from "../../base/assert.js";
 import { Reader, Writer } from "../../base/bytes.js";
@@ -34,6 +38,8 @@ export interface BootRecord {
    * The folder's own key, which proves that a process runs on it or on a copy; undefined in records of older versions.
    */
   readonly key?: Uint8Array | undefined;
+  /** Processes of other members that were heard from before the last clean stop. */
+  readonly witnesses?: readonly number[];
   /** The folder was started before it had a key. So marks of its later starts can't be recognised. Not stored. */
   readonly isKeyNew?: boolean;
 }
@@ -53,7 +59,10 @@ export function encodeBoot(primitives: Primitives, record: BootRecord): MetaWrit
     writer.u32(boot);
     writer.u48(start);
   }
-  if (record.key !== undefined) writer.raw(record.key);
+  if (record.key !== undefined) {
+    writer.raw(record.key);
+    for (const process of record.witnesses ?? []) writer.u48(process);
+  }
   return { name: META_NAME, value: seal(primitives, META_NAME, writer.take()) };
 }
 
@@ -73,7 +82,10 @@ export function decodeBoot(primitives: Primitives, outcome: ReadOutcome): BootRe
       start: reader.u48(),
     })),
   };
-  return reader.remaining === 0 ? record : { ...record, key: reader.raw(FOLDER_KEY_BYTES).slice() };
+  if (reader.remaining === 0) return record;
+  const [key, witnesses] = [reader.raw(FOLDER_KEY_BYTES).slice(), [] as number[]];
+  while (reader.remaining > 0) witnesses.push(reader.u48());
+  return { ...record, key, witnesses };
 }
 
 /** The record of a start that follows `last` and drew `start`. A folder's first start follows nothing. */
@@ -82,7 +94,8 @@ export function nextBoot(last: BootRecord | undefined, start: number, key?: Uint
   const floor = last?.clean === true ? last.floor : { boot, birth: 0 };
   const unproven = last === undefined ? [] : [...last.unproven, { boot, start }].slice(-limits.startsMax);
   const isKeyNew = last !== undefined && last.key === undefined;
-  return { boot, clean: false, floor, unproven, key: last?.key ?? key, ...(isKeyNew && { isKeyNew }) };
+  const witnesses = last?.clean === true ? (last.witnesses ?? []) : [];
+  return { boot, clean: false, floor, unproven, witnesses, key: last?.key ?? key, ...(isKeyNew && { isKeyNew }) };
 }
 
 /** Births have 48 bits in records and dots. */
@@ -99,12 +112,19 @@ export function provisionalBirth(draw: number): number {
   return PROVISIONAL_FROM + Math.floor(draw * PROVISIONAL_PLACES);
 }
 
+/** For a confirmed start. Its births stay among V8's small integers, which have 31 bits. */
+export function smallBirth(draw: number): number {
+  return Math.floor(draw * 2 ** 30);
+}
+
 export class Actors {
   #births = 0;
   #floor: LifetimeMark;
   /** Set while this start is not confirmed: only lifetimes with higher births may create dots. */
   #provisionalFrom: number | undefined;
   #highestBirth = 0;
+  /** Whether a twin may continue the lifetimes of earlier starts. */
+  #mayHaveTwin = false;
 
   constructor(
     readonly instance: number,
@@ -117,21 +137,25 @@ export class Actors {
 
   /**
    * The data folder may be an old copy, with an old record of its actors. So earlier actors create no dots until
-   * `proven` is called.
+   * `proven` and `witnessed` are called.
    */
   doubt(provisionalFrom: number): void {
     this.#provisionalFrom = provisionalFrom;
     this.#births = provisionalFrom;
+    this.#mayHaveTwin = true;
   }
 
-  /**
-   * The folder is not an old copy, because other members know of no later start. So its numbers of births are unused,
-   * and earlier actors may continue.
-   */
-  proven(): void {
+  /** Other members know of no later start. `from`: a smaller number from which the births go on. */
+  proven(from: number | undefined): void {
     if (this.#provisionalFrom === undefined) return;
     this.#provisionalFrom = undefined;
-    this.#births = 0;
+    // After `retireAll`, smaller births would be retired from their beginning.
+    if (from !== undefined && (this.#floor.boot < this.boot || this.#floor.birth === 0)) this.#births = from;
+  }
+
+  /** Another member has been running since before the last stop. So the cluster was not copied as a whole meanwhile. */
+  witnessed(): void {
+    this.#mayHaveTwin = false;
   }
 
   /** A lifetime that no key has had. It remains the next one until `take` is called. */
@@ -156,7 +180,7 @@ export class Actors {
   /** Returns the lifetime if its actors may still create dots; otherwise undefined. */
   inForce(mark: LifetimeMark | undefined): LifetimeMark | undefined {
     if (this.injectedBugs.has("reused-dot")) return mark ?? FIRST_LIFETIME;
-    if (mark === undefined) return undefined;
+    if (mark === undefined || (this.#mayHaveTwin && mark.boot !== this.boot)) return undefined;
     const from = this.#provisionalFrom;
     if (from !== undefined && (mark.boot !== this.boot || mark.birth <= from || mark.birth > this.#births))
       return undefined;
@@ -172,6 +196,7 @@ export class Actors {
 
   /** What a clean stop leaves behind. */
   closing(clean: boolean): Pick<BootRecord, "boot" | "clean" | "floor"> {
-    return { boot: this.boot, clean, floor: this.#floor };
+    const { boot } = this;
+    return { boot, clean, floor: this.#mayHaveTwin && this.#floor.boot < boot ? { boot, birth: 0 } : this.#floor };
   }
 }

@@ -93,6 +93,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly stateFormat: StateFormat;
+  readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly dotSearch: DotSearch;
   readonly replica: Pick<Replica, "lifetimeAfter" | "recent" | "read">;
   readonly states: States;

@@ -312,7 +312,9 @@ export class Writes {
       origin: originOf(self, order, !this.node.placements.isOwner(order.request.key.partition)),
       operation: command.operation && { id: command.operation.id, check: command.operation.check },
       missing: operationsMissing(order.found ?? [], context.vector, state.vector),
+      // Another site's members are unknown here, and that site may still hold what a departed member wrote (I660).
       isCurrentInstance: (instance) =>
+        this.node.linkHolds.isLinked(order.request.key.id) ||
         this.node.membership.memberTable.members().some((member) => member.instance === instance),
     });
     const body = needsBody ? states.encode(written.state) : new Uint8Array();

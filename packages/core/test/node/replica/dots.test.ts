@@ -4,6 +4,7 @@ import { limits } from "../../../src/base/limits.js";
 import { valued } from "../../../src/versions/key-state.js";
 import { formatActor, formatDot } from "../../../src/versions/actor.js";
 import { TestCluster } from "../cluster.js";
+import { foldersOf, startOn } from "../folders.js";
 
 /** The actors of a key's live siblings, from one node's own copy. */
 function actorsOf(cluster: TestCluster, name = "n1", key = "k"): string[] {
@@ -146,5 +147,35 @@ describe("the actor under which a node creates a key's dots", () => {
       const dots = valued(cluster.stateOf(cluster.get("n2", "k", { r: "all" }))).map(({ dot }) => formatDot(dot));
       expect(new Set(dots).size).toBe(10);
     }
+  });
+});
+
+describe("twins, which run on copies of the same folders (I659)", () => {
+  it.each([
+    ["restores of a cluster", 3, "restored"],
+    ["copies of a cluster", 3, undefined],
+    ["restores of a lone node", 1, "restored"],
+    ["copies of a lone node", 1, undefined],
+  ])("create different dots, also after a further restart: %s", (_, members, label) => {
+    const cluster = TestCluster.of(members);
+    for (const key of ["old 0", "old 1"]) cluster.put("n1", key, "v");
+    for (const name of cluster.members.keys()) cluster.stop(name);
+    const folders = foldersOf(cluster);
+    const dots = ["one", "other"].flatMap((twin) => {
+      startOn(cluster, folders, label);
+      return [0, 1].flatMap((round) => {
+        cluster.timeline.run(500);
+        const written = [`old ${round}`, `new ${round}`].flatMap((key) => {
+          cluster.put("n1", key, twin, { context: cluster.contextOf("n1", key) });
+          return cluster.stateOf(cluster.get("n1", key)).siblings.map(({ dot }) => dot);
+        });
+        cluster.stop("n1");
+        cluster.restart("n1");
+        cluster.settle();
+        return written;
+      });
+    });
+    expect(new Set(dots.map(formatDot)).size).toBe(8);
+    if (members > 1) expect(Math.max(...dots.map(({ actor }) => actor.birth))).toBeLessThan(2 ** 31);
   });
 });
