@@ -39,6 +39,8 @@ export interface LinkParts {
   readonly pairing: Pairing;
   /** Certificates in PEM, or empty. */
   readonly ca: string;
+  /** At the caller, once it has reached the other site: for each bucket, where its settings come from (sources.ts). */
+  readonly sources: readonly string[];
   /** Final. A link that is made again has another id. */
   readonly removed: boolean;
 }
@@ -64,11 +66,17 @@ export const EXAMPLE_PARTS: LinkParts = {
   },
   pairing: { own: ANY_SIDE, other: ANY_SIDE, tokenAt: 0 },
   ca: "",
+  sources: [""],
   removed: true,
 };
 
 export function isCalling({ terms }: SiteLink): boolean {
   return terms.to !== "";
+}
+
+/** Empty unless the bucket takes its settings from this link. */
+export function sourcesOf({ terms, sources }: SiteLink, bucket: string): string {
+  return sources?.[terms.buckets.indexOf(bucket)] ?? "";
 }
 
 export function linkNameProblem(name: string): string | undefined {
@@ -83,6 +91,9 @@ export function linkBucketsProblem(buckets: readonly string[]): string | undefin
 
 function problemOfBucket(bucket: string): string | undefined {
   if (bucket === SYSTEM_BUCKET) return `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be linked`;
-  if (!isTableBucket(bucket)) return bucketProblem(bucket);
-  return `${quote(bucket)} belongs to a table, and tables can't be linked: each site has its own definitions and indexes`;
+  return isTableBucket(bucket) ? tableProblem(bucket) : bucketProblem(bucket);
+}
+
+export function tableProblem(name: string): string {
+  return `${quote(name)} belongs to a table, and tables can't be linked: each site has its own definitions and indexes`;
 }

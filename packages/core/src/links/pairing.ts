@@ -34,18 +34,31 @@ export function pair(link: SiteLink, cluster: string, { side: other, isPaired }:
   const { pairing: known, terms } = link;
   const fresh = { own: sideOf(link, cluster), other, tokenAt: terms.tokenAt };
   if (other.cluster === cluster) return { state: "blocked", reason: "both ends of the link are the same cluster" };
+  if (isTokenTaken(link, { side: other, isPaired })) return TOKEN_TAKEN;
   if (known === undefined || terms.mergeAt > known.own.mergeAt || other.mergeAt > known.other.mergeAt) return fresh;
 
   const isSameCluster = other.cluster === known.other.cluster;
-  // A new link of the caller began with empty buckets. Another cluster needs a new token, or it would push out the first.
-  const isNewCaller = !isCalling(link) && !isPaired && other.link !== known.other.link;
-  if (isNewCaller && (isSameCluster || terms.tokenAt > known.tokenAt)) return fresh;
-  if (isNewCaller) return diverged("another cluster has used this token before; invite each site by itself");
+  // A new link of the caller began with empty buckets.
+  if (!isCalling(link) && !isPaired && other.link !== known.other.link) return fresh;
   if (known.own.cluster !== cluster) return diverged(`${siteText(link, true)} was restored from a backup`);
   if (!isSameCluster) return diverged(`${siteText(link, false)} was restored from a backup, or is another cluster`);
   if (other.link !== known.other.link)
     return diverged(`${siteText(link, false)} has removed the link and made it again`);
-  return other.mergeAt === known.other.mergeAt ? known : rolledBack(link, false);
+  if (other.mergeAt !== known.other.mergeAt) return rolledBack(link, false);
+  return isCalling(link) || terms.tokenAt <= known.tokenAt ? known : { ...known, tokenAt: terms.tokenAt };
+}
+
+export const TOKEN_TAKEN: Halt = {
+  state: "blocked",
+  reason:
+    "another cluster uses this token; invite each site under its own name, or repeat the invitation to replace that cluster",
+};
+
+/** Another cluster needs a new token, or it would push out the first. A restored caller has kept its link. */
+export function isTokenTaken(link: SiteLink, { side, isPaired }: Pick<Greeting, "side" | "isPaired">): boolean {
+  const { pairing: known, terms } = link;
+  if (isCalling(link) || known === undefined || isPaired || terms.tokenAt > known.tokenAt) return false;
+  return side.cluster !== known.other.cluster && side.link !== known.other.link;
 }
 
 /** A restored site can tell without calling. So a rehearsed restore never reaches the other site. */

@@ -5,10 +5,13 @@ import { readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
 import { readTrace, writeTrace } from "./trace-codec.js";
 
 const effects = ["none", "unknown"] as const;
+/** Clients of 0.1 and 0.2 can't read the code `bucket-linked`. So it travels as `bad-parameter`, with this before the text. */
+const LINKED = "bucket-linked: ";
 
 export function writeFailure(writer: Writer, failure: Failure): void {
-  writeOneOf(writer, failureCodes, failure.code);
-  writer.string(failure.detail);
+  const isLinked = failure.code === "bucket-linked";
+  writeOneOf(writer, failureCodes, isLinked ? "bad-parameter" : failure.code);
+  writer.string(isLinked ? LINKED + failure.detail : failure.detail);
   writeOneOf(writer, effects, failure.effect);
   const counted = failure.needed !== undefined && failure.received !== undefined;
   const { retryAfterMs, members, trace } = failure;
@@ -27,9 +30,10 @@ export function readFailure(reader: Reader): Failure {
   const detail = reader.string();
   const effect = readOneOf(reader, effects);
   const flag = readFlags(reader, 4);
+  const isLinked = code === "bad-parameter" && detail.startsWith(LINKED);
   return {
-    code,
-    detail,
+    code: isLinked ? "bucket-linked" : code,
+    detail: isLinked ? detail.slice(LINKED.length) : detail,
     effect,
     ...(flag(0) ? { needed: reader.u8(), received: reader.u8() } : {}),
     ...(flag(1) ? { retryAfterMs: reader.uvarint() } : {}),

@@ -12,8 +12,10 @@ import type { Message } from "../../wire/messages.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
 import { consistentProblem } from "../api/bucket-change.js";
 import type { Environment } from "../environment.js";
+import { alteredBy, changeRefusal, linkedRefusal } from "../links/shared-settings.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
+import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { Releases } from "../membership/releases.js";
 import type { KeyLister } from "../lists/key-lister.js";
@@ -28,6 +30,7 @@ export interface BucketAdminOptions {
   readonly membership: Membership;
   readonly releases: Releases;
   readonly buckets: Buckets;
+  readonly linkFacts: LinkFacts;
   readonly sweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
   readonly lister: Pick<KeyLister, "hasKeys">;
@@ -38,7 +41,7 @@ const EMPTY_CHECK_MS = 5_000;
 /** How many deletions one message asks about. */
 const ASKED_MAX = 4_096;
 /** The rest of a member's room for facts is kept for other changes, above all the removal of a dead member. */
-const FULLNESS_MAX = 0.75;
+export const FULLNESS_MAX = 0.75;
 const TOO_MANY = fail(
   "overloaded",
   "this member keeps too many deletions of buckets that not all members have carried out; start or remove those that are down, or ask another",
@@ -74,6 +77,14 @@ export class BucketAdmin {
   }
 
   #set(bucket: string, change: BucketChange, done: Reply<true>): void {
+    const { buckets, linkFacts } = this.#options;
+    const refusal = changeRefusal(bucket, linkFacts.of(bucket), alteredBy(change, buckets.config(bucket)));
+    if (refusal === undefined) this.apply(bucket, change, done);
+    else done(refusal);
+  }
+
+  /** The step of {@link set} on this member, without regard to the bucket's links. */
+  apply(bucket: string, change: BucketChange, done: Reply<true>): void {
     const { buckets, lister, quorum } = this.#options;
     const refusal = this.#kindRefusal(bucket, change) ?? this.#ruleRefusal(change);
     if (refusal !== undefined) return done(refusal);
@@ -138,8 +149,10 @@ export class BucketAdmin {
 
   /** {@link delete} for any bucket. The deletion's stamp exceeds `floor`. */
   remove(bucket: string, floor: Stamp, reply: Reply<BucketConfig>): void {
-    const { quorum, buckets, membership, facts } = this.#options;
+    const { quorum, buckets, membership, facts, linkFacts } = this.#options;
     const make = (done: Reply<true>): void => {
+      const refusal = linkedRefusal(bucket, linkFacts.of(bucket), "it can't be deleted");
+      if (refusal !== undefined) return done(refusal);
       if (facts.gossip.fullness > FULLNESS_MAX) return done(TOO_MANY);
       const earlier = membership.memberTable.members().filter(({ instance }) => facts.isEarlier(instance));
       if (earlier.length === 0) return buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done);

@@ -4,217 +4,207 @@ import { Writer } from "../../base/bytes.js";
 import { durationText } from "../../base/duration-text.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
-import { limits } from "../../base/limits.js";
 import { quote } from "../../base/names.js";
 import { inSeries } from "../../base/repeat.js";
 import { linkLimits } from "../../links/limits.js";
-import { isCalling, linkBucketsProblem, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
+import { isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
+import type { Greeting } from "../../links/pairing.js";
 import type { Reply } from "../api/api.js";
+import { clusterIdText } from "../api/identity.js";
 import type { Invitation, LinkAdminApi, LinkOrder, LinkView } from "../api/links.js";
 import type { Environment } from "../environment.js";
 import type { Links } from "../links/links.js";
 import type { LinkReports } from "../links/reports.js";
 import type { SavedPositions } from "../links/saved-positions.js";
-import type { KeyLister } from "../lists/key-lister.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { LinkFacts } from "../membership/link-facts.js";
-import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
+import type { Intake } from "../requests/intake.js";
 import type { AdminQuorum } from "./admin-quorum.js";
+import type { LinkAdoption } from "./link-adoption.js";
+import { LinkChecks, type LinkChecksOptions } from "./link-checks.js";
 
-export interface LinkAdminOptions {
+export interface LinkAdminOptions extends LinkChecksOptions {
   readonly environment: Environment;
-  readonly membership: Membership;
-  readonly releases: Releases;
-  readonly buckets: Buckets;
+  readonly intake: Intake;
   readonly quorum: AdminQuorum;
-  readonly lister: Pick<KeyLister, "hasKeys">;
-  readonly linkFacts: LinkFacts;
+  readonly adoption: LinkAdoption;
   readonly links: Links;
   readonly reports: LinkReports;
   readonly positions: SavedPositions;
 }
 
 const NEW_TERMS = { to: "", insecure: false, keepDeletesMs: linkLimits.keepDeletesMs, mergeAt: 0, resyncs: 0 };
+const OWN_CLUSTER = fail("link-refused", "both ends of the link are the same cluster; add the link at the other site");
+const RIVALS = { attempts: 5, pauseMs: 300 };
+
+/** `id`: that of the known link, or a new one. */
+type Make = (id: string, known: SiteLink | undefined, done: Reply<true>) => void;
 
 export class LinkAdmin implements LinkAdminApi {
-  constructor(readonly options: LinkAdminOptions) {}
+  readonly #checks: LinkChecks;
+  /** The changes on this member, of which the first runs. */
+  readonly #turns: (() => void)[] = [];
+
+  constructor(readonly options: LinkAdminOptions) {
+    this.#checks = new LinkChecks(options);
+  }
 
   invite(name: string, { buckets: named, token, keepDeletesMs }: Invitation, reply: Reply<LinkView>): void {
     const { environment, links } = this.options;
     const leastMs = environment.settings.keepDeletesMinMs;
     if (keepDeletesMs !== undefined && !(Number.isSafeInteger(keepDeletesMs) && keepDeletesMs >= leastMs))
       return reply(fail("bad-parameter", `a link keeps deletes for at least ${durationText(leastMs)}`));
-    const buckets = [...new Set(named)].sort();
-    this.#change(name, reply, (known, done) => {
-      const refusal = this.#refusal(name, known, buckets, false);
-      if (refusal !== undefined) return done(refusal);
-      const terms = {
-        ...(known?.terms ?? NEW_TERMS),
-        name,
-        buckets,
-        secret: links.secretOf(token, false),
-        tokenAt: this.#stamp(known),
-      };
-      this.#publish(
-        known?.id ?? this.#newId(),
-        { ...terms, keepDeletesMs: keepDeletesMs ?? terms.keepDeletesMs },
-        done,
-      );
-    });
+    const [buckets, secret] = [[...new Set(named)].sort(), links.secretOf(token, false)];
+    this.#change(name, reply, (id, known, done) =>
+      this.#checks.ifAllowed({ name, buckets, calls: false, merge: false }, known, done, () => {
+        const terms = { ...(known?.terms ?? NEW_TERMS), name, buckets, secret, tokenAt: this.#stamp(known) };
+        this.#publish(id, { ...terms, keepDeletesMs: keepDeletesMs ?? terms.keepDeletesMs }, done);
+      }),
+    );
   }
 
   add(name: string, given: LinkOrder, reply: Reply<LinkView>): void {
-    const target = this.options.links.checkTarget({ ca: undefined, ...given });
+    const { environment, links, intake } = this.options;
+    const target = links.checkTarget({ ca: undefined, ...given });
     if (!target.ok) return reply(target);
     const order = { ...given, ...target.value };
     const problem = linkNameProblem(name) ?? orderProblem(order);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
-    if (order.buckets !== undefined) return this.#add(name, order, order.buckets, reply);
+    const refusal = intake.refusal() ?? (links.admit(order.token) && OWN_CLUSTER);
+    if (refusal !== undefined) return reply(refusal);
+    if (order.buckets !== undefined) return this.#add(name, order, undefined, reply);
     let failure: Outcome<never> | undefined;
     const ask = (to: string, next: () => void): void =>
-      this.options.links.probe({ ...target.value, to }, (greeting) => {
-        if (greeting.ok)
-          return this.#add(
-            name,
-            order,
-            greeting.value.buckets.map((bucket) => bucket.name),
-            reply,
-          );
-        failure ??= greeting;
-        next();
+      links.probe({ ...target.value, to }, this.#named(name)[0]?.pairing !== undefined, (greeting) => {
+        if (!greeting.ok) {
+          failure ??= greeting;
+          next();
+        } else if (greeting.value.side.cluster === clusterIdText(environment.identity.clusterId)) reply(OWN_CLUSTER);
+        else this.#add(name, order, greeting.value, reply);
       });
     inSeries(order.to.split(","), ask, () => reply(failure as Outcome<never>));
   }
 
-  #add(
-    name: string,
-    { to, token, ca = "", insecure = false, merge = false, forbids }: LinkOrder,
-    named: readonly string[],
-    reply: Reply<LinkView>,
-  ): void {
-    const denial = forbids?.(named);
+  /** The terms come last, because the link exists with them. */
+  #add(name: string, order: LinkOrder, greeting: Greeting | undefined, reply: Reply<LinkView>): void {
+    const { links, linkFacts, adoption } = this.options;
+    const { to, token, ca = "", insecure = false, merge = false, forbids } = order;
+    const buckets = greeting?.buckets.map((bucket) => bucket.name) ?? [...new Set(order.buckets)].sort();
+    const denial = forbids?.(buckets);
     if (denial !== undefined) return reply(fail("forbidden", denial));
-    const { links, linkFacts } = this.options;
-    const [buckets, secret] = [[...new Set(named)].sort(), links.secretOf(token, true)];
-    this.#change(name, reply, (known, done) => {
-      const refusal = this.#refusal(name, known, buckets, true);
-      if (refusal !== undefined) return done(refusal);
-      const isSameWay = known?.terms.to === to && known.terms.insecure === insecure && (known.ca ?? "") === ca;
-      if (isSameWay && known.terms.secret === secret && !merge) return done(ok(true));
-      const [id, tokenAt] = [known?.id ?? this.#newId(), this.#stamp(known)];
+    const secret = links.secretOf(token, true);
+    const make: Make = (id, known, done) => {
+      const tokenAt = this.#stamp(known);
       const terms = {
         ...(known?.terms ?? NEW_TERMS),
-        name,
-        buckets,
-        to,
-        insecure,
-        secret,
-        tokenAt,
+        ...{ name, buckets, to, insecure, secret, tokenAt },
         ...(merge && { mergeAt: tokenAt }),
       };
-      this.#ifUnused(known !== undefined || merge ? [] : buckets, done, () =>
-        linkFacts.publish(id, "ca", ca, (kept) => (kept.ok ? this.#publish(id, terms, done) : done(kept))),
+      const isSameCa = (known?.ca ?? "") === ca;
+      const isSame = known?.terms.to === to && known.terms.insecure === insecure && known.terms.secret === secret;
+      const steps: ((next: Reply<true>) => void)[] = [];
+      // A paired link adopts in its handshake, which first checks that the other site is still the same.
+      if (greeting && !known?.pairing) steps.push((next) => adoption.adopt({ ...known, id, terms }, greeting, next));
+      if (!isSameCa) steps.push((next) => linkFacts.publish(id, "ca", ca, next));
+      if (!isSame || !isSameCa || merge) steps.push((next) => this.#publish(id, terms, next));
+      inSeries(
+        steps,
+        (step, next) => step((made) => (made.ok ? next() : done(made))),
+        () => done(ok(true)),
       );
-    });
+    };
+    this.#change(name, reply, (id, known, done) =>
+      this.#checks.ifAllowed({ name, buckets, calls: true, merge }, known, done, () => make(id, known, done)),
+    );
   }
 
   resync(name: string, merge: boolean, reply: Reply<LinkView>): void {
     const { reports, links } = this.options;
-    this.#change(name, reply, (known, done) => {
+    this.#change(name, reply, (id, known, done) => {
       if (known === undefined) return done(unknown(name));
       const { state, reason } = reports.view(known);
       if ((state === "diverged" && !merge) || (isCalling(known) && links.tokenOf(known) === undefined))
         return done(fail("link-refused", reason));
       const change = merge ? { mergeAt: this.#stamp(known) } : { resyncs: known.terms.resyncs + 1 };
-      this.#publish(known.id, { ...known.terms, ...change }, done);
+      this.#publish(id, { ...known.terms, ...change }, done);
     });
   }
 
   /** This revokes a token, so the members that can be reached apply it also without a majority. */
   remove(name: string, reply: Reply<true>): void {
-    const { quorum, linkFacts, positions } = this.options;
+    const { quorum, intake } = this.options;
     const make = (done: Reply<true>): void => {
       const found = this.#named(name);
       const end = (link: SiteLink, next: () => void): void =>
-        linkFacts.publish(link.id, "removed", true, (kept) => {
-          if (!kept.ok) return done(kept);
-          positions.update(
-            link,
-            () => undefined,
-            () => {},
-          );
-          next();
-        });
+        this.#end(link, (kept) => (kept.ok ? next() : done(kept)));
       inSeries(found, end, () => done(found.length > 0 ? ok(true) : unknown(name)));
     };
-    quorum.change(make, reply, { isUrgent: true });
+    const answer = intake.enter(reply);
+    if (answer !== undefined) quorum.change(make, answer, { isUrgent: true });
   }
 
-  #change(name: string, reply: Reply<LinkView>, make: (known: SiteLink | undefined, done: Reply<true>) => void): void {
-    const { quorum, reports } = this.options;
+  #end(link: SiteLink, done: Reply<true>): void {
+    const { linkFacts, positions } = this.options;
+    linkFacts.publish(link.id, "removed", true, (kept) => {
+      // Facts can't be removed, but the largest can be emptied.
+      if (kept.ok && link.ca) linkFacts.publish(link.id, "ca", "", () => {});
+      if (kept.ok && link.pairing)
+        positions.update(
+          link,
+          () => undefined,
+          () => {},
+        );
+      done(kept);
+    });
+  }
+
+  #change(name: string, reply: Reply<LinkView>, make: Make): void {
+    const { intake, reports } = this.options;
+    const answer = intake.enter(reply);
+    if (answer === undefined) return;
+    this.#attempt(name, make, 1, (outcome) => {
+      const [link] = this.#named(name);
+      answer(outcome.ok ? (link === undefined ? unknown(name) : ok(reports.view(link))) : outcome);
+    });
+  }
+
+  /** If two members make links that exclude each other, at least one hears of the other in its quorum. It takes its own back. */
+  #attempt(name: string, make: Make, attempt: number, reply: Reply<true>): void {
+    const { environment, quorum, linkFacts } = this.options;
+    const newId = this.#newId();
+    const work = (done: Reply<true>): void => {
+      const [known] = this.#named(name);
+      make(known?.id ?? newId, known, done);
+    };
+    const again: Reply<true> = (ended) => {
+      if (!ended.ok) return reply(ended);
+      if (attempt === RIVALS.attempts)
+        return reply(fail("overloaded", `other members are making the link ${name} too; try again`));
+      environment.clock.after(environment.rng.below(attempt * RIVALS.pauseMs), () =>
+        this.#attempt(name, make, attempt + 1, reply),
+      );
+    };
     quorum.change<true>(
-      (done) => make(this.#named(name)[0], done),
+      (done) => this.#inTurn(work, done),
       (outcome) => {
-        const [link] = this.#named(name);
-        reply(outcome.ok ? (link === undefined ? unknown(name) : ok(reports.view(link))) : outcome);
+        const made = linkFacts.get(newId);
+        if (made && linkFacts.all().some((other) => areRivals(made, other)))
+          quorum.change((done) => this.#end(made, done), again, { isUrgent: true });
+        else if (outcome.ok && !made && this.#named(name).length === 0) again(outcome);
+        else reply(outcome);
       },
     );
   }
 
-  #refusal(
-    name: string,
-    known: SiteLink | undefined,
-    named: readonly string[],
-    calls: boolean,
-  ): Outcome<never> | undefined {
-    const { releases, buckets, linkFacts } = this.options;
-    const problem = linkNameProblem(name) ?? linkBucketsProblem(named);
-    if (problem !== undefined) return fail("bad-parameter", problem);
-    if (!releases.areAllCurrent) return fail("link-refused", "links need release 0.3 or later on every member");
-    if (known !== undefined) {
-      if (isCalling(known) === calls && known.terms.buckets.join() === named.join()) return undefined;
-      const role = isCalling(known) ? "calls another site" : "invites another site";
-      return fail("link-refused", `the link ${name} ${role} for ${known.terms.buckets.join(", ")}; use another name`);
-    }
-    if (linkFacts.all().length >= linkLimits.linksMax)
-      return fail("link-refused", `a cluster has at most ${linkLimits.linksMax} links`);
-    for (const bucket of named) {
-      if (buckets.config(bucket).consistency === "consistent")
-        return fail(
-          "link-refused",
-          `the bucket ${bucket} is consistent, and can't be linked: each site would decide conditions and transactions alone`,
-        );
-      const other = calls ? linkFacts.of(bucket).find(isCalling) : undefined;
-      if (other !== undefined)
-        return fail(
-          "bucket-linked",
-          `the bucket ${bucket} takes its settings from the link ${other.terms.name}, and can call only one site`,
-        );
-    }
-    return undefined;
+  #inTurn(work: (done: Reply<true>) => void, reply: Reply<true>): void {
+    const turn = (): void =>
+      work((outcome) => {
+        this.#turns.shift();
+        if (this.#turns[0] !== undefined) this.options.environment.clock.after(0, this.#turns[0]);
+        reply(outcome);
+      });
+    if (this.#turns.push(turn) === 1) turn();
   }
 
-  /** A bucket with keys, or with other links, may have values whose tombstones the other site has reaped (I649). */
-  #ifUnused(buckets: readonly string[], refuse: Reply<never>, run: () => void): void {
-    const { lister, linkFacts } = this.options;
-    const used = (what: string): void =>
-      refuse(
-        fail(
-          "link-refused",
-          `the bucket ${what} here already. With --merge, the link keeps the data of both sites, also keys that only one of them has deleted`,
-        ),
-      );
-    const check = (bucket: string, next: () => void): void => {
-      if (linkFacts.of(bucket).length > 0) return used(`${bucket} is linked`);
-      lister.hasKeys(bucket, limits.requestTimeoutMs, (has) =>
-        has.ok ? (has.value ? used(`${bucket} has keys`) : next()) : refuse(has),
-      );
-    };
-    inSeries(buckets, check, run);
-  }
-
-  /** Members may have made two links of one name at the same time. */
+  /** There are several if a member has lost its majority while it made one. */
   #named(name: string): SiteLink[] {
     return this.options.linkFacts.all().filter(({ terms }) => terms.name === name);
   }
@@ -233,6 +223,11 @@ export class LinkAdmin implements LinkAdminApi {
     writer.string(`${identity.instance} ${this.#stamp(undefined)} ${rng.float()}`);
     return primitives.hash64(writer.view()).toString(16);
   }
+}
+
+function areRivals(a: SiteLink, b: SiteLink): boolean {
+  const shareBucket = a.terms.buckets.some((bucket) => b.terms.buckets.includes(bucket));
+  return a.id !== b.id && (a.terms.name === b.terms.name || (shareBucket && isCalling(a) && isCalling(b)));
 }
 
 function orderProblem({ to, token, ca = "" }: LinkOrder): string | undefined {

@@ -67,6 +67,7 @@ export function composeAdmin(
     membership,
     releases: parts.releases,
     buckets,
+    linkFacts: parts.linkFacts,
     sweeper,
     quorum,
     lister,

@@ -1,6 +1,7 @@
 /** Creates the parts of a node that exchange states with other sites. */
 import { Room } from "../../links/room.js";
 import { LinkAdmin } from "../admin/link-admin.js";
+import { LinkAdoption } from "../admin/link-adoption.js";
 import type { NodeApi } from "../api/api.js";
 import { CopyService } from "../links/copy-service.js";
 import { FeedService } from "../links/feed-service.js";
@@ -15,6 +16,7 @@ import type { KeyLister } from "../lists/key-lister.js";
 import type { AdminParts } from "./admin.js";
 import type { NodeOptions } from "./node-options.js";
 import type { NodeParts } from "./parts.js";
+import type { RequestParts } from "./requests.js";
 
 export interface LinkingParts {
   readonly links: Links;
@@ -26,7 +28,7 @@ export interface LinkingParts {
 
 export function composeLinks(
   parts: NodeParts,
-  { quorum, bucketAdmin, lister }: AdminParts & { readonly lister: KeyLister },
+  { quorum, bucketAdmin, lister, overview, intake }: AdminParts & RequestParts & { readonly lister: KeyLister },
   { tags, start: mark }: NodeOptions,
   node: NodeApi & { canCoordinate(): boolean },
 ): LinkingParts {
@@ -46,19 +48,31 @@ export function composeLinks(
   const [reports, positions] = [new LinkReports({ ...shared, facts }), new SavedPositions(environment, states, node)];
   const half = environment.settings.linkBytesMax / 2;
   const [sendingRoom, receivingRoom] = [new Room(half), new Room(half)];
+  const adoption = new LinkAdoption({ ...shared, bucketAdmin, overview, lister });
   const links = new Links({
     ...{ ...shared, epochs, memberCalls, reports, positions, sendingRoom, receivingRoom },
     majorities: new Majorities({ ...shared, memberCalls }),
     canServe: () => node.canCoordinate(),
     onQuorum: (make, reply) => quorum.change(make, reply),
-    adopt: (bucket, settings, reply) => bucketAdmin.set(bucket, settings, reply),
+    adopt: (link, greeting, reply) => adoption.adopt(link, greeting, reply),
   });
   const jobs = [numbering, feedService, links];
   parts.laterJobs.push(...jobs);
   return {
     links,
     memberCalls,
-    linkAdmin: new LinkAdmin({ ...shared, releases, quorum, lister, links, reports, positions }),
+    linkAdmin: new LinkAdmin({
+      ...shared,
+      releases,
+      quorum,
+      lister,
+      links,
+      reports,
+      positions,
+      facts,
+      intake,
+      adoption,
+    }),
     memoryBytes: () => sendingRoom.bytes + receivingRoom.bytes,
     start: () => jobs.forEach((job) => job.start()),
   };

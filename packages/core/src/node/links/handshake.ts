@@ -3,20 +3,29 @@ import { MalformedError } from "../../base/bytes.js";
 import { durationText } from "../../base/duration-text.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
-import { inSeries } from "../../base/repeat.js";
 import type { Cursor } from "../../links/feed.js";
 import { isCalling, linkBucketsProblem, linkNameProblem, type Pairing, type SiteLink } from "../../links/link.js";
 import type { LinkMessage } from "../../links/messages.js";
-import { pair, sideOf, siteText, type Greeting, type Halt } from "../../links/pairing.js";
+import {
+  isTokenTaken,
+  pair,
+  pairingText,
+  sideOf,
+  siteText,
+  TOKEN_TAKEN,
+  type Greeting,
+  type Halt,
+} from "../../links/pairing.js";
 import type { Clock } from "../../ports/clock.js";
 import type { OfLink } from "../../wire/link-messages.js";
-import type { BucketChange, Reply } from "../api/api.js";
+import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import { unexpected, type Channel } from "./channel.js";
-import { parseSettings, type LinkedBuckets } from "./linked-buckets.js";
+import type { LinkedBuckets } from "./linked-buckets.js";
 import type { SavedPositions } from "./saved-positions.js";
+import { parseSettings } from "./shared-settings.js";
 
 export interface HandshakeOptions {
   readonly environment: Environment;
@@ -25,8 +34,8 @@ export interface HandshakeOptions {
   readonly positions: SavedPositions;
   /** Makes a change on a majority of the members. */
   readonly onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>) => void;
-  /** Gives a bucket the settings of the inviting site. */
-  readonly adopt: (bucket: string, settings: BucketChange, reply: Reply<unknown>) => void;
+  /** Gives the link's buckets the settings of the inviting site. */
+  readonly adopt: (link: SiteLink, greeting: Greeting, reply: Reply<true>) => void;
 }
 
 /** What the parts of one connection share. */
@@ -90,7 +99,8 @@ export class Handshake {
   /** The caller settles first. So the inviting site pairs only with one that has taken its settings. */
   #greeted(hello: LinkMessage<"hello">): void {
     const [{ environment }, { link, channel }, { greeting }] = [this.options, this, hello];
-    if (!isCalling(link) && greeting.side.link === "") return this.#greet();
+    if (!isCalling(link) && greeting.side.link === "")
+      return isTokenTaken(link, greeting) ? channel.halt(TOKEN_TAKEN) : this.#greet();
     checkGreeting(greeting);
     this.onGreeted();
     const pairing = pair(link, clusterIdText(environment.identity.clusterId), greeting);
@@ -114,13 +124,18 @@ export class Handshake {
     return obstacle === undefined ? undefined : this.#blocked(obstacle);
   }
 
-  #adopt({ buckets }: Greeting, done: () => void): void {
-    const { linked, adopt } = this.options;
-    const differing = buckets.filter(({ name, settings }) => linked.settingsOf(name) !== settings);
-    inSeries(
-      differing,
-      ({ name, settings }, next) => adopt(name, parseSettings(settings) ?? {}, this.#then(next)),
-      done,
+  #adopt(greeting: Greeting, done: () => void): void {
+    const [{ linked, linkFacts, onQuorum, adopt }, { link }] = [this.options, this];
+    if (linked.hasAdopted(link, greeting)) return done();
+    onQuorum<true>(
+      (made) => (linkFacts.get(link.id) === link ? adopt(link, greeting, made) : made(ok(true))),
+      this.#then(() => {
+        const now = linkFacts.get(link.id);
+        if (now?.terms !== link.terms || now.pairing !== link.pairing || !linked.hasAdopted(now, greeting))
+          return this.channel.halt(CHANGED);
+        this.link = now;
+        done();
+      }),
     );
   }
 
@@ -136,7 +151,7 @@ export class Handshake {
         const now = linkFacts.get(link.id);
         if (now?.terms !== link.terms || JSON.stringify(now.pairing) !== JSON.stringify(pairing))
           return this.channel.halt(CHANGED);
-        if (link.pairing !== undefined)
+        if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing))
           positions.update(
             link,
             () => undefined,
@@ -160,6 +175,7 @@ export class Handshake {
 
   #agree({ greeting: other, wallMs: otherMs }: LinkMessage<"hello">, cursors: readonly Cursor[]): void {
     const [{ environment, linked }, { link, channel }] = [this.options, this];
+    if (isCalling(link) && !linked.hasAdopted(link, other)) return channel.halt(CHANGED);
     const { keepDeletesMs } = isCalling(link) ? other : link.terms;
     this.done({
       ...{ channel, link, other, otherMs, cursors, of: { link: link.id, shape: linked.shapeOf(link) } },
@@ -186,6 +202,7 @@ export function checkGreeting({ side, name, resyncs, buckets }: Greeting): void 
     [side.cluster, side.link].every((id) => /^[0-9a-f]{1,16}$/.test(id)) &&
     resyncs < 2 ** 30 &&
     (linkNameProblem(name) ?? linkBucketsProblem(buckets.map((bucket) => bucket.name))) === undefined &&
+    buckets.every((bucket, at) => bucket.name > (buckets[at - 1]?.name ?? "")) &&
     buckets.every(({ settings }) => parseSettings(settings) !== undefined);
   if (!isValid) throw new MalformedError("a greeting that no site can give");
 }

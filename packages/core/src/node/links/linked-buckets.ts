@@ -2,14 +2,21 @@
 import { Writer } from "../../base/bytes.js";
 import { NO_STAMP } from "../../base/hlc.js";
 import { kindOfId } from "../../base/key-id.js";
-import type { SiteLink } from "../../links/link.js";
-import { pairingText } from "../../links/pairing.js";
+import { isCalling, sourcesOf, type SiteLink } from "../../links/link.js";
+import { pairingText, type Greeting } from "../../links/pairing.js";
+import { sourcesAfter, sourcesThrough } from "../../links/sources.js";
 import type { OfLink } from "../../wire/link-messages.js";
-import type { BucketChange, BucketConfig } from "../api/api.js";
-import { bucketChangeProblem, defaultBucketSettings } from "../api/bucket-change.js";
+import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { LinkFacts } from "../membership/link-facts.js";
+import { alteredBy, isBinding, parseSettings, sharedOf, type ToldSettings } from "./shared-settings.js";
+
+export interface Adoption extends ToldSettings {
+  readonly bucket: string;
+  /** The settings that must change at this site. */
+  readonly altered: readonly string[];
+}
 
 export class LinkedBuckets {
   constructor(
@@ -20,7 +27,29 @@ export class LinkedBuckets {
 
   /** The settings that the calling site takes over, as JSON. */
   settingsOf(bucket: string): string {
-    return JSON.stringify(sharedOf(this.buckets.config(bucket)));
+    const called = this.links.of(bucket).find(isCalling);
+    const sources = sourcesThrough(called === undefined ? "" : sourcesOf(called, bucket), this.#cluster);
+    return JSON.stringify({ ...sharedOf(this.buckets.config(bucket)), sources });
+  }
+
+  /** What the checked greeting of the inviting site means for each bucket. */
+  adoptions(link: SiteLink, { buckets }: Greeting): Adoption[] {
+    return buckets.map(({ name: bucket, settings: json }) => {
+      const { settings, sources: told } = parseSettings(json) as ToldSettings;
+      const sources = sourcesAfter(sourcesOf(link, bucket), told, this.#cluster);
+      const altered = alteredBy(settings, this.buckets.config(bucket));
+      return { bucket, settings, sources, altered: sources === "" ? altered.filter(isBinding) : altered };
+    });
+  }
+
+  hasAdopted(link: SiteLink, greeting: Greeting): boolean {
+    return this.adoptions(link, greeting).every(
+      ({ altered, sources }, at) => altered.length === 0 && sources === link.sources?.[at],
+    );
+  }
+
+  get #cluster(): string {
+    return clusterIdText(this.environment.identity.clusterId);
   }
 
   /** Why states of the link's buckets can't cross now. */
@@ -54,24 +83,4 @@ export class LinkedBuckets {
     const bucket = this.buckets.nameOf(id);
     return terms.buckets.includes(bucket) && kindOfId(id) === this.buckets.kindOf(bucket);
   }
-}
-
-/** Reads what {@link LinkedBuckets.settingsOf} gave at another site. Undefined if it is invalid. */
-export function parseSettings(json: string): BucketChange | undefined {
-  try {
-    const settings = sharedOf(JSON.parse(json) as BucketConfig);
-    return settings.conflicts !== undefined && bucketChangeProblem(settings) === undefined ? settings : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function sharedOf({ conflicts, ordered = false, ttl, merge, changes }: BucketConfig): BucketChange {
-  return {
-    conflicts,
-    ordered,
-    ttl: ttl ?? null,
-    merge: merge ?? null,
-    changes: changes ?? defaultBucketSettings.changes,
-  };
 }

@@ -105,7 +105,7 @@ export class Links implements LinkApi {
   }
 
   /** Asks a site what a token is for. */
-  probe(target: LinkTarget, reply: Reply<Greeting>): void {
+  probe(target: LinkTarget, isPaired: boolean, reply: Reply<Greeting>): void {
     const { dialer } = this;
     if (dialer === undefined) return reply(fail("link-refused", "this node can't call other sites"));
     const channel = new Channel(this.#options.environment, (listener) => dialer(target, listener));
@@ -117,7 +117,8 @@ export class Links implements LinkApi {
       channel.closed("");
     };
     channel.expect("the greeting");
-    channel.send({ kind: "hello", greeting: EMPTY_GREETING, wallMs: 0 });
+    const side = { ...EMPTY_GREETING.side, cluster: clusterIdText(this.#options.environment.identity.clusterId) };
+    channel.send({ kind: "hello", greeting: { ...EMPTY_GREETING, side, isPaired }, wallMs: 0 });
   }
 
   get #key(): Uint8Array {
@@ -221,7 +222,7 @@ export class Links implements LinkApi {
     const [options, running] = [this.#options, this.#runningOf(link)];
     const channel = new Channel(options.environment, connect);
     const handshake = new Handshake(options, channel, link, (agreement) => {
-      connection.settings ??= agreement.other.buckets.map(({ settings }) => settings).join();
+      connection.settings ??= this.#settingsOf(link);
       connection.exchange = new Exchange(options, agreement);
       this.#tend(agreement.link, connection);
     });

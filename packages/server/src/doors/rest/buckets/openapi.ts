@@ -61,6 +61,7 @@ export const bucketOperations: readonly OperationDescription[] = [
         "bad-parameter",
         "n-fixed",
         "kind-fixed",
+        "bucket-linked",
         "too-large",
         "quorum-not-met",
         "overloaded",
@@ -78,7 +79,7 @@ export const bucketOperations: readonly OperationDescription[] = [
     parameters: [parameters.bucketInPath],
     responses: {
       "204": { description: "It is gone, or there was none; the name has the default settings" },
-      ...problems("bad-parameter", "quorum-not-met", "overloaded", "stopping", "storage-failed"),
+      ...problems("bad-parameter", "bucket-linked", "quorum-not-met", "overloaded", "stopping", "storage-failed"),
     },
   },
   {

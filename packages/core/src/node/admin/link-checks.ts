@@ -1,0 +1,114 @@
+/** Says why a link can't be made or renewed, by what this site has. */
+import { fail, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import { isItemsBucket, tableBucket } from "../../base/names.js";
+import { inSeries } from "../../base/repeat.js";
+import { linkLimits } from "../../links/limits.js";
+import { isCalling, linkBucketsProblem, linkNameProblem, tableProblem, type SiteLink } from "../../links/link.js";
+import type { Reply } from "../api/api.js";
+import type { KeyLister } from "../lists/key-lister.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { FactStore } from "../membership/fact-store.js";
+import type { LinkFacts } from "../membership/link-facts.js";
+import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
+import { FULLNESS_MAX } from "./bucket-admin.js";
+
+export interface LinkChecksOptions {
+  readonly facts: FactStore;
+  readonly membership: Membership;
+  readonly releases: Releases;
+  readonly buckets: Buckets;
+  readonly lister: Pick<KeyLister, "hasKeys">;
+  readonly linkFacts: LinkFacts;
+}
+
+export interface WantedLink {
+  readonly name: string;
+  readonly buckets: readonly string[];
+  readonly calls: boolean;
+  readonly merge: boolean;
+}
+
+export class LinkChecks {
+  constructor(readonly options: LinkChecksOptions) {}
+
+  /** `known`: the link that has this name already. */
+  ifAllowed(wanted: WantedLink, known: SiteLink | undefined, refuse: Reply<never>, run: () => void): void {
+    const refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
+    if (refusal !== undefined) return refuse(refusal);
+    inSeries(known ? [] : wanted.buckets, (bucket, next) => this.#ifLinkable(bucket, wanted, refuse, next), run);
+  }
+
+  /** Once all members are current, no earlier release is admitted. */
+  #siteRefusal(): Outcome<never> | undefined {
+    const { releases, membership, linkFacts, facts } = this.options;
+    const earlier = membership.memberTable.members().flatMap(({ name }) => (releases.isCurrent(name) ? [] : name));
+    if (earlier.length > 0)
+      return refused(`links need release 0.3 or later on every member: upgrade ${earlier.join(", ")}`);
+    if (linkFacts.all().length >= linkLimits.linksMax)
+      return refused(`a cluster has at most ${linkLimits.linksMax} links`);
+    if (facts.gossip.fullness <= FULLNESS_MAX) return undefined;
+    return fail("overloaded", "this member has no room for further links; ask another");
+  }
+
+  #ifLinkable(bucket: string, { calls, merge }: WantedLink, refuse: Reply<never>, run: () => void): void {
+    const { buckets, linkFacts, lister } = this.options;
+    if (buckets.config(bucket).consistency === "consistent")
+      return refuse(
+        refused(
+          `the bucket ${bucket} is consistent, and can't be linked: each site would decide conditions and transactions alone`,
+        ),
+      );
+    const links = linkFacts.of(bucket);
+    const called = calls ? links.find(isCalling) : undefined;
+    if (called !== undefined)
+      return refuse(
+        fail(
+          "bucket-linked",
+          `the bucket ${bucket} takes its settings from the link ${called.terms.name}, and can call only one site`,
+        ),
+      );
+    // A bucket with keys, or with other links, may have values whose tombstones the other site has reaped (I649).
+    const [mustBeUnused, mayBeTable] = [calls && !merge, links.length === 0 && this.#namesTable(bucket)];
+    if (mustBeUnused && links.length > 0) return refuse(used(`${bucket} is linked`));
+    if (!mustBeUnused && !mayBeTable) return run();
+    lister.hasKeys(bucket, limits.requestTimeoutMs, (has) => {
+      if (!has.ok) refuse(has);
+      else if (has.value && mustBeUnused) refuse(used(`${bucket} has keys`));
+      else if (!has.value && mayBeTable) refuse(refused(tableProblem(bucket)));
+      else run();
+    });
+  }
+
+  /** As on the command line, a bucket with the table's name goes first. */
+  #namesTable(name: string): boolean {
+    const configured = this.options.buckets.configured();
+    const isItsBucket = (bucket: string): boolean =>
+      isItemsBucket(bucket) && bucket === tableBucket(name, bucket.slice(bucket.lastIndexOf(".") + 1));
+    return !configured.includes(name) && configured.some(isItsBucket);
+  }
+}
+
+function namesRefusal({ name, buckets }: WantedLink): Outcome<never> | undefined {
+  const table = buckets.find(isItemsBucket);
+  if (table !== undefined) return refused(tableProblem(table));
+  const problem = linkNameProblem(name) ?? linkBucketsProblem(buckets);
+  return problem === undefined ? undefined : fail("bad-parameter", problem);
+}
+
+function renewalRefusal({ name, buckets, calls }: WantedLink, known: SiteLink): Outcome<never> | undefined {
+  if (isCalling(known) === calls && known.terms.buckets.join() === buckets.join()) return undefined;
+  const role = isCalling(known) ? "calls another site" : "invites another site";
+  return refused(`the link ${name} ${role} for ${known.terms.buckets.join(", ")}; use another name`);
+}
+
+function used(what: string): Outcome<never> {
+  return refused(
+    `the bucket ${what} here already. With --merge, the link keeps the data of both sites, also keys that only one of them has deleted`,
+  );
+}
+
+function refused(detail: string): Outcome<never> {
+  return fail("link-refused", detail);
+}

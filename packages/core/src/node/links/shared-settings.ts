@@ -1,0 +1,82 @@
+/** The settings that linked sites share, and what an operator can therefore not change (I663). */
+import { fail, type Outcome } from "../../base/failure.js";
+import { operands } from "../../base/shell.js";
+import { isCalling, sourcesOf, type SiteLink } from "../../links/link.js";
+import { areSources } from "../../links/sources.js";
+import type { BucketChange, BucketConfig } from "../api/api.js";
+import { bucketChangeProblem, defaultBucketSettings } from "../api/bucket-change.js";
+
+export interface ToldSettings {
+  readonly settings: BucketChange;
+  readonly sources: string;
+}
+
+export function sharedOf({ conflicts, ordered = false, ttl, merge, changes }: BucketConfig): BucketChange {
+  return {
+    conflicts,
+    ordered,
+    ttl: ttl ?? null,
+    merge: merge ?? null,
+    changes: changes ?? defaultBucketSettings.changes,
+  };
+}
+
+/** Reads what a greeting says about a bucket. Undefined if it is invalid. */
+export function parseSettings(json: string): ToldSettings | undefined {
+  try {
+    const told = JSON.parse(json) as BucketConfig & { sources: unknown };
+    const [settings, { sources }] = [sharedOf(told), told];
+    const isValid = settings.conflicts !== undefined && bucketChangeProblem(settings) === undefined;
+    return isValid && areSources(sources) ? { settings, sources } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The names of the shared settings to which `change` gives other values. */
+export function alteredBy(change: BucketChange, config: BucketConfig): string[] {
+  const inForce = { consistency: config.consistency ?? "available", ...sharedOf(config) };
+  return (Object.keys(inForce) as (keyof BucketChange)[]).filter(
+    (name) => change[name] !== undefined && comparable(change[name]) !== comparable(inForce[name]),
+  );
+}
+
+/** Whether sites can't exchange states while this setting differs. */
+export function isBinding(name: string): boolean {
+  return name === "conflicts" || name === "ordered" || name === "consistency";
+}
+
+/** A link binds its caller only once it has reached the other site. Until then a program that is offline configures itself. */
+export function changeRefusal(
+  bucket: string,
+  links: readonly SiteLink[],
+  altered: readonly string[],
+): Outcome<never> | undefined {
+  const name = altered.find(isBinding);
+  const binding = links.filter((link) => name === "consistency" || !isCalling(link) || link.sources !== undefined);
+  if (name !== undefined) return linkedRefusal(bucket, binding, `its setting "${name}" can't change`);
+  const followed = links.find((link) => sourcesOf(link, bucket) !== "");
+  if (followed === undefined || altered.length === 0) return undefined;
+  const detail = `the bucket ${bucket} takes its settings, except r and w, from the link ${followed.terms.name}; change "${altered[0]}" at that site`;
+  return fail("bucket-linked", detail);
+}
+
+export function linkedRefusal(bucket: string, links: readonly SiteLink[], what: string): Outcome<never> | undefined {
+  const name = links[0]?.terms.name;
+  if (name === undefined) return undefined;
+  const others = links.length > 1 ? ` and ${links.length - 1} more` : "";
+  return fail(
+    "bucket-linked",
+    `the bucket ${bucket} has the link ${name}${others}, so ${what}; \`kvorum link remove ${operands(name)}\` ends that link`,
+  );
+}
+
+/** A TTL of 0 and empty rules mean the same as null, and rules have no order. */
+function comparable(value: unknown): string {
+  if (!value) return "";
+  if (typeof value !== "object") return JSON.stringify(value);
+  return Object.entries(value)
+    .map((rule) => JSON.stringify(rule))
+    .sort()
+    .join();
+}
