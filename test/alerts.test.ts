@@ -36,6 +36,10 @@ const HEALTHY: Series = {
   kvorum_hints_oldest_seconds: 3000,
   kvorum_hints_refused_total: 0,
   kvorum_tombstone_oldest_timestamp_seconds: 0,
+  'kvorum_link_lag_seconds{link="hq"}': 590,
+  'kvorum_link_state{link="hq",state="offline"}': 1,
+  'kvorum_link_state{link="hq",state="diverged"}': 0,
+  'kvorum_link_failed_keys{link="hq"}': 0,
 };
 
 const of = (series: Series, job = "kvorum", instance = "n1") =>
@@ -119,6 +123,15 @@ const CASES: [string, object[], string[], number?, number?][] = [
   ["a tombstone is six days old", tombstone("1+0x200"), [], 6 * 1440, 60],
   ["a tombstone is eight days old", tombstone("1+0x200"), ["KvorumTombstonesWait"], 8 * 1440, 60],
   ["there is no tombstone", tombstone("0+0x200"), [], 8 * 1440, 60],
+  ["a link lags", healthyBut({ 'kvorum_link_lag_seconds{link="shop"}': "0+60x200" }), ["KvorumLinkLags"]],
+  [
+    "one member hears nothing of a link",
+    [...healthyBut({}), ...of({ 'kvorum_link_lag_seconds{link="hq"}': 9_000 }, "kvorum", "n2")],
+    [],
+  ],
+  ["a link has diverged", healthyBut({ 'kvorum_link_state{link="hq",state="diverged"}': 1 }), ["KvorumLinkStuck"]],
+  ["a link is blocked", healthyBut({ 'kvorum_link_state{link="hq",state="blocked"}': 1 }), ["KvorumLinkStuck"]],
+  ["a key does not cross", healthyBut({ 'kvorum_link_failed_keys{link="hq"}': 1 }), ["KvorumLinkStuck"]],
   ["an upgrade runs", [...version("1", "kvorum", "n1"), ...version("2", "kvorum", "n2")], []],
   [
     "it was left",

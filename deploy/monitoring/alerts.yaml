@@ -125,3 +125,18 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Members of {{ $labels.job }} have run different versions for a day"
+      # A member that is cut off reports a lag that the link does not have. Leave out sites that are often away: {link!~"till.*"}.
+      - alert: KvorumLinkLags
+        expr: min by (job, link) (kvorum_link_lag_seconds) > 600
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The link {{ $labels.link }} of {{ $labels.job }} lags by {{ $value | humanizeDuration }}"
+          description: "Newer writes may be at one site only, and tombstones stay. `kvorum link list` tells why."
+      - alert: KvorumLinkStuck
+        expr: max by (job, link) (kvorum_link_state{state=~"blocked|diverged"} or kvorum_link_failed_keys) > 0
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: "The link {{ $labels.link }} of {{ $labels.job }} has stopped, or some of its keys do not cross"
+          description: "`kvorum link list` tells why, and what to do."

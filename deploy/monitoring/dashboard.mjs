@@ -17,6 +17,7 @@ const ROWS = [
   ["Memory", /^kvorum_memory/],
   ["Connections", /^kvorum_(http|peer)/],
   ["Process", /^(process|nodejs)_/],
+  ["Links", /^kvorum_link/],
   ["Other", /./],
 ];
 /** Gauges of prom-client with the names of counters. They stay for those who use them; the metrics without `_total` have the same numbers. */
@@ -48,6 +49,10 @@ function unitOf(name, type) {
 function queriesOf({ name, type }) {
   const own = `${name}{instance=~"$instance"}`;
   if (type === "counter") return [{ expr: `rate(${own}[$__rate_interval])`, legendFormat: "__auto" }];
+  // All members tell the same of a link.
+  if (name === "kvorum_link_state")
+    return [{ expr: `max by (job, link, state) (${own}) > 0`, legendFormat: "{{link}} {{state}}" }];
+  if (name.startsWith("kvorum_link_")) return [{ expr: `max by (job, link) (${own})`, legendFormat: "{{link}}" }];
   if (type !== "histogram") {
     const isTime = name.endsWith("_timestamp_seconds");
     return [{ expr: isTime ? `${own} * 1000 > 0` : own, legendFormat: "__auto" }];

@@ -28,6 +28,7 @@ import { formatSize } from "../../packages/server/dist/config/size.js";
 import { problemKinds } from "../../packages/server/dist/doors/rest/problem.js";
 import { addCertificateMetrics } from "../../packages/server/dist/observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../../packages/server/dist/observability/metrics/disk-metrics.js";
+import { addLinkMetrics } from "../../packages/server/dist/observability/metrics/link-metrics.js";
 import { addDoorMetrics } from "../../packages/server/dist/observability/metrics/door-metrics.js";
 import { addMemoryMetrics } from "../../packages/server/dist/observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../../packages/server/dist/observability/metrics/node-metrics.js";
@@ -273,6 +274,7 @@ function limitsPage(): string[] {
 function metrics(): string[] {
   const { registry } = new NodeMetrics(unused, false, unused);
   addCertificateMetrics(registry, unused);
+  addLinkMetrics(registry, () => []);
   addDiskMetrics(registry, "");
   addPeerMetrics(registry, unused, 0);
   addMemoryMetrics(registry, unused);

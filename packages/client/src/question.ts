@@ -16,6 +16,8 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
     readonly siblings: readonly number[];
     /** When the value was set, in milliseconds since the epoch. */
     readonly timestamp: number;
+    /** In a linked bucket: the site at which it was set. */
+    readonly site?: string;
   }[];
 }
 

@@ -1,6 +1,6 @@
 /** Turns a read into a document. No conflict makes that fail (SPEC, I633). */
 import { lastExpiry } from "@kvorum/core/checks";
-import { compareAge, printJson, showDocument, type Json, type Trace } from "@kvorum/core/client";
+import { compareAge, printJson, showDocument, siteField, type Json, type Trace } from "@kvorum/core/client";
 import { decoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { aidsOf } from "../codecs/merge-aids.js";
@@ -60,6 +60,7 @@ async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View):
       value: partOf(codec, alone.value),
       siblings: [read.siblings.indexOf(each)],
       timestamp: each.timestamp,
+      ...siteField(each.origin.site),
     });
   }
   // The last candidate of a question is the one that is shown.

@@ -4,6 +4,7 @@ import {
   mergeVersions,
   plainJson,
   printJson,
+  siteField,
   stampMs,
   type Held,
   type Json,
@@ -104,12 +105,18 @@ export function pathOf({ path, kind, ancestor, candidates }: OpenPath, partOf: (
       value: valueOf(each),
       siblings: each.versions,
       timestamp: stampMs(each.stamp),
+      ...siteField(each.site),
     })),
   };
 }
 
 function wholeOf(siblings: readonly Sibling<unknown>[]): UnmergedPath {
-  const candidates = siblings.map(({ value, timestamp }, place) => ({ value, siblings: [place], timestamp }));
+  const candidates = siblings.map(({ value, timestamp, origin }, place) => ({
+    value,
+    siblings: [place],
+    timestamp,
+    ...siteField(origin.site),
+  }));
   return {
     path: "",
     kind: "conflict",

@@ -1,7 +1,7 @@
 /** The documents that a node sends. Where the core has a type for a document, that type is used. */
 import type { ClusterView, MemberView } from "@kvorum/core";
 
-export type { ClusterView, Explanation, MemberView, RiskView } from "@kvorum/core";
+export type { ClusterView, Explanation, LinkStatus, MemberView, RiskView } from "@kvorum/core";
 
 /** A member as events describe it, without the fields that change all the time. */
 export type LiveMember = Omit<MemberView, "phi" | "heardMsAgo" | "why"> & {

@@ -54,6 +54,8 @@ export interface Part extends Placed {
   readonly newest?: number;
   /** For a question in JSON: when each version's value was set, in milliseconds since the epoch. Null if it is no candidate. */
   readonly setAt?: readonly (number | null)[];
+  /** For a question in JSON, in a linked bucket: the site at which each of these values was set, or null. */
+  readonly sites?: readonly (string | null)[];
   /** For a question about a timestamp: the path at which the rule `newest` would decide it and its like. */
   readonly rulePath?: string;
 }
@@ -161,7 +163,7 @@ export function answersOf({ root }: MergeView, version: number): Picks {
   return new Map(rowsOf(root).flatMap(({ part }) => (isQuestion(part) ? [[part.id, version]] : [])));
 }
 
-/** Versions as they are named in a view. The writer of a carried version need not have set its candidates. */
+/** Versions as they are named in a view. The writer and the site of a carried version need not have set its candidates. */
 export function namedVersions<Version extends { readonly origin: { readonly writer?: string } }>({
   siblings,
   carried,
@@ -170,7 +172,7 @@ export function namedVersions<Version extends { readonly origin: { readonly writ
   readonly carried?: boolean;
 }): readonly Version[] {
   return carried === true
-    ? siblings.map((each) => ({ ...each, origin: { ...each.origin, writer: undefined } }))
+    ? siblings.map((each) => ({ ...each, origin: { ...each.origin, writer: undefined, site: undefined } }))
     : siblings;
 }
 

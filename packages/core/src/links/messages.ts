@@ -1,6 +1,7 @@
 /** What two sites say to each other. Both ends send and receive in the same way (docs/formats/link.md). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { readList, readOneOf, writeList, writeOneOf } from "../wire/codec-parts.js";
+import { directoryLimits, readTold, writeTold, type ToldInstance } from "./directory.js";
 import { readCursor, writeCursor, type Cursor, type FeedEntry } from "./feed.js";
 import { linkLimits } from "./limits.js";
 import { EMPTY_GREETING, haltStates, type Greeting, type Halt } from "./pairing.js";
@@ -33,6 +34,8 @@ interface Fields {
    */
   checkpoint: { cursors: readonly Cursor[]; gone: readonly number[]; completeMs: number; keysLeft: number };
   saved: { wallMs: number; monotonicMs: number };
+  /** All at first, and then those that are new. */
+  sites: { instances: readonly ToldInstance[] };
 }
 
 export type LinkMessage<Kind extends keyof Fields = keyof Fields> = {
@@ -106,6 +109,10 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
       writer.u48(monotonicMs);
     },
     read: (reader) => ({ wallMs: reader.u48(), monotonicMs: reader.u48() }),
+  },
+  sites: {
+    write: (writer, { instances }) => writeList(writer, instances, (each) => writeTold(writer, each)),
+    read: (reader) => ({ instances: readList(reader, () => readTold(reader), directoryLimits.ofLinkMax) }),
   },
 };
 

@@ -1,5 +1,7 @@
 /** The settings of a bucket that say how its values are merged, and what their change records keep. */
+import type { Sibling } from "../versions/sibling.js";
 import type { ChangesSetting, MergeRules } from "./rules.js";
+import type { MergeVersion } from "./types.js";
 
 export interface MergeSettings {
   /** The rules for merging concurrent changes, by path; absent without rules. */
@@ -16,4 +18,20 @@ export function mergeSettingsOf(json: string | undefined): MergeSettings {
   if (json === undefined) return DEFAULTS;
   if (json !== last.json) last = { json, settings: JSON.parse(json) as MergeSettings };
   return last.settings;
+}
+
+/** The versions of an answer with the names of sites that came with it (`Got.merging`), so that each merge of them can name its candidates. */
+export function withSites(versions: readonly Sibling[], json: string | undefined): readonly Sibling[] {
+  const { sites } = mergeSettingsOf(json) as Pick<MergeVersion, "sites">;
+  if (sites === undefined) return versions;
+  return versions.map((each) => ({
+    ...each,
+    sites,
+    origin: { ...each.origin, ...siteField(sites[each.dot.actor.instance]) },
+  }));
+}
+
+/** To be spread: without links, results have no such field. */
+export function siteField(site: string | undefined): { readonly site: string } | undefined {
+  return site === undefined ? undefined : { site };
 }

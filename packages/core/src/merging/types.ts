@@ -20,6 +20,8 @@ export interface MergeVersion {
   readonly deleted?: boolean;
   /** `context`: whether the writer had read something. */
   readonly origin?: { readonly context: boolean; readonly writer?: string };
+  /** In a linked bucket: the names of sites, by instance. */
+  readonly sites?: Readonly<Record<number, string>> | undefined;
 }
 
 /** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */
@@ -35,6 +37,8 @@ export interface Candidate extends Held {
   readonly versions: readonly number[];
   /** When the value was set, or if that is not recorded, when its version was written. */
   readonly stamp: Stamp;
+  /** In a linked bucket: the site at which it was set then. */
+  readonly site?: string;
 }
 
 export interface Place {

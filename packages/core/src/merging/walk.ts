@@ -10,6 +10,8 @@ import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.j
 import { coversAll, unionOf, type Marks } from "./record/marks.js";
 import { leafOf, type ChangeNode, type Question, type Tally } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
+import { setterOf } from "./setter.js";
+import { siteField } from "./settings.js";
 import { inSameOrder, interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
 import { hasSeen, hasUnseenEntry, type Level, type Side, type Site } from "./site.js";
 import type { Candidate, MergeOptions, OpenPath, Place } from "./types.js";
@@ -133,7 +135,10 @@ export class Walk {
     const open = Object.assign(placeOf(site), { kind, ancestor, candidates });
     if (isRecorded) {
       const { node } = this.#made(draft, sides);
-      const question = { ...open, candidates: candidates.map((each) => ({ ...each, marks: marksOf(each, sides) })) };
+      const question = {
+        ...open,
+        candidates: candidates.map((each) => ({ ...each, marks: marksOf(each, sides), setter: setterOf(each, sides) })),
+      };
       this.questions.push(question);
       return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here", question } };
     }
@@ -259,5 +264,7 @@ function candidatesOf(sides: readonly Side[]): Candidate[] {
     }
   }
   for (const { versions } of candidates) versions.sort((a, b) => a - b);
+  const sites = sides[0]?.version.sites;
+  if (sites) for (const each of candidates) Object.assign(each, siteField(sites[setterOf(each, sides) ?? -1]));
   return candidates.sort((a, b) => a.stamp - b.stamp);
 }

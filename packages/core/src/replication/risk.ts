@@ -7,6 +7,7 @@ import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/durati
 import type { Fault } from "../base/failure.js";
 import { buildLine } from "./build-risk.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
+import type { LinkFindings } from "./link-risk.js";
 import { verdictOf, type Verdict } from "./verdict.js";
 
 /** What one member reports of itself. Ages are in milliseconds rather than times, because clocks may differ. */
@@ -88,6 +89,7 @@ export interface RiskFacts {
   readonly certificates?: readonly MemberCertificate[];
   /** What each member reports of building its order. */
   readonly builds?: ReadonlyMap<string, string>;
+  readonly links?: LinkFindings;
   readonly nowMs: number;
   /** Comparisons and tombstones older than these limits are reported as a risk. */
   readonly comparedStaleMs: number;
@@ -105,6 +107,9 @@ export interface RiskView {
   readonly membersDown: readonly string[];
   /** Members that are up, but do not count for some requests yet. Absent if there is no such member. */
   readonly membersCatchingUp?: readonly string[] | undefined;
+  /** Links that lag or have stopped, and what `ok` would be without them. Both are absent if there is no such link. */
+  readonly linksAtRisk?: readonly string[] | undefined;
+  readonly okWithoutLinks?: boolean | undefined;
   /** Only while a change of the ring waits for members. */
   readonly waitingFor?: readonly string[] | undefined;
   /** Members whose wall clock differs from that of most others; `aheadMs` is negative for a clock that is behind. */
@@ -169,7 +174,8 @@ export function assessRisk(facts: RiskFacts): RiskView {
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
     certificates: facts.certificates ?? [],
   };
-  const risks = linesOf(facts, view);
+  const [own, { links }] = [linesOf(facts, view), facts];
+  const risks = [...own, ...(links?.risks ?? [])];
   const ok = risks.length === 0;
   const full = view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on);
   const withRoom = new Map([...said].filter(([name]) => !full.includes(name)));
@@ -185,11 +191,13 @@ export function assessRisk(facts: RiskFacts): RiskView {
     verdict,
     lines: [
       ...(ok ? [allIsWell(facts, view)] : risks),
+      ...(links?.notes ?? []),
       ...strayLines(facts),
       ...collectionLine(collections),
       ...conflictLine(view),
     ],
     ...view,
+    ...(links && links.atRisk.length > 0 && { linksAtRisk: links.atRisk, okWithoutLinks: own.length === 0 }),
   };
 }
 

@@ -19,6 +19,8 @@ export interface Origin {
   readonly context: boolean;
   /** Who wrote, as the client said: the name of a program or a person. Undefined if it gave none. */
   readonly writer?: string;
+  /** The site of that node, where a read finds several versions in a linked bucket. It is not stored. */
+  readonly site?: string;
 }
 
 /** What a version repeats if it was written only to change when the value expires. */

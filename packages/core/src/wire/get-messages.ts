@@ -33,7 +33,7 @@ export interface Got {
   readonly fallbacks: number;
   /**
    * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client needs no
-   * cache of them. With last-write-wins, `changes` is `off`.
+   * cache of them. With last-write-wins, `changes` is `off`. Several versions of a linked bucket come with their `sites`.
    */
   readonly merging?: string | undefined;
   /** When the newest of the values was set that have expired, and which the body therefore lacks. */

@@ -166,3 +166,22 @@ it("replaces only the candidate that a writer had seen", () => {
     .edit(setting({ c: "0" }), [two], 2);
   expect(key.questions).toEqual({ "/fields/a": new Set("23") });
 });
+
+it("a candidate keeps the site at which it was set, while other sites write (I657)", () => {
+  const key = new Key().edit(() => {}).edit((list) => list.todos.push({ id: 4, text: "" }));
+  // The second candidate of the element has parts from two sites.
+  key.race(
+    (list) => (list.todos.pop(), (list.fields.title = "a")),
+    (list) => ((list.todos[3]!.text = "b"), (list.fields.title = "b")),
+  );
+  const sites = { 1: "hq", 2: "shop", 3: "till" };
+  for (const instance of [3, 1, 2, 3]) {
+    const { open } = mergeVersions(
+      key.state.siblings.map((each) => ({ ...each, sites })),
+      rules,
+      testPrimitives,
+    );
+    expect(open.map(({ candidates }) => candidates.map(({ site }) => site).join())).toEqual(["hq,shop", "hq,shop"]);
+    key.edit((list) => list.n++, undefined, instance);
+  }
+});

@@ -120,7 +120,9 @@ export function questionLines({ merged, paths: questions = [] }: Merged = {}): s
   const valueText = ({ value }: { readonly value?: Json }): string =>
     value === undefined ? "nothing" : shortened(printable(printJson(value)), CANDIDATE_CHARS_MAX);
   const lines = questions.slice(0, QUESTIONS_MAX).map((question) => {
-    const [shown, ...others] = question.candidates.map(valueText).toReversed();
+    const [shown, ...others] = question.candidates
+      .map((each) => valueText(each) + (each.site === undefined ? "" : ` from ${printable(each.site)}`))
+      .toReversed();
     const before = question.ancestor?.value === undefined ? "" : `; it was ${valueText(question.ancestor)}`;
     return `  ${pathName(question, merged)}: ${[`${shown} (shown)`, ...others].join(" or ")}${before}`;
   });

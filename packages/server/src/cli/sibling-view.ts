@@ -116,7 +116,12 @@ function broken(text: string, width: number): string {
  */
 export function originOf({ origin }: SiblingView): string {
   const role = origin.fallback ? " (fallback)" : "";
-  return `${printable(origin.node)}${role}, ${origin.context ? "with a context" : "blind"}`;
+  return `${memberOf(origin)}${role}, ${origin.context ? "with a context" : "blind"}`;
+}
+
+/** Members of two sites may have the same name. */
+export function memberOf({ node, site }: SiblingView["origin"]): string {
+  return printable(site === undefined ? node : `${node} at ${site}`);
 }
 
 function clockOf({ clock }: SiblingView): string {

@@ -85,7 +85,7 @@ export const HISTORIES: Computation<Versions, readonly Uint8Array[]> = {
   run: ({ versions }, primitives) => ok(historiesOf(versions, primitives)),
 };
 
-export const inboxComputations = [
+export const inboxComputations: readonly Computation<never, unknown>[] = [
   VIEW,
   QUESTIONS,
   WAITING_SINCE,

@@ -169,10 +169,12 @@ function question(open: OpenPath, values: readonly PartValue[], ancestor: Held |
   const { kind, candidates } = open;
   const joined = joinedLists(candidates.flatMap(({ value }) => (value === undefined ? [] : [value])));
   const times = new Map(candidates.flatMap(({ versions, stamp }) => versions.map((at) => [at, stampMs(stamp)])));
+  const sites = new Map(candidates.flatMap(({ versions, site }) => (site ? versions.map((at) => [at, site]) : [])));
   return {
     state: kind,
     newest: candidates.at(-1)?.versions.at(-1) ?? 0,
     setAt: values.map((_, at) => times.get(at) ?? null),
+    ...(sites.size > 0 && { sites: values.map((_, at) => sites.get(at) ?? null) }),
     ...(ancestor !== undefined && { ancestor: textOf(ancestor.value) }),
     values,
     changedBy: kind === "unknown" ? [] : candidates.flatMap(({ versions }) => versions).sort((a, b) => a - b),

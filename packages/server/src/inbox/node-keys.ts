@@ -7,6 +7,7 @@ import {
   WRITE_SIBLINGS,
   decodeState,
   limits,
+  withSites,
   type Clock,
   type Computation,
   type MergeRules,
@@ -153,11 +154,13 @@ export class NodeKeys {
   async read(name: Name): Promise<ReadKey> {
     const { node } = this.#options;
     const { id } = this.keyOf(name);
-    const { body, context, expiredStamp } = await this.ask<Got>((reply) => {
+    const { body, context, expiredStamp, merging } = await this.ask<Got>((reply) => {
       const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
       node.get(request, { kind: "get", id, r: undefined, sloppy: true, local: false, hops: 0 }, reply);
     });
-    return { state: this.stateOf(body), body, context, hasExpired: expiredStamp !== undefined };
+    const { siblings, vector } = this.stateOf(body);
+    const state = { siblings: withSites(siblings, merging), vector };
+    return { state, body, context, hasExpired: expiredStamp !== undefined };
   }
 
   readExpired(name: Name): Promise<readonly Sibling[]> {

@@ -41,6 +41,7 @@ import { LinkTransport } from "../links/transport.js";
 import { memoryOfStore, memoryReport, storeReport, type MemoryReport } from "../observability/memory-report.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../observability/metrics/disk-metrics.js";
+import { addLinkMetrics } from "../observability/metrics/link-metrics.js";
 import { addMemoryMetrics } from "../observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../observability/metrics/node-metrics.js";
 import { addPeerMetrics } from "../observability/metrics/peer-metrics.js";
@@ -171,6 +172,7 @@ async function startOn(
     },
   });
   const metrics = new NodeMetrics(() => (node as Node).stats(), true, stats);
+  addLinkMetrics(metrics.registry, () => node?.links.list() ?? []);
   addDiskMetrics(metrics.registry, folder.path);
   if (config.listen !== undefined) addPeerMetrics(metrics.registry, () => tcp.stats, memory.limits.peerBytesMax);
   if (certificates !== undefined) addCertificateMetrics(metrics.registry, () => certificates.report.endsAt);

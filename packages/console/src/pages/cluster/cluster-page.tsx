@@ -4,12 +4,13 @@ import { link } from "../../app/router.js";
 import { get } from "../../data/api.js";
 import { cluster, ring } from "../../data/live.js";
 import { useResource, type Resource } from "../../data/resource.js";
-import type { RiskView } from "../../data/types.js";
+import type { LinkStatus, RiskView } from "../../data/types.js";
 import { Loading } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { Chart } from "../traffic/chart.js";
 import { hourOf } from "../traffic/hour.js";
 import type { TrafficDocument } from "../traffic/types.js";
+import { Links } from "./links.js";
 import { Members, type UsageDocument } from "./members.js";
 import { PlanChange } from "./plan.js";
 import { Ring } from "./ring.js";
@@ -22,6 +23,7 @@ export function ClusterPage() {
   const risk = useReport<RiskView>("v1/risk");
   const usage = useReport<UsageDocument>("v1/usage");
   const traffic = useReport<TrafficDocument>("v1/traffic").value?.members ?? [];
+  const links = useReport<{ readonly links: readonly LinkStatus[] }>("v1/links").value?.links ?? [];
   const hour = hourOf(traffic);
   const [isPlanning, setPlanning] = useState(false);
   return (
@@ -52,6 +54,7 @@ export function ClusterPage() {
           <Members of={view} usage={usage.value} traffic={traffic} />
         )}
       </section>
+      <Links of={links} />
       <div class="beside">
         <section aria-labelledby="copies">
           <h2 id="copies">Copies</h2>

@@ -45,7 +45,7 @@ export function Verdict({ of: { value: risk, error } }: { readonly of: Resource<
         <Moving />
         {(risk.ok || hasDown ? others : [first, ...others]).map((line) => (
           <li key={line}>
-            <Icon shape="open" /> <span>{sentence(line)}</span>
+            <Icon shape={line.includes("tombstones as planned") ? "fine" : "open"} /> <span>{sentence(line)}</span>
           </li>
         ))}
         {undecided + unchecked > 0 && (
@@ -144,9 +144,10 @@ function CancelLeave({ name }: { readonly name: string }) {
   );
 }
 
-/** The console says "copy" for a replica, and "write that waits" for a hint. */
+/** The console says "copy" for a replica, and "write that waits" for a hint. The reason of a link is in its row. */
 function inPlainWords(line: string): string {
   return line
+    .replace(/^(the link \S+ is [^:;]*).*/, "$1")
     .replace("live replicas", "live copies")
     .replace(/; partition \d+ has (\d+)/, "; the fewest is $1")
     .replace(/; to take the leave back: .*/, "")

@@ -127,6 +127,7 @@ function Side(props: Props & Candidate) {
     </>
   );
   const setAt = table.isCarried ? places.map((place) => part.setAt?.[place]).find(Boolean) : undefined;
+  const site = places.map((place) => part.sites?.[place]).find(Boolean);
   const text = isUnchanged ? <em>unchanged</em> : <Value {...props} beside={beside} />;
   return (
     <div class={`side ${table.isLocked ? "passed" : look} ${isUnchanged && !asks ? "idle" : ""}`}>
@@ -140,12 +141,13 @@ function Side(props: Props & Candidate) {
             onChange={() => table.choose(part, at)}
           />
           {who}
-          {typeof setAt === "number" ? (
+          {setAt || site ? (
             <span class="candidate">
               {text}
               <small>
-                set {clockTime(setAt)}
-                {places.includes(part.newest ?? -1) && " · programs read this"}
+                set{setAt ? ` ${clockTime(setAt)}` : ""}
+                {site && ` at ${site}`}
+                {table.isCarried && places.includes(part.newest ?? -1) && " · programs read this"}
               </small>
             </span>
           ) : (

@@ -47,7 +47,12 @@ export interface Version {
   readonly timestamp: number;
   readonly expires?: number | undefined;
   readonly clock: Readonly<Record<string, number>>;
-  readonly origin: { readonly node: string; readonly fallback: boolean; readonly writer?: string };
+  readonly origin: {
+    readonly node: string;
+    readonly site?: string;
+    readonly fallback: boolean;
+    readonly writer?: string;
+  };
   readonly deleted: boolean;
   readonly kind: Kind;
   readonly bytes: number;

@@ -19,11 +19,14 @@ export function VersionHead({
   return (
     <div class="version-head">
       <span class="letter">{letterOf(at)}</span>
-      <strong class="cut">{isCarried ? `Version ${letterOf(at)}` : (origin.writer ?? "no name given")}</strong>
+      <strong class="cut">
+        {isCarried ? `Version ${letterOf(at)}` : (origin.writer ?? origin.site ?? "no name given")}
+      </strong>
       <small>
         {!isCarried && (
           <span>
             {clockTime(timestamp)} on {origin.node}
+            {origin.site !== undefined && ` at ${origin.site}`}
             {origin.fallback && " (standing in)"}
             {expires !== undefined && `, expires ${clockTime(expires)}`}
             {deleted && ", deleted the key"}

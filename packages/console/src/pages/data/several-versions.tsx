@@ -85,18 +85,22 @@ export function SeveralVersions({ of: stored, ruled }: Props) {
 
 /** The newest first. */
 function Candidates({ of: part }: { readonly of: Part }) {
-  const { values, setAt, newest = 0 } = part;
+  const { values, setAt, sites, newest = 0 } = part;
   const candidates = new Set([values[newest] as PartValue, ...values.filter((_, at) => setAt?.[at] !== null)]);
+  const siteOf = (value: PartValue) => sites?.find((site, at) => site !== null && values[at] === value);
   return [...candidates].map((value, at) => (
     <p key={value}>
       <small>{at === 0 ? "newest" : "or"}</small>
-      {value === null ? (
-        <em>not there</em>
-      ) : (
-        <code>
-          <PartText text={labelled(part, value)} isJson />
-        </code>
-      )}
+      <span>
+        {value === null ? (
+          <em>not there</em>
+        ) : (
+          <code>
+            <PartText text={labelled(part, value)} isJson />
+          </code>
+        )}
+        {siteOf(value) && <small> from {siteOf(value)}</small>}
+      </span>
     </p>
   ));
 }

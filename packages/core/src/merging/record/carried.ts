@@ -11,6 +11,7 @@ import { eachEntry, type Entry, type Kept, type MarkedCandidate, type Question }
 export interface Carried {
   /** The writes that have set the candidate. */
   readonly since: Marks;
+  readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
   /** Of the question; `open` if it is not known. */
   readonly ancestor: Kept;
@@ -22,15 +23,16 @@ const OPEN: Kept = { kind: "open" };
 
 /** No decision has a second earlier value. Release 0.2 never looks at this one, and sees decisions that differ. */
 export function carriedEntry(
-  { marks: since, stamp }: MarkedCandidate,
+  { marks: since, stamp, setter }: MarkedCandidate,
   value: Json | undefined,
   kind: OpenPath["kind"],
   ancestor: Kept = OPEN,
 ): Entry {
   const isAbsent = value === undefined;
+  const place = since.findIndex(({ actor }) => actor.instance === setter);
   const earlier = [
     { since, kept: OPEN, at: kind === "unknown" ? 0 : undefined },
-    { since, kept: ancestor, at: undefined },
+    { since, kept: ancestor, at: place < 0 ? undefined : place },
   ];
   const removals = isAbsent || typeof value === "object" ? OWN : NO_MARKS;
   return { marks: OWN, removals, isExact: true, isAbsent, stamp, earlier, tally: undefined };
@@ -49,7 +51,8 @@ export function leftEntry(joined: Entry, { candidates }: Question): Entry {
 export function carriedBy(entry: Entry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
-  return { since: first.since, kind: first.at === undefined ? "conflict" : "unknown", ancestor: second.kept };
+  const setter = first.since[second.at ?? Infinity]?.actor.instance;
+  return { since: first.since, setter, kind: first.at === undefined ? "conflict" : "unknown", ancestor: second.kept };
 }
 
 /** Whether the entry's write has closed a conflict at its path. */

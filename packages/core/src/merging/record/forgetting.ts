@@ -69,9 +69,9 @@ export function withEarlier(entry: Entry, earlier: readonly Earlier[]): Entry {
 
 /** Keeps a birth. A carried candidate loses only its ancestor. */
 export function withoutValues(entry: Entry): Entry {
-  const [first] = entry.earlier;
+  const [first, second] = entry.earlier;
   if (first === undefined) return entry;
-  return withEarlier(entry, carriedBy(entry) ? [first, { ...first, at: undefined }] : bornAt(birthOf(entry)));
+  return withEarlier(entry, carriedBy(entry) ? [first, { ...first, at: second?.at }] : bornAt(birthOf(entry)));
 }
 
 /** Keeps a birth, and enough of the last earlier value to recognise it in a sibling. */

@@ -26,6 +26,8 @@ export interface Question extends OpenPath {
 export interface MarkedCandidate extends Candidate {
   /** Covers the writes that have set it. */
   readonly marks: Marks;
+  /** The instance that took the last of them, if it is known. */
+  readonly setter: number | undefined;
 }
 
 export interface Entry {
@@ -49,7 +51,7 @@ export interface Entry {
 export interface Earlier {
   readonly since: Marks;
   readonly kept: Kept;
-  /** The index that a removed element had in its list. */
+  /** The index that a removed element had in its list. Carried candidates use it otherwise (carried.ts). */
   readonly at: number | undefined;
 }
 

@@ -4,6 +4,7 @@
  */
 import { ok } from "../../base/failure.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
+import { LINK_TOMBSTONES_TOPIC } from "../../replication/link-risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reply, Reports, ReportSource } from "../api/api.js";
 import type { Environment } from "../environment.js";
@@ -16,6 +17,7 @@ export interface DoorReportsOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly order: Pick<OwnOrder, "progress">;
+  readonly linkedWithDead: () => readonly string[];
 }
 
 export class DoorReports implements Reports {
@@ -29,6 +31,8 @@ export class DoorReports implements Reports {
 
   /** This member's own report; empty if it has none on this topic. */
   own(topic: string): Message {
+    if (topic === LINK_TOMBSTONES_TOPIC)
+      return { kind: "report-said", json: JSON.stringify(this.#options.linkedWithDead()) };
     const json = topic === BUILD_TOPIC ? JSON.stringify(this.#options.order.progress() ?? {}) : this.source(topic);
     return { kind: "report-said", json: json ?? "" };
   }

@@ -8,7 +8,14 @@ import { limits } from "../../base/limits.js";
 import { majority } from "../../quorum/needed.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
-import { assessRisk, type ConflictCounts, type MemberRisk, type RiskView } from "../../replication/risk.js";
+import { LINK_TOMBSTONES_TOPIC, linkFindings, type LinkFindings, type LinkRisk } from "../../replication/link-risk.js";
+import {
+  assessRisk,
+  type ConflictCounts,
+  type MemberRisk,
+  type RiskFacts,
+  type RiskView,
+} from "../../replication/risk.js";
 import { waitingText } from "../../ring/waiting.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
@@ -50,6 +57,8 @@ export interface RiskReportOptions {
 export class RiskReport {
   readonly #options: RiskReportOptions;
   readonly #startedAtMs: number;
+  /** Set when the links are composed. */
+  links: () => readonly LinkRisk[] = () => [];
 
   constructor(options: RiskReportOptions) {
     this.#options = options;
@@ -98,10 +107,11 @@ export class RiskReport {
     // All questions go out at once, so a silent member uses up the time only once.
     let certificates: readonly MemberCertificate[] | undefined;
     let builds: ReadonlyMap<string, string> | undefined;
+    let links: LinkFindings | undefined;
     let gathered: { readonly replies: Gathered; readonly conflicts: ConflictCounts } | undefined;
     const finish = (): void => {
-      if (certificates && builds && gathered)
-        reply(ok(this.#assess(gathered.replies, gathered.conflicts, certificates, builds, mayList)));
+      if (certificates && builds && links && gathered)
+        reply(ok(this.#assess(gathered.replies, { ...gathered.conflicts, certificates, builds, links }, mayList)));
     };
     doorReports.ask(CERTIFICATE_TOPIC, timeoutMs, (reports) => {
       certificates = reports.ok ? certificatesOf(reports.value) : [];
@@ -109,6 +119,10 @@ export class RiskReport {
     });
     doorReports.ask(BUILD_TOPIC, timeoutMs, (reports) => {
       builds = reports.ok ? reports.value : new Map();
+      finish();
+    });
+    this.#askLinks(timeoutMs, (found) => {
+      links = found;
       finish();
     });
     peers.gather(reachable, { kind: "risk" }, deadlineAtMs, answerSelf, (replies) => {
@@ -120,11 +134,18 @@ export class RiskReport {
     });
   }
 
+  #askLinks(timeoutMs: number, done: (found: LinkFindings) => void): void {
+    const links = this.links();
+    const assess = (reports: Iterable<string>): void => done(linkFindings(links, reports, limits.tombstoneOldMs));
+    if (links.length === 0) return assess([]);
+    this.#options.doorReports.ask(LINK_TOMBSTONES_TOPIC, timeoutMs, (said) =>
+      assess(said.ok ? said.value.values() : []),
+    );
+  }
+
   #assess(
     replies: Gathered,
-    conflicts: ConflictCounts,
-    certificates: readonly MemberCertificate[],
-    builds: ReadonlyMap<string, string>,
+    reported: ConflictCounts & Pick<RiskFacts, "certificates" | "builds" | "links">,
     mayList: MayList,
   ): RiskView {
     const { environment, membership, placements, rebalancing, buckets } = this.#options;
@@ -152,9 +173,7 @@ export class RiskReport {
       shown: (about) => withKeyHidden(about, mayList),
       areClocksTied: membership.areClocksTied,
       waiting: text === undefined ? undefined : { names: awaited.map(({ name }) => name), text },
-      ...conflicts,
-      certificates,
-      builds,
+      ...reported,
       nowMs: clock.wallMs(),
       comparedStaleMs: settings.antiEntropyIntervalMs * limits.comparedStaleRounds,
       tombstoneOldMs: limits.tombstoneOldMs,

@@ -104,7 +104,9 @@ export function composeAdmin(
     configured: () => buckets.configured(),
   });
   const repairAdmin = new RepairAdmin({ environment, peers, membership, antiEntropy });
-  const doorReports = new DoorReports({ environment, peers, membership, order: parts.order });
+  const linkedWithDead = (): string[] =>
+    stats.bucketsWithDead(placements.owned).filter((bucket) => parts.linkFacts.of(bucket).length > 0);
+  const doorReports = new DoorReports({ environment, peers, membership, order: parts.order, linkedWithDead });
   const valueHistory = new MembersHistory({ environment, peers, membership, placements, states, replicaService });
   const riskReport = new RiskReport({
     boot: parts.boot,

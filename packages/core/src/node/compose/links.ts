@@ -28,7 +28,14 @@ export interface LinkingParts {
 
 export function composeLinks(
   parts: NodeParts,
-  { quorum, bucketAdmin, lister, overview, intake }: AdminParts & RequestParts & { readonly lister: KeyLister },
+  {
+    quorum,
+    bucketAdmin,
+    riskReport,
+    lister,
+    overview,
+    intake,
+  }: AdminParts & RequestParts & { readonly lister: KeyLister },
   { tags, start: mark }: NodeOptions,
   node: NodeApi & { canCoordinate(): boolean },
 ): LinkingParts {
@@ -52,10 +59,12 @@ export function composeLinks(
   const links = new Links({
     ...{ ...shared, epochs, memberCalls, reports, positions, sendingRoom, receivingRoom },
     majorities: new Majorities({ ...shared, memberCalls }),
+    siteNames: parts.siteNames,
     canServe: () => node.canCoordinate(),
     onQuorum: (make, reply) => quorum.change(make, reply),
     adopt: (link, greeting, reply) => adoption.adopt(link, greeting, reply),
   });
+  riskReport.links = () => links.list();
   const jobs = [numbering, feedService, links];
   parts.laterJobs.push(...jobs);
   return {

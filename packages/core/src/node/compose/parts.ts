@@ -33,6 +33,7 @@ import type { FactStore } from "../membership/fact-store.js";
 import { Fence } from "../membership/fence.js";
 import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
+import { SiteNames } from "../membership/site-names.js";
 import { StateFormat } from "../membership/state-format.js";
 import { refusals } from "../membership/refusals.js";
 import { Builds } from "../order/builds.js";
@@ -92,6 +93,7 @@ export class NodeParts {
   readonly backupPauses: BackupPauses;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
+  readonly siteNames: SiteNames;
   readonly feedNumbers: FeedNumbers;
   readonly linkHolds: LinkHolds;
   readonly catchUp: CatchUp;
@@ -191,6 +193,7 @@ export class NodeParts {
     const { buckets, membership } = this;
     const { memberTable } = membership;
     this.linkFacts = new LinkFacts(primitives, facts, (floor) => membership.stamp(floor));
+    this.siteNames = new SiteNames(facts, this.linkFacts, membership);
     this.catchUp = new CatchUp(clock, facts, membership);
     this.stateFormat = new StateFormat(facts, memberTable);
     this.releases = new Releases(facts, memberTable, environment.clock);

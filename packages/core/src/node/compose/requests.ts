@@ -122,6 +122,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     consistent: { settings, clock, primitives, rng, membership, states, registers: parts.registers },
     forwarding,
     fastPath,
+    siteNames: parts.siteNames,
     primitives,
     placements,
     membership,

@@ -3,6 +3,7 @@ import { namesOf } from "../../base/key-id.js";
 import { Backlog } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
 import { plainText, type LinkMessage } from "../../links/messages.js";
+import type { SiteNames } from "../membership/site-names.js";
 import { unexpected } from "./channel.js";
 import { Checkpoints, type CheckpointsOptions } from "./checkpoints.js";
 import type { Agreement } from "./handshake.js";
@@ -11,7 +12,10 @@ import type { LinkReport } from "./reports.js";
 import { Sender, type SenderOptions } from "./sender.js";
 import { SiteFeeds, type SiteFeedsOptions } from "./site-feeds.js";
 
-export type ExchangeOptions = SiteFeedsOptions & SenderOptions & ReceiverOptions & CheckpointsOptions;
+export type ExchangeOptions = SiteFeedsOptions &
+  SenderOptions &
+  ReceiverOptions &
+  CheckpointsOptions & { readonly siteNames: SiteNames };
 
 /** A link that is further behind is `syncing`. */
 const LIVE_LAG_MS = 30_000;
@@ -23,6 +27,7 @@ export class Exchange {
   readonly #sender: Sender;
   readonly #receiver: Receiver;
   readonly #checkpoints: Checkpoints;
+  readonly #tellSites: () => void;
   #isReady = false;
   #isOtherReady = false;
 
@@ -34,6 +39,9 @@ export class Exchange {
     this.#sender = new Sender(options, agreement, this.#backlog);
     this.#receiver = new Receiver(options, agreement);
     this.#checkpoints = new Checkpoints(options, agreement, this.#feeds);
+    this.#tellSites = options.siteNames.teller(agreement.link, (instances) =>
+      agreement.channel.send({ kind: "sites", instances }),
+    );
     this.#feeds.onAnswer = this.#sender.onProgress = () => this.step();
     agreement.channel.onMessage = (message) => this.#take(message);
   }
@@ -49,6 +57,7 @@ export class Exchange {
       this.agreement.channel.send({ kind: "ready" });
     }
     this.#feeds.isFlowing = this.#isReady && this.#isOtherReady;
+    if (this.isFlowing) this.#tellSites();
     this.#sender.offer();
     this.#feeds.poll();
     if (this.isFlowing) this.#checkpoints.sendIfDue();
@@ -94,6 +103,8 @@ export class Exchange {
         return this.#checkpoints.checkpoint(message);
       case "saved":
         return this.#checkpoints.saved(message);
+      case "sites":
+        return this.options.siteNames.hear(this.agreement.link, this.agreement.other.name, message.instances);
       default:
         throw unexpected(message);
     }

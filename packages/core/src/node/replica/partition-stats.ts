@@ -4,7 +4,7 @@
  */
 import type { Primitives } from "../../base/primitives.js";
 import { high32 } from "../../base/bytes.js";
-import { BucketNames, allCountedAs, countsItems, countedAs, type KeyId } from "../../base/key-id.js";
+import { BucketNames, allCountedAs, countsItems, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { VersionSummary } from "../../ordering/open-entries.js";
 import type { LiveHeader } from "../../versions/state-codec.js";
@@ -40,8 +40,8 @@ export function isTombstone({ valued, needsUpkeep }: StateOutline): boolean {
   return valued === 0 && needsUpkeep !== true;
 }
 
-/** The records of transactions and the pages of streams, which are no keys to users. */
-const OWN_REGISTERS = [countedAs(SYSTEM_BUCKET, "consistent"), countedAs(SYSTEM_BUCKET, "ordered-consistent")];
+/** The cluster's own records, such as those of transactions and the positions of links, are no keys to users. */
+const OWN_RECORDS = allCountedAs(SYSTEM_BUCKET);
 
 /** What the store's index tells of one partition. */
 class Tally extends Counts {
@@ -143,7 +143,7 @@ export class PartitionStats {
   /** The number of live keys in the partitions for which `owned` returns true. */
   liveKeys(owned: Owned): number {
     let total = 0;
-    for (const [name, keys] of this.#live(owned, true)) if (!OWN_REGISTERS.includes(name)) total += keys;
+    for (const [name, keys] of this.#live(owned, true)) if (!OWN_RECORDS.includes(name)) total += keys;
     return total;
   }
 
@@ -173,6 +173,13 @@ export class PartitionStats {
   deadIn(partition: number): number {
     const tombstones = this.#tallies.get(partition)?.sum("dead") ?? 0;
     return tombstones + (this.ofEntries.partitions.get(partition)?.sum("dead") ?? 0);
+  }
+
+  bucketsWithDead(partitions: readonly number[]): string[] {
+    const found = new Set<string>();
+    for (const counts of partitions.flatMap((each) => [this.#tallies.get(each), this.ofEntries.partitions.get(each)]))
+      for (const [name, { dead }] of counts?.buckets ?? []) if (dead > 0) found.add(name.split("/")[0] as string);
+    return [...found];
   }
 
   /** Whether the bucket's keys with several versions are conflicts to users. */

@@ -14,6 +14,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { SiteNames } from "../membership/site-names.js";
 import type { Releases } from "../membership/releases.js";
 import type { StateFormat } from "../membership/state-format.js";
 import type { Actors } from "../replica/actors.js";
@@ -153,6 +154,7 @@ export interface CoordinatorParts
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf">;
+  readonly siteNames: Pick<SiteNames, "addedTo">;
   readonly replica: Pick<Replica, "read" | "glance">;
   readonly states: States;
 }

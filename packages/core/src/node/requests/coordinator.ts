@@ -246,7 +246,7 @@ export class Coordinator {
   #got(key: KeyId, held: Copy | undefined, counted: Counted, clock: Pick<Clock, "wallMs"> = this.node.clock): Got {
     const { states } = this.node;
     const { needed, received, fallbacks } = counted;
-    const merging = this.node.buckets.mergingOf(key.id);
+    let merging = this.node.buckets.mergingOf(key.id);
     if (held === undefined)
       return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks, merging };
     const { body } = held;
@@ -258,6 +258,8 @@ export class Coordinator {
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
     const context = states.sealContextOf(key, shown.state, shown.expired);
     const expiredStamp = this.node.injectedBugs.has("expired-winner-forgotten") ? undefined : shown.expiredStamp;
+    if (shown.state.siblings.length > 1)
+      merging = this.node.siteNames.addedTo(merging, this.node.buckets.nameOf(key.id), shown.state);
     return { kind: "got", body: shown.body, context, needed, received, fallbacks, merging, expiredStamp };
   }
 

@@ -7,15 +7,18 @@ import { printable } from "../output.js";
 
 interface RiskOptions extends ClientOptions {
   readonly check?: boolean;
+  readonly ignoreLinks?: boolean;
 }
 
 export function addRiskCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "risk", "what could be lost right now: one line when that is nothing")
     .option("--check", "exit with 1 when something is at risk, for scripts and schedulers; conflicts are not")
+    .option("--ignore-links", "links do not fail --check: for restarts while another site is away")
     .action((options: RiskOptions) =>
       cli.client(options, async (api) => {
         const risk = await api.risk();
-        const exit = options.check === true && !risk.ok ? exitCodes.failed : exitCodes.done;
+        const passes = risk.ok || (options.ignoreLinks === true && risk.okWithoutLinks === true);
+        const exit = options.check === true && !passes ? exitCodes.failed : exitCodes.done;
         const colour = risk.ok ? cli.colours.green : cli.colours.yellow;
         const verdict =
           risk.ok || risk.verdict === undefined ? [] : [`${risk.verdict.summary}. ${risk.verdict.advice}`.trim()];

@@ -34,7 +34,7 @@ export interface Question {
   readonly kind: "conflict" | "unknown";
   readonly ancestor?: { readonly value?: Json };
   /** The oldest first. */
-  readonly candidates: readonly { readonly value?: Json }[];
+  readonly candidates: readonly { readonly value?: Json; readonly site?: string }[];
 }
 
 /** A key, or an item of an ordered bucket, in a list with values. */

@@ -2,7 +2,7 @@
 import { letterOf } from "@kvorum/core/checks";
 import { Differences } from "../differences.js";
 import { formatTime, plural, printable, type Colours } from "../output.js";
-import { valuePreview } from "../sibling-view.js";
+import { memberOf, valuePreview } from "../sibling-view.js";
 import type { Conflict, Version } from "./inbox-api.js";
 
 const VALUE_CHARS_MAX = 2_000;
@@ -20,7 +20,7 @@ export function writersOf({ siblings }: Conflict, differences: Differences): str
       const { origin, deleted, timestamp, expires } = version;
       const end = expires === undefined ? "" : `, expires ${formatTime(expires)}`;
       const more = `${origin.fallback ? ", as a fallback" : ""}${deleted ? ", deletes the key" : ""}`;
-      const about = differences.view.colours.dim(`${formatTime(timestamp)} on ${printable(origin.node)}${more}${end}`);
+      const about = differences.view.colours.dim(`${formatTime(timestamp)} on ${memberOf(origin)}${more}${end}`);
       return `  ${differences.marked(at)}  ${(names[at] as string).padEnd(width)}  ${about}`;
     })
     .join("\n");

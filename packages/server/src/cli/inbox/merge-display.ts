@@ -145,9 +145,12 @@ export class MergeDisplay {
 
   #story(part: Part): string {
     const mark = this.merge.kind === "text" ? "question: " : "";
-    if (part.state === "unknown") return `${mark}the versions do not say who changed it`;
+    const { label } = this.differences.view;
+    const sites = part.sites?.flatMap((site, at) => (site === null ? [] : `${label(at)} from ${printable(site)}`));
+    const where = sites === undefined ? "" : `: ${sites.join(", ")}`;
+    if (part.state === "unknown") return `${mark}the versions do not say who changed it${where}`;
     const by = part.changedBy.length === 0 ? "" : ` by ${this.#writers(part, false)}`;
-    if (part.state === "conflict") return `${mark}changed${by} in different ways`;
+    if (part.state === "conflict") return `${mark}changed${by} in different ways${where}`;
     if (part.state === "merged") return `changed${by}, and in the result`;
     return `changed${by}; the rule ${part.rule} gives ${cut(part.result ?? "nothing", 30)}`;
   }

@@ -147,6 +147,8 @@ export const risk = z.object({
       }),
     )
     .meta({ description: "What goes wrong on a member, or did within the last hour" }),
+  linksAtRisk: z.array(z.string()).optional().meta({ description: "Links that lag or have stopped, if there are any" }),
+  okWithoutLinks: z.boolean().optional().meta({ description: "With linksAtRisk: whether nothing else is at risk" }),
   certificates: z
     .array(
       z.object({

@@ -3,7 +3,17 @@
  * context that covers them.
  */
 import { contextText as textOf } from "@kvorum/client/internal";
-import { Reader, clockJson, compareAge, decodeState, entityTag, formatDot, stampMs, valued } from "@kvorum/core";
+import {
+  Reader,
+  clockJson,
+  compareAge,
+  decodeState,
+  entityTag,
+  formatDot,
+  stampMs,
+  valued,
+  withSites,
+} from "@kvorum/core";
 import type { Got, KeyNames, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
 import { valueDocument, type ValueDocument } from "../../../value-document.js";
 
@@ -20,7 +30,10 @@ export interface SiblingDocument extends ValueDocument {
   readonly expires?: number | undefined;
   /** The version vector of this version. It includes the version's own dot and everything that the writer had seen. */
   readonly clock: Readonly<Record<string, number>>;
-  readonly origin: Omit<Origin, "writer"> & { readonly writer?: string | undefined };
+  readonly origin: Omit<Origin, "writer" | "site"> & {
+    readonly writer?: string | undefined;
+    readonly site?: string | undefined;
+  };
 }
 
 export interface EnvelopeDocument {
@@ -42,9 +55,9 @@ export interface EnvelopeDocument {
  * The siblings that have a value, the oldest first, as in the console: so their numbers are the same on every node and in every answer, and a new one gets
  * the last number. The coordinator has already removed expired ones.
  */
-export function siblingsOf(primitives: Primitives, { body }: Got): readonly Sibling[] {
+export function siblingsOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
-  return siblings.length < 2 ? siblings : siblings.toSorted(compareAge);
+  return siblings.length < 2 ? siblings : withSites(siblings, merging).toSorted(compareAge);
 }
 
 export function envelopeOf({ bucket, key, sort }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {

@@ -6,6 +6,7 @@ import {
   printJsonWithin,
   limits,
   showDocument,
+  siteField,
   type Primitives,
   type Computation,
   type Held,
@@ -128,7 +129,11 @@ function pathDocument({ path, kind, ancestor, candidates }: OpenPath): Json {
     path,
     kind,
     ...(ancestor !== undefined && { ancestor: heldDocument(ancestor) }),
-    candidates: candidates.map((candidate) => ({ ...heldDocument(candidate), siblings: candidate.versions })),
+    candidates: candidates.map((candidate) => ({
+      ...heldDocument(candidate),
+      siblings: candidate.versions,
+      ...siteField(candidate.site),
+    })),
   };
 }
 

@@ -74,7 +74,7 @@ export class ItemMerges {
 
 /** As for versions that are bytes: the whole value is open. */
 function leftOpen({ siblings }: Found, unmerged: string): MergedItem {
-  const candidates = siblings.map((_, at) => ({ siblings: [at] }));
+  const candidates = siblings.map(({ origin }, at) => ({ siblings: [at], site: origin.site }));
   const paths = siblings.length > 1 ? [{ path: "", kind: "unknown", candidates }] : [];
   return { fields: { merged: raw(null), paths: raw(paths), unmerged }, status: siblings.length > 1 ? 300 : 200 };
 }

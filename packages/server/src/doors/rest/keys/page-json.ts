@@ -61,7 +61,7 @@ function siblingJson({ value, contentType, dot, stamp, expiresAtMs, clock, origi
   for (const [actor, n] of clock.entries()) events += `${events === "" ? "" : ","}"${formatActor(actor)}":${n}`;
   const content = `${field("value", shown.value)}"encoding":"${shown.encoding}",${field("contentType", contentType)}`;
   const times = `"timestamp":${stampMs(stamp)},${field("expires", expiresAtMs)}`;
-  const from = `${field("node", origin.node)}${field("writer", origin.writer)}"fallback":${origin.fallback},"context":${origin.context}`;
+  const from = `${field("node", origin.node)}${field("site", origin.site)}${field("writer", origin.writer)}"fallback":${origin.fallback},"context":${origin.context}`;
   return `{${content}"dot":"${formatDot(dot)}",${times}"clock":{${events}},"origin":{${from}}}`;
 }
 

@@ -45,7 +45,12 @@ export const openPath = z.object({
     description: "conflict: several versions changed it. unknown: they differ, and it is not known which changed it",
   }),
   ancestor: held.optional().meta({ description: "What the writers had read there; left out if it is not known" }),
-  candidates: z.array(held.extend({ siblings: z.array(count).meta({ description: "Their indexes, from 0" }) })),
+  candidates: z.array(
+    held.extend({
+      siblings: z.array(count).meta({ description: "Their indexes, from 0" }),
+      site: z.string().optional().meta({ description: "In a linked bucket: the site at which the value was set" }),
+    }),
+  ),
 });
 
 const sibling = z.object({
@@ -63,6 +68,10 @@ const sibling = z.object({
   }),
   origin: z.object({
     node: name.meta({ description: "Where the write was coordinated" }),
+    site: z
+      .string()
+      .optional()
+      .meta({ description: "That node's site, if a key of a linked bucket has several versions" }),
     fallback: z.boolean().meta({ description: "Whether that node wrote it as a fallback" }),
     context: z.boolean().meta({ description: "Whether the write followed a read; false for a blind one" }),
     writer: z

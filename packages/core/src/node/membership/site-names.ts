@@ -1,0 +1,162 @@
+/** The names of sites by instance, as facts `fact/site/INSTANCE`. What a neighbour calls this site is `fact/site/own/LINK`. The rules are in links/directory.ts. */
+import { Reader, Writer } from "../../base/bytes.js";
+import { directoryLimits, replaces, type Naming, type ToldInstance } from "../../links/directory.js";
+import { isCalling, linkNameProblem, type SiteLink } from "../../links/link.js";
+import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import { mergeSettingsOf } from "../../merging/settings.js";
+import type { Ring } from "../../ring/ring.js";
+import { INSTANCE_MAX } from "../../versions/actor.js";
+import type { KeyState } from "../../versions/key-state.js";
+import type { FactStore } from "./fact-store.js";
+import { FACT_VERSION } from "./facts.js";
+import type { LinkFacts } from "./link-facts.js";
+import type { Membership } from "./membership.js";
+
+/** Of two members' facts, that with the higher serial counts. */
+type Fact = Naming & { readonly serial: number };
+
+const PREFIX = "fact/site/";
+const OWN = "own/";
+const EXAMPLE: Fact = { site: "", hops: 0, link: "", serial: 0 };
+/** If both ends have the same name for a link, that cannot tell them apart. No link can have this one. */
+const THIS_SITE = "this site";
+
+export class SiteNames {
+  /** By the end of the fact's key. `change`: the value of `#changes` when it was learned. */
+  readonly #known = new Map<string, { readonly fact: Fact; readonly change: number }>();
+  readonly #countByLink = new Map<string, number>();
+  readonly #saving = new Set<string>();
+  #changes = 0;
+  #own: { readonly ring: Ring; readonly instances: ReadonlySet<number> } | undefined;
+  #ownName: string | undefined;
+
+  constructor(
+    readonly facts: FactStore,
+    readonly links: LinkFacts,
+    readonly membership: Pick<Membership, "memberTable" | "spread">,
+  ) {
+    for (const { key, value } of facts.entries(PREFIX)) this.#gossiped(key, value);
+    facts.watch(PREFIX, ({ key, value }) => this.#gossiped(key, value));
+    links.listeners.add(() => (this.#ownName = undefined));
+  }
+
+  /** `Got.merging` with the sites that have written this state, if its bucket is linked. */
+  addedTo(merging: string | undefined, bucket: string, { vector }: KeyState): string | undefined {
+    if (this.links.of(bucket).length === 0) return merging;
+    const sites = Object.fromEntries(vector.lifetimes.map(({ instance }) => [instance, this.#nameOf(instance)]));
+    return JSON.stringify({ ...mergeSettingsOf(merging), sites });
+  }
+
+  /** For one connection. Each call of the result sends what is new since the last. */
+  teller(link: SiteLink, send: (instances: readonly ToldInstance[]) => void): () => void {
+    let [toldOwn, toldChanges] = [0, 0];
+    return () => {
+      const own = this.#ownInstances;
+      if (own.size === toldOwn && this.#changes === toldChanges) return;
+      const news = own.size === toldOwn ? [] : [...own].map((instance) => ({ instance, hops: 0, site: "" }));
+      for (const [key, { fact, change }] of this.#known) {
+        const isNews = change > toldChanges && fact.hops > 0 && !own.has(Number(key));
+        if (isNews && this.#concerns(link, fact))
+          news.push({ instance: Number(key), hops: fact.hops, site: fact.site });
+      }
+      [toldOwn, toldChanges] = [own.size, this.#changes];
+      if (news.length > 0) send(news.slice(0, directoryLimits.ofLinkMax));
+    };
+  }
+
+  /** `ownName`: what the other site calls this one. */
+  hear({ id: link, terms }: SiteLink, ownName: string, instances: readonly ToldInstance[]): void {
+    this.#consider(OWN + link, { site: ownName, hops: 0, link });
+    for (const { instance, hops, site } of instances) {
+      if (hops >= directoryLimits.hopsMax || (hops > 0 && this.#ownInstances.has(instance))) continue;
+      this.#consider(String(instance), { site: hops === 0 ? terms.name : site, hops: hops + 1, link });
+    }
+  }
+
+  #nameOf(instance: number): string | undefined {
+    const heard = this.#known.get(String(instance))?.fact;
+    if (!this.#ownInstances.has(instance)) return heard?.site;
+    // Sites that were restored from one backup have the same instances.
+    return heard && this.links.get(heard.link) ? undefined : (this.#ownName ??= this.#findOwnName());
+  }
+
+  /** A site that has invited this one comes first: it tells its other neighbours the same name. */
+  #findOwnName(): string {
+    const all = this.links.all();
+    all.sort((a, b) => Number(isCalling(b)) - Number(isCalling(a)) || (a.terms.name < b.terms.name ? -1 : 1));
+    const taken = new Set(all.map(({ terms }) => terms.name));
+    const names = all.flatMap(({ id }) => this.#known.get(OWN + id)?.fact.site ?? []);
+    return names.find((name) => !taken.has(name)) ?? THIS_SITE;
+  }
+
+  /** Those of former members too, whose versions remain. */
+  get #ownInstances(): ReadonlySet<number> {
+    const { ring } = this.membership.memberTable;
+    if (this.#own?.ring !== ring)
+      this.#own = {
+        ring,
+        instances: new Set(ring.events.flatMap((each) => ("instance" in each ? each.instance : []))),
+      };
+    return this.#own.instances;
+  }
+
+  /** A neighbour learns nothing of links that share no bucket with its own. */
+  #concerns({ id, terms }: SiteLink, { link }: Naming): boolean {
+    return link !== id && this.links.get(link)?.terms.buckets.some((each) => terms.buckets.includes(each)) === true;
+  }
+
+  #consider(key: string, heard: Naming): void {
+    const known = this.#known.get(key)?.fact;
+    const hasRoom =
+      this.#known.size < directoryLimits.namesMax &&
+      (this.#countByLink.get(heard.link) ?? 0) < directoryLimits.ofLinkMax;
+    if (!(known ? replaces(heard, known, this.links.get(known.link) !== undefined) : hasRoom)) return;
+    this.#set(key, { ...heard, serial: (known?.serial ?? 0) + 1 });
+    this.#save(key);
+  }
+
+  /** One write of a key at a time, so that a faulty site cannot pile them up. */
+  #save(key: string): void {
+    const known = this.#known.get(key);
+    if (known === undefined || this.#saving.has(key)) return;
+    const writer = new Writer(this.links.primitives.text);
+    writer.u8(FACT_VERSION);
+    writer.string(JSON.stringify(known.fact));
+    this.#saving.add(key);
+    this.facts.publish(PREFIX + key, writer.take(), (error) => {
+      this.#saving.delete(key);
+      // The next connection brings the name again.
+      if (error !== undefined) this.#set(key, undefined);
+      else if (this.#known.get(key) !== known) this.#save(key);
+      else if (this.#saving.size === 0) this.membership.spread();
+    });
+  }
+
+  #gossiped(factKey: string, value: Uint8Array | undefined): void {
+    if (value?.[0] !== FACT_VERSION) return;
+    const key = factKey.slice(PREFIX.length);
+    const fact = unlessMalformed(() => parseLike(EXAMPLE, new Reader(this.links.primitives.text, value, 1).string()));
+    if (fact === undefined || !isPossible(key, fact)) return;
+    const known = this.#known.get(key)?.fact;
+    if (known === undefined || isNewer(fact, known)) this.#set(key, fact);
+  }
+
+  #set(key: string, fact: Fact | undefined): void {
+    const count = (of: Fact | undefined, by: number): unknown =>
+      of && this.#countByLink.set(of.link, (this.#countByLink.get(of.link) ?? 0) + by);
+    count(this.#known.get(key)?.fact, -1);
+    count(fact, 1);
+    if (fact === undefined) this.#known.delete(key);
+    else this.#known.set(key, { fact, change: ++this.#changes });
+    this.#ownName = undefined;
+  }
+}
+
+function isPossible(key: string, { site, hops }: Fact): boolean {
+  const fits = hops === 0 ? key.startsWith(OWN) : /^\d+$/.test(key) && Number(key) <= INSTANCE_MAX;
+  return fits && hops <= directoryLimits.hopsMax && linkNameProblem(site) === undefined;
+}
+
+function isNewer(a: Fact, b: Fact): boolean {
+  return (a.serial - b.serial || b.hops - a.hops || Number(a.link + a.site > b.link + b.site)) > 0;
+}

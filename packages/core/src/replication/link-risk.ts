@@ -1,0 +1,84 @@
+/** Links to other sites in the risk report (I658). */
+import { durationText } from "../base/duration-text.js";
+import { operands } from "../base/shell.js";
+
+/** A member's report: the JSON list of the linked buckets in which it has tombstones or expired values. */
+export const LINK_TOMBSTONES_TOPIC = "link-tombstones";
+
+export interface LinkRisk {
+  readonly name: string;
+  readonly buckets: readonly string[];
+  readonly state: string;
+  readonly reason: string;
+  /** 0 for never. */
+  readonly syncedAtMs: number;
+  readonly lagMs: number;
+  readonly failedCount: number;
+  readonly keysLeft: number;
+}
+
+export interface LinkFindings {
+  readonly atRisk: readonly string[];
+  readonly risks: readonly string[];
+  /** Lines about what is as it should be. */
+  readonly notes: readonly string[];
+}
+
+const LAG_MAX_MS = 60_000;
+/** A head office may have hundreds of links. */
+const NAMED_MAX = 10;
+
+/** `reports`: those of {@link LINK_TOMBSTONES_TOPIC}. `patienceMs`: how long a link that has never connected may hold tombstones. */
+export function linkFindings(links: readonly LinkRisk[], reports: Iterable<string>, patienceMs: number): LinkFindings {
+  const withDead = new Set([...reports].flatMap(bucketsIn));
+  const holds = ({ buckets }: LinkRisk): boolean => buckets.some((bucket) => withDead.has(bucket));
+  const isAtRisk = (link: LinkRisk): boolean =>
+    link.state === "waiting"
+      ? holds(link) && link.lagMs > patienceMs
+      : needsPerson(link) || link.state === "offline" || link.lagMs > LAG_MAX_MS;
+  const bad = links
+    .filter(isAtRisk)
+    .sort((a, b) => Number(needsPerson(b)) - Number(needsPerson(a)) || b.lagMs - a.lagMs);
+  const risks = bad.slice(0, NAMED_MAX).map((link) => riskLine(link, holds(link)));
+  if (bad.length > NAMED_MAX) risks.push(`${bad.length} links are behind in all; see kvorum link list`);
+  const holders = links.filter((link) => holds(link) && !isAtRisk(link)).map(({ name }) => name);
+  return { atRisk: bad.map(({ name }) => name), risks, notes: holders.length === 0 ? [] : [holdingLine(holders)] };
+}
+
+function needsPerson({ state, failedCount }: LinkRisk): boolean {
+  return state === "blocked" || state === "diverged" || failedCount > 0;
+}
+
+function riskLine(link: LinkRisk, holds: boolean): string {
+  const { name, state, reason, syncedAtMs, lagMs } = link;
+  const lag =
+    syncedAtMs === 0 ? `has had no complete copy for ${durationText(lagMs)}` : `lags by ${durationText(lagMs)}`;
+  const finding = `the link ${name} is ${state}${holds ? `, ${lag} and holds tombstones` : ` and ${lag}`}`;
+  return [reason === "" ? finding : `${finding}: ${reason}`, ...adviceFor(link)].join("; ");
+}
+
+/** The reason of a link that has diverged says what to do. */
+function adviceFor({ name, state, failedCount, keysLeft }: LinkRisk): string[] {
+  const remove = `if that site is gone, run \`kvorum link remove ${operands(name)}\``;
+  if (state === "diverged") return [];
+  if (state === "blocked") return ["it goes on once that is mended"];
+  if (state === "offline" || state === "waiting") return ["it catches up once it connects", remove];
+  if (failedCount > 0)
+    return [`${failedCount} ${failedCount === 1 ? "key does" : "keys do"} not cross, see \`kvorum link list\``];
+  return [keysLeft > 0 ? `keys left: about ${keysLeft}` : "run `kvorum risk` at the other site too"];
+}
+
+function holdingLine(names: readonly string[]): string {
+  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : "";
+  const who =
+    names.length === 1 ? `link ${names[0]} holds` : `links ${names.slice(0, NAMED_MAX).join(", ")}${more} hold`;
+  return `the ${who} tombstones as planned, until the other site has had them for the time of --keep-deletes`;
+}
+
+function bucketsIn(json: string): unknown[] {
+  try {
+    return [JSON.parse(json) as unknown].flat();
+  } catch {
+    return [];
+  }
+}
