@@ -34,3 +34,5 @@ export { NodeTransport, type EmbeddedApi, type NodeTransportOptions } from "./tr
 export { warn } from "./warnings.js";
 export { contextText } from "./context-text.js";
 export { mergeText, textHunks, type TextHunk } from "./merging/text.js";
+export { NodeEndedError, untilAnswered } from "./passing.js";
+export { onEnd, pause } from "./waits/aborts.js";

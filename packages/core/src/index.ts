@@ -97,6 +97,8 @@ export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
 export { OVERTAKEN } from "./node/transactions/first-attempts.js";
+export { linkBucketsProblem, linkNameProblem } from "./links/link.js";
+export { linkOrderProblem } from "./node/admin/link-admin.js";
 export { linkLimits } from "./links/limits.js";
 export { LINK_PROTOCOL } from "./links/messages.js";
 export * from "./node/api/link-status.js";

@@ -4,9 +4,12 @@
  * @packageDocumentation
  */
 export * from "@kvorum/client";
+export type { LinkState, LinkStatus } from "@kvorum/core";
 export { ConfigError } from "./config/config-error.js";
+export type { LinkOptions } from "./config/link-options.js";
 export type { NodeOptions } from "./config/open-options.js";
 export { DataFolderError } from "./data-folder/errors.js";
 export { EmbeddedKvorum } from "./doors/embedded/embedded.js";
+export type { EmbeddedLinks, LinkResyncOptions, LinkWaitOptions } from "./doors/embedded/links.js";
 export { open, type OpenOptions } from "./open.js";
 export { StorageError } from "./runtime/storage-error.js";

@@ -2,9 +2,12 @@
 import type { AnyResolver, ClientDefaults } from "@kvorum/client";
 import { checkOptions, keptAlive, warn, warnOfUnknown } from "@kvorum/client/internal";
 import type { Log } from "@kvorum/core";
+import { linkOrdersOf, type LinkOptions } from "./config/link-options.js";
 import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "./config/open-options.js";
+import { declareLinks } from "./doors/embedded/declare-links.js";
 import { EmbeddedKvorum } from "./doors/embedded/embedded.js";
 import { guardedApi } from "./doors/embedded/guarded-api.js";
+import { wordedApi } from "./doors/embedded/link-door.js";
 import { runNode } from "./runtime/run-node.js";
 import type { NodeInProcess } from "./runtime/running-node.js";
 
@@ -17,6 +20,11 @@ export interface OpenOptions extends NodeOptions, ClientDefaults {
    * logs nothing.
    */
   readonly log?: Log | undefined;
+  /**
+   * The sites with which this node merges buckets, by name. `open` does not wait for them. The folder keeps its links:
+   * repeating one changes nothing, another token or address renews it, and omitting it does not remove it.
+   */
+  readonly links?: Readonly<Record<string, LinkOptions | undefined>> | undefined;
 }
 
 /** A node that joins a cluster tries until a seed takes it in. After this time the program is told what `open` waits for. */
@@ -25,8 +33,8 @@ const PATIENCE_MS = 5_000;
 /**
  * Opens a data folder, runs a node on it in this process, and returns the same buckets as `connect`.
  *
- * Running calls and, until `close`, the ports of a member keep the process alive. An idle node without ports does not:
- * everything that it has acknowledged is on disk.
+ * Running calls and, until `close`, the ports of a member keep the process alive. An idle node without ports does not,
+ * even if it has links: everything that it has acknowledged is on disk.
  * @throws ConfigError, DataFolderError or StorageError for problems that an operator can solve, with a message that
  * says how
  */
@@ -37,16 +45,30 @@ export async function open({
   hedge,
   resolve,
   token,
-  log = () => {},
+  log,
+  links,
   ...options
 }: OpenOptions): Promise<EmbeddedKvorum<boolean>> {
   // Checked before the node starts: if this threw later, the caller would have no object with which to stop the node.
   checkOptions({ timeout, hedge, resolve });
-  warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log"]);
+  warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log", "links"]);
   const config = openConfigOf(options);
-  const node = await keptAlive(runPatiently(config, log));
-  const api = guardedApi(node.api, { ...node, token: token?.trim() });
-  return new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
+  const orders = linkOrdersOf(links, config.insecure);
+  let onLinkEvent = (): void => {};
+  const quiet: Log = (_level, _event, about) => about?.["link"] !== undefined && queueMicrotask(onLinkEvent);
+  const node = { ...(await keptAlive(runPatiently(config, log ?? quiet))), token: token?.trim() };
+  const api = wordedApi(guardedApi(node.api, node));
+  const kv = new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
+  const door = EmbeddedKvorum.linkDoorOf(kv);
+  try {
+    await declareLinks(door, orders, api.cluster().members.length === 1);
+  } catch (error) {
+    await kv.close();
+    throw error;
+  }
+  onLinkEvent = () => door.warnOfHalts();
+  if (log === undefined) onLinkEvent();
+  return kv;
 }
 
 async function runPatiently(config: OpenConfig, log: Log): Promise<NodeInProcess> {

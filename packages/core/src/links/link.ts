@@ -50,6 +50,9 @@ export interface SiteLink extends Partial<LinkParts> {
   readonly terms: LinkTerms;
 }
 
+/** The `mergeAt` of a link that a program has made of buckets in use. It is below all stamps. */
+export const FIRST_MERGE = 1;
+
 export const ANY_SIDE: LinkSide = { cluster: "", link: "", mergeAt: 0 };
 
 export const EXAMPLE_PARTS: LinkParts = {

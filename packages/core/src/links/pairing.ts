@@ -1,5 +1,5 @@
 /** Decides from two greetings whether the sites may exchange states. Each side decides alone, by what it has stored (I649). */
-import { ANY_SIDE, isCalling, type LinkSide, type Pairing, type SiteLink } from "./link.js";
+import { ANY_SIDE, FIRST_MERGE, isCalling, type LinkSide, type Pairing, type SiteLink } from "./link.js";
 
 export interface Greeting {
   readonly side: LinkSide;
@@ -35,9 +35,17 @@ export function pair(link: SiteLink, cluster: string, { side: other, isPaired }:
   const fresh = { own: sideOf(link, cluster), other, tokenAt: terms.tokenAt };
   if (other.cluster === cluster) return { state: "blocked", reason: "both ends of the link are the same cluster" };
   if (isTokenTaken(link, { side: other, isPaired })) return TOKEN_TAKEN;
-  if (known === undefined || terms.mergeAt > known.own.mergeAt || other.mergeAt > known.other.mergeAt) return fresh;
+  if (
+    known === undefined ||
+    terms.mergeAt > known.own.mergeAt ||
+    other.mergeAt > Math.max(known.other.mergeAt, FIRST_MERGE)
+  )
+    return fresh;
 
   const isSameCluster = other.cluster === known.other.cluster;
+  // A program also makes its link anew on a folder from before the link. No person has asked for that merge (I656).
+  if (isSameCluster && other.link !== known.other.link && other.mergeAt === FIRST_MERGE)
+    return diverged("the calling site has made the link again with keys in its buckets, as on an old copy of its data");
   // A new link of the caller began with empty buckets.
   if (!isCalling(link) && !isPaired && other.link !== known.other.link) return fresh;
   if (known.own.cluster !== cluster) return diverged(`${siteText(link, true)} was restored from a backup`);

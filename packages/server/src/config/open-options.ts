@@ -22,7 +22,7 @@ export interface NodeOptions {
   readonly name?: string | undefined;
   /**
    * The address at which members and clients reach this node. Without it the node runs alone: it opens no port and
-   * connects to no other node.
+   * connects only to the sites of its links.
    */
   readonly listen?: string | undefined;
   /** The address for HTTP, including metrics. Without it the node does not serve HTTP. */

@@ -82,6 +82,8 @@ export class LinkTransport {
       headers: { Authorization: `Bearer ${token}` },
       followRedirects: false,
       rejectUnauthorized: true,
+      // A program whose embedded node is idle ends without `close`, also with a link.
+      finishRequest: (request) => void request.once("socket", (opened) => opened.unref()).end(),
     });
     line.attach(socket, (error) => endingOfError(to, error));
     socket.on("unexpected-response", (_, answer) => {

@@ -2,8 +2,11 @@
 import { NodeTransport } from "@kvorum/client/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { Kvorum, text } from "@kvorum/client";
+import { TOKEN_BYTES, tokenText } from "@kvorum/core";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { guardedApi } from "../../src/doors/embedded/guarded-api.js";
+import { LinkDoor } from "../../src/doors/embedded/link-door.js";
+import { EmbeddedLinks } from "../../src/doors/embedded/links.js";
 
 const RIGHTS = ["read", "write", "list", "configure"];
 const page = { prefix: "", limit: 1 };
@@ -52,4 +55,22 @@ test("I348: an embedded program's idempotency keys belong to its token", async (
     expect(await write("a")).toBe(first);
     expect(await write("b")).not.toBe(first);
   }
+});
+
+test("I654: an embedded program changes a link only if it may administer its buckets", async () => {
+  const { node, close } = await memoryNode();
+  onTestFinished(close);
+  const token = tokenText(new Uint8Array(TOKEN_BYTES));
+  await new Promise((reply) => node.linkAdmin.invite("shop", { buckets: ["b"], token }, reply));
+  const of = (given: string, buckets?: string[]) => {
+    const access = { identify: () => ({ name: "app", isValid: true, buckets, may: (right) => right === given }) };
+    const linked = { links: node.links, linkAdmin: node.linkAdmin, access, token };
+    return new EmbeddedLinks(new LinkDoor(linked, new AbortController().signal, new Promise(() => {})));
+  };
+  await expect(of("read").list()).rejects.toMatchObject({ code: "forbidden" });
+  for (const links of [of("observe"), of("administer", ["c"])])
+    for (const call of ["resync", "remove"])
+      await expect(links[call]("shop")).rejects.toMatchObject({ code: "forbidden" });
+  await of("administer", ["b"]).remove("shop");
+  expect(await of("observe").list()).toEqual([]);
 });

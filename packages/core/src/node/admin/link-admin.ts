@@ -7,11 +7,11 @@ import type { Stamp } from "../../base/hlc.js";
 import { quote } from "../../base/names.js";
 import { inSeries } from "../../base/repeat.js";
 import { linkLimits } from "../../links/limits.js";
-import { isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
+import { FIRST_MERGE, isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
 import type { Greeting } from "../../links/pairing.js";
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
-import type { Invitation, LinkAdminApi, LinkOrder, LinkView } from "../api/links.js";
+import type { Invitation, LinkAdminApi, LinkChange, LinkOrder, LinkView, StandingOrder } from "../api/links.js";
 import type { Environment } from "../environment.js";
 import type { Links } from "../links/links.js";
 import type { LinkReports } from "../links/reports.js";
@@ -66,7 +66,7 @@ export class LinkAdmin implements LinkAdminApi {
     const target = links.checkTarget({ ca: undefined, ...given });
     if (!target.ok) return reply(target);
     const order = { ...given, ...target.value };
-    const problem = linkNameProblem(name) ?? orderProblem(order);
+    const problem = linkNameProblem(name) ?? linkOrderProblem(order);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     const refusal = intake.refusal() ?? (links.admit(order.token) && OWN_CLUSTER);
     if (refusal !== undefined) return reply(refusal);
@@ -96,15 +96,16 @@ export class LinkAdmin implements LinkAdminApi {
       const terms = {
         ...(known?.terms ?? NEW_TERMS),
         ...{ name, buckets, to, insecure, secret, tokenAt },
-        ...(merge && { mergeAt: tokenAt }),
+        ...(merge === true && { mergeAt: tokenAt }),
+        ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
       };
       const isSameCa = (known?.ca ?? "") === ca;
-      const isSame = known?.terms.to === to && known.terms.insecure === insecure && known.terms.secret === secret;
       const steps: ((next: Reply<true>) => void)[] = [];
       // A paired link adopts in its handshake, which first checks that the other site is still the same.
       if (greeting && !known?.pairing) steps.push((next) => adoption.adopt({ ...known, id, terms }, greeting, next));
       if (!isSameCa) steps.push((next) => linkFacts.publish(id, "ca", ca, next));
-      if (!isSame || !isSameCa || merge) steps.push((next) => this.#publish(id, terms, next));
+      if (!known || !this.#callsAs(known, order) || merge === true)
+        steps.push((next) => this.#publish(id, terms, next));
       inSeries(
         steps,
         (step, next) => step((made) => (made.ok ? next() : done(made))),
@@ -112,8 +113,30 @@ export class LinkAdmin implements LinkAdminApi {
       );
     };
     this.#change(name, reply, (id, known, done) =>
-      this.#checks.ifAllowed({ name, buckets, calls: true, merge }, known, done, () => make(id, known, done)),
+      this.#checks.ifAllowed({ name, buckets, calls: true, merge: merge !== false }, known, done, () =>
+        make(id, known, done),
+      ),
     );
+  }
+
+  preview(name: string, order: StandingOrder, reply: Reply<LinkChange>): void {
+    const { links, quorum } = this.options;
+    const judge = (merge: boolean): void => {
+      const [known] = this.#named(name);
+      const refuse: Reply<never> = (refusal) => (order.merge && !merge ? judge(true) : reply(refusal));
+      this.#checks.ifAllowed({ name, buckets: order.buckets, calls: true, merge }, known, refuse, () => {
+        if (known) reply(ok(this.#callsAs(known, order) ? "none" : "renewal"));
+        else reply(ok(merge ? "merging" : "new"));
+      });
+    };
+    if (links.admit(order.token)) reply(OWN_CLUSTER);
+    else if (this.#named(name).length > 0) judge(false);
+    else quorum.hearMajority((heard) => (heard.ok ? judge(false) : reply(heard)));
+  }
+
+  #callsAs({ terms, ca: knownCa = "" }: SiteLink, { to, token, ca = "", insecure = false }: LinkOrder): boolean {
+    const isSameWay = terms.to === to && terms.insecure === insecure && knownCa === ca;
+    return isSameWay && terms.secret === this.options.links.secretOf(token, true);
   }
 
   resync(name: string, merge: boolean, reply: Reply<LinkView>): void {
@@ -230,7 +253,7 @@ function areRivals(a: SiteLink, b: SiteLink): boolean {
   return a.id !== b.id && (a.terms.name === b.terms.name || (shareBucket && isCalling(a) && isCalling(b)));
 }
 
-function orderProblem({ to, token, ca = "" }: LinkOrder): string | undefined {
+export function linkOrderProblem({ to, token, ca = "" }: LinkOrder): string | undefined {
   if (tokenIdOf(token) === undefined) return "the link's token is not one that `kvorum link invite` prints";
   if (to === "" || to.length > linkLimits.toCharsMax)
     return `the addresses of a link have 1 to ${linkLimits.toCharsMax} characters`;

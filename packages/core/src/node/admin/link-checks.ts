@@ -3,6 +3,7 @@ import { fail, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { isItemsBucket, tableBucket } from "../../base/names.js";
 import { inSeries } from "../../base/repeat.js";
+import { operands } from "../../base/shell.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, linkBucketsProblem, linkNameProblem, tableProblem, type SiteLink } from "../../links/link.js";
 import type { Reply } from "../api/api.js";
@@ -100,7 +101,9 @@ function namesRefusal({ name, buckets }: WantedLink): Outcome<never> | undefined
 function renewalRefusal({ name, buckets, calls }: WantedLink, known: SiteLink): Outcome<never> | undefined {
   if (isCalling(known) === calls && known.terms.buckets.join() === buckets.join()) return undefined;
   const role = isCalling(known) ? "calls another site" : "invites another site";
-  return refused(`the link ${name} ${role} for ${known.terms.buckets.join(", ")}; use another name`);
+  return refused(
+    `the link ${name} ${role} for ${known.terms.buckets.join(", ")}; use another name, or end that link first with \`kvorum link remove ${operands(name)}\``,
+  );
 }
 
 function used(what: string): Outcome<never> {

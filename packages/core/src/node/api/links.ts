@@ -53,12 +53,21 @@ export interface LinkOrder {
   readonly ca?: string | undefined;
   /** Allows addresses on other machines without TLS. */
   readonly insecure?: boolean | undefined;
-  readonly merge?: boolean | undefined;
+  /** `first`: only if the link is new, here and at the other site. */
+  readonly merge?: boolean | "first" | undefined;
   /** With these, the link is added without calling. Otherwise the other site is asked for them. */
   readonly buckets?: readonly string[] | undefined;
   /** Why the caller may not link these buckets; undefined if it may. */
   readonly forbids?: (buckets: readonly string[]) => string | undefined;
 }
+
+/** An order that a program gives at each start. Its target is checked, and its buckets are sorted. */
+export interface StandingOrder extends LinkOrder {
+  readonly buckets: readonly string[];
+}
+
+/** What an order would do. `merging`: make a new link of buckets that are in use. */
+export type LinkChange = "none" | "renewal" | "new" | "merging";
 
 export interface LinkApi {
   /** The runtime sets this. Without it, this member calls no site. */
@@ -76,6 +85,8 @@ export interface LinkApi {
 export interface LinkAdminApi {
   invite(name: string, invitation: Invitation, reply: Reply<LinkView>): void;
   add(name: string, order: LinkOrder, reply: Reply<LinkView>): void;
+  /** The checks of `add`, without the change. For a link that this member knows, it asks no other. */
+  preview(name: string, order: StandingOrder, reply: Reply<LinkChange>): void;
   resync(name: string, merge: boolean, reply: Reply<LinkView>): void;
   remove(name: string, reply: Reply<true>): void;
 }

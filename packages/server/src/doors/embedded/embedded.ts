@@ -6,9 +6,11 @@ import { keptAlive, Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@
 import type { ClientDefaults } from "@kvorum/client";
 import { limits, type Primitives } from "@kvorum/core";
 import { Ending } from "./ending.js";
+import { LinkDoor, type LinkedNode } from "./link-door.js";
+import { EmbeddedLinks } from "./links.js";
 
 /** What this module needs from the node. */
-export interface EmbeddedNode {
+export interface EmbeddedNode extends LinkedNode {
   readonly api: EmbeddedApi;
   readonly primitives: Primitives;
   readonly valueBytesMax: number;
@@ -29,6 +31,9 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   readonly http: string | undefined;
   /** The address of DynamoDB's API; undefined if the node does not serve it. */
   readonly dynamodb: string | undefined;
+  /** The links of this node's cluster to other sites. */
+  readonly links: EmbeddedLinks;
+  readonly #linkDoor: LinkDoor;
   readonly #failed: Promise<Error | undefined>;
   readonly #departed: Promise<"departed" | undefined>;
 
@@ -43,15 +48,20 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
       node.departed.then(() => "this node has left the cluster; close it, and connect to a member"),
       node.failed.then(({ message }) => `this node has ended: ${message}`),
     ]);
-    super(
-      stackOver(new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, ended, close }), timeoutMs),
-      defaults,
-    );
+    const transport = new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, ended, close });
+    super(stackOver(transport, timeoutMs), defaults);
+    this.#linkDoor = new LinkDoor(node, transport.closed, ended);
+    this.links = new EmbeddedLinks(this.#linkDoor);
     this.#failed = Promise.race([node.failed, node.departed.then(() => undefined), closed]);
     this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
     this.address = node.peerAddress === "" ? undefined : node.peerAddress;
     this.http = node.httpAddress === "" ? undefined : node.httpAddress;
     this.dynamodb = node.dynamodbAddress;
+  }
+
+  /** @internal */
+  static linkDoorOf(kv: EmbeddedKvorum<boolean>): LinkDoor {
+    return kv.#linkDoor;
   }
 
   /**

@@ -1,0 +1,20 @@
+/** The core's advice about links names commands. No command reaches a node without a port, so its program is told the calls. */
+
+const COMMAND = /`kvorum link (add|list|wait|resync|remove)\b([^`]*)`/g;
+
+/** `kvorum link invite` stays, because the other site runs it. */
+export function inCalls(text: string): string {
+  return text
+    .replaceAll(COMMAND, (_, verb: string, rest: string) => callOf(verb, rest.split(" ").filter(Boolean)))
+    .replaceAll(/`kvorum bucket (\S+) --conflicts lww`/g, '`kv.configure("$1", { conflicts: "lww" })`')
+    .replaceAll(/(?<= )(?<!`kvorum [^`]*)--(merge|insecure)(?![\w-])/g, "`$1: true`")
+    .replaceAll(/(?<= )--ca(?![\w-])/g, "the option `ca`");
+}
+
+function callOf(verb: string, words: readonly string[]): string {
+  const given = words.findLast((word) => word !== "--merge");
+  const name = given === undefined || given === "NAME" ? "name" : JSON.stringify(given);
+  const merging = words.includes("--merge") ? `\`kv.links.resync(${name}, { merge: true })\`` : undefined;
+  if (verb === "add") return merging === undefined ? "`open({ links })`" : `After \`open({ links })\`, ${merging}`;
+  return merging ?? `\`kv.links.${verb}(${verb === "list" ? "" : name})\``;
+}

@@ -1,0 +1,105 @@
+/** A program's way to the links of its node: with the rights of its token, in its own words, and only until the node ends. */
+import {
+  ClosedError,
+  errorOf,
+  keptAlive,
+  KvorumError,
+  NodeEndedError,
+  onEnd,
+  pause,
+  warn,
+} from "@kvorum/client/internal";
+import type { EmbeddedApi } from "@kvorum/client/internal";
+import { entryCovers, everyone, linkStatusOf, refusalOf, refusalText } from "@kvorum/core";
+import type { Authorizer, Caller, LinkAdminApi, LinkStatus, LinkView, NodeApi, Reply } from "@kvorum/core";
+import { inCalls } from "../../config/link-words.js";
+
+export interface LinkedNode extends Pick<NodeApi, "links" | "linkAdmin"> {
+  readonly access: Authorizer;
+  readonly token: string | undefined;
+}
+
+type LinkRight = "observe" | "administer";
+
+export class LinkDoor {
+  readonly #ended = new AbortController();
+  readonly #warned = new Set<string>();
+
+  /** `ended` resolves with the reason if the node leaves its cluster or fails. */
+  constructor(
+    readonly node: LinkedNode,
+    readonly closed: AbortSignal,
+    ended: Promise<string>,
+  ) {
+    void ended.then((why) => this.#ended.abort(new NodeEndedError(why)));
+  }
+
+  /** A token for some buckets changes only links of those (I654). */
+  require(right: LinkRight, buckets: readonly string[] = []): void {
+    if (this.closed.aborted) throw new ClosedError();
+    this.#ended.signal.throwIfAborted();
+    const caller = this.#caller;
+    const isCovered = buckets.every((bucket) => caller?.buckets?.some((entry) => entryCovers(entry, bucket)) ?? true);
+    const refusal = refusalOf(caller, right) ?? (isCovered ? undefined : "forbidden");
+    if (refusal !== undefined) throw new KvorumError(refusal, refusalText(refusal, right));
+  }
+
+  views(right: LinkRight): LinkView[] {
+    this.require(right);
+    return this.node.links.list();
+  }
+
+  statusOf(view: LinkView): LinkStatus {
+    const caller = this.#caller;
+    return linkStatusOf({ ...view, reason: inCalls(view.reason) }, (bucket) => caller?.may("list", bucket) === true);
+  }
+
+  ask<T>(run: (admin: LinkAdminApi, reply: Reply<T>) => void): Promise<T> {
+    const answer = new Promise<T>((resolve, reject) => {
+      const forget = onEnd({ closed: this.closed, signal: this.#ended.signal }, reject, { effect: "unknown" });
+      const reply = worded<T>((outcome) => {
+        forget();
+        if (outcome.ok) resolve(outcome.value);
+        else reject(errorOf(outcome.failure));
+      });
+      run(this.node.linkAdmin, reply);
+    });
+    return keptAlive(answer);
+  }
+
+  pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
+    return pause(ms, { closed: this.closed, signal });
+  }
+
+  /** Writes succeed also while a link needs a person, so a program that never asks would not notice it. */
+  warnOfHalts(): void {
+    if (this.closed.aborted) return;
+    for (const { name, state, reason } of this.node.links.list()) {
+      const news = `the link ${name} is ${state}`;
+      if ((state !== "blocked" && state !== "diverged") || this.#warned.has(news)) continue;
+      this.#warned.add(news);
+      warn("KVORUM_LINK", `${news}: ${inCalls(reason)}`);
+    }
+  }
+
+  get #caller(): Caller | undefined {
+    const { access, token } = this.node;
+    return token === undefined ? everyone : access.identify({ token });
+  }
+}
+
+/** A linked bucket refuses these changes, with advice about its link. */
+export function wordedApi(api: EmbeddedApi): EmbeddedApi {
+  return {
+    ...api,
+    setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, worded(reply)),
+    deleteBucket: (bucket, reply) => api.deleteBucket(bucket, worded(reply)),
+  };
+}
+
+function worded<T>(reply: Reply<T>): Reply<T> {
+  return (outcome) =>
+    reply(
+      outcome.ok ? outcome : { ok: false, failure: { ...outcome.failure, detail: inCalls(outcome.failure.detail) } },
+    );
+}
