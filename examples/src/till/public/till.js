@@ -1,0 +1,66 @@
+/** Shows what each site has, and sends a change to the site at which it was made. */
+const [cable, problem, template] = ["#cable", "#problem", "template"].map((each) => document.querySelector(each));
+
+async function send(method, path, body) {
+  const headers = { "content-type": "application/json" };
+  const answer = await fetch(`/api/${path}`, { method, headers, body: JSON.stringify(body) });
+  problem.textContent = answer.ok ? "" : await answer.text();
+}
+
+function showSite(site, { link, products }) {
+  const section = document.getElementById(site);
+  Object.assign(section.querySelector("output"), { value: `link: ${link.state}`, className: link.state });
+  const rows = products.map((product) => {
+    const path = `${site}/${product.key}`;
+    const row = document.getElementById(path) ?? section.appendChild(newRow(path));
+    if (row.dataset.context !== product.context) showProduct(row, product);
+    return row;
+  });
+  for (const row of section.querySelectorAll("fieldset")) if (!rows.includes(row)) row.remove();
+}
+
+function newRow(path) {
+  const row = Object.assign(template.content.firstElementChild.cloneNode(true), { id: path });
+  const { label, price, sell, restock, delete: remove } = row.elements;
+  label.onchange = () => label.reportValidity() && send("PATCH", path, { label: label.value });
+  price.onchange = () => price.reportValidity() && send("PATCH", path, { price: price.valueAsNumber });
+  sell.onclick = () => send("PATCH", path, { increment: { "/stock": -1 } });
+  restock.onclick = () => send("PATCH", path, { increment: { "/stock": 10 } });
+  remove.onclick = () => send("DELETE", path);
+  return row;
+}
+
+function showProduct(row, { value, questions, context }) {
+  row.dataset.context = context;
+  for (const field of row.querySelectorAll("input, output")) {
+    // An unchanged field is left alone, because a person may be typing in it.
+    const text = String(value[field.name] ?? "");
+    if (field.dataset.stored !== text) field.value = field.dataset.stored = text;
+  }
+  row.querySelector("aside").replaceChildren(...questions.map((question) => newQuestion(row.id, question, context)));
+}
+
+function newQuestion(product, { path, candidates }, context) {
+  const line = Object.assign(document.createElement("p"), { textContent: `Which ${path.slice(1) || "product"}?` });
+  for (const { value, site } of candidates) {
+    const button = line.appendChild(document.createElement("button"));
+    button.textContent = `${JSON.stringify(value)}, from the ${site}`;
+    button.onclick = () => send("POST", `${product}/decision`, { answers: { [path]: value }, context });
+  }
+  return line;
+}
+
+async function refresh() {
+  try {
+    const { isCut, office, till } = await (await fetch("/api")).json();
+    cable.textContent = isCut ? "Restore the link" : "Cut the link";
+    cable.onclick = () => send("PUT", "cable", { isCut: !isCut });
+    showSite("office", office);
+    showSite("till", till);
+    setTimeout(refresh, 250);
+  } catch {
+    problem.textContent = "The example has ended. Start it again, and reload this page.";
+  }
+}
+
+await refresh();
