@@ -112,8 +112,9 @@ async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptio
   // A script keeps stdout secret, but its stderr often goes to a log.
   const token = cli.io.stdout.isTTY === true && cli.io.stderr.isTTY === true ? link.token : "TOKEN";
   const ca = api.http.security.tls === undefined ? "" : " --ca ca.crt";
-  const earlier = link.state === "waiting" ? "" : " The earlier one is revoked.";
-  cli.say(`This token is for ${printable(link.buckets.join(", "))}, and is shown only now.${earlier}`);
+  cli.say(
+    `This token is for ${printable(link.buckets.join(", "))}, and is shown only now. It replaces any earlier one of this link.`,
+  );
   cli.say("Run this at the other site, with a name for this site and an address that it can reach:");
   cli.say(`  ${cli.command("link add")} NAME --to ${operands(api.http.url)}${ca} --link-token ${token}`);
 }

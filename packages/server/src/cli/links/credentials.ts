@@ -18,7 +18,7 @@ export async function readLinkToken(cli: Cli, options: LinkTokenOptions): Promis
   const token = (await textOf(cli, options)).trim();
   if (tokenIdOf(token) !== undefined) return token;
   throw usageError(
-    "the link's token is not valid: give the line that kvorum link invite has printed at the other site",
+    `the link's token is ${token === "" ? "empty" : "not valid"}: give the line that kvorum link invite has printed at the other site`,
   );
 }
 

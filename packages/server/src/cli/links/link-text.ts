@@ -19,14 +19,14 @@ export function linkTable({ colours, invocation }: Cli, links: readonly LinkStat
   return notes.length === 0 ? table : `${table}\n${notes.join("")}`;
 }
 
-/** Such as `syncing: about 1,200 keys left`. It has another site's words, so it must be made printable. */
+/** Such as `syncing: about 1,200 keys to compare`. It has another site's words, so it must be made printable. */
 export function stateText(link: LinkStatus): string {
   const details = detailsOf(link);
   return details === "" ? link.state : `${link.state}: ${details}`;
 }
 
 function detailsOf({ state, reason, keysLeft, failedCount }: LinkStatus): string {
-  const left = state === "syncing" && keysLeft > failedCount && `about ${plural(keysLeft, "key")} left`;
+  const left = state === "syncing" && keysLeft > failedCount && `about ${plural(keysLeft, "key")} to compare`;
   const failed = failedCount > 0 && `${plural(failedCount, "key does", "keys do")} not cross`;
   return [left, failed, reason].filter(Boolean).join("; ");
 }

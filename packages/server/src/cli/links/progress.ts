@@ -32,19 +32,17 @@ export class SyncProgress {
     this.#mostLeft = Math.max(this.#mostLeft, this.#crossed + keysLeft);
     if (state !== "syncing" && state !== "live") return this.tell(stateText(link));
     if (link.reason !== null) return this.tell(stateText(link), "held up");
-    if (this.#mostLeft === 0) return this.tell("comparing the sites");
-    const left = keysLeft === 0 ? "confirming" : `about ${keysLeft.toLocaleString("en-US")} left`;
-    this.tell(
-      `${plural(this.#crossed, "key")} copied, ${left}`,
-      "copying",
-      Math.min(0.99, 1 - keysLeft / this.#mostLeft),
-    );
+    if (keysLeft === 0 && (count === 0 || this.#crossed === 0)) return this.tell("comparing the sites");
+    // `keysLeft` itself would seem to stand still, because each copied key is offered back once.
+    this.tell(`${plural(this.#crossed, "key")} copied`, "copying", Math.min(0.99, 1 - keysLeft / this.#mostLeft));
   }
 
   /** A pipe gets a new topic at once, and news of the same topic only after a pause. */
   tell(text: string, topic = text, share?: number): void {
-    const [line, atMs] = [printable(`${this.name}: ${text}`), performance.now()];
-    if (share !== undefined && this.cli.io.stderr.isTTY === true) {
+    const isTerminal = this.cli.io.stderr.isTTY === true;
+    const percent = share === undefined || isTerminal ? "" : `${Math.floor(share * 100)}%, `;
+    const [line, atMs] = [printable(`${this.name}: ${percent}${text}`), performance.now()];
+    if (share !== undefined && isTerminal) {
       this.#last = { line, topic, atMs };
       return this.#bar.advance(0, () => `${barOf(share)} ${line}`);
     }

@@ -1,7 +1,7 @@
 /** Links to other clusters over HTTP: list, invite, add, resync and remove them (decision 85). */
 import { randomBytes } from "node:crypto";
 import { entryCovers, limits, linkStatusOf, quote, TOKEN_BYTES, tokenText, withoutPause } from "@kvorum/core";
-import type { BucketCount, LinkStatus, LinkView } from "@kvorum/core";
+import type { LinkStatus, LinkView } from "@kvorum/core";
 import { parseDuration } from "@kvorum/core/checks";
 import { readBody } from "../../../http/body.js";
 import { whenHeard } from "../caught-up.js";
@@ -57,11 +57,9 @@ function invite(exchange: Exchange, name: string, document: unknown): void {
   const keepDeletesMs = keepDeletes === undefined ? undefined : keepDeletesMsOf(keepDeletes);
   requireBuckets(exchange, buckets);
   const token = tokenText(randomBytes(TOKEN_BYTES));
-  unlessTables(exchange, buckets, () =>
-    exchange.ask<LinkView>(
-      (reply) => exchange.door.node.linkAdmin.invite(name, { buckets, token, keepDeletesMs }, reply),
-      (view) => answer(exchange, view, { change: "invite", keepDeletesMs }, token),
-    ),
+  exchange.ask<LinkView>(
+    (reply) => exchange.door.node.linkAdmin.invite(name, { buckets, token, keepDeletesMs }, reply),
+    (view) => answer(exchange, view, { change: "invite", keepDeletesMs }, token),
   );
 }
 
@@ -119,21 +117,4 @@ function denialOf({ caller, door, request }: Exchange, buckets: readonly string[
   const [from, { method }] = [request.socket.remoteAddress, request];
   door.access.denied({ door: "http", by: caller.name, from, method, path: "/v1/links/:name", why: "forbidden" });
   return `the token that came with the request has no rights on the bucket ${quote(other)}, and so none on its links`;
-}
-
-/** A bucket need not be created, so a table's name would link an empty bucket. A bucket that has the name too goes first. */
-function unlessTables(exchange: Exchange, buckets: readonly string[], run: () => void): void {
-  const { node, tables } = exchange.door;
-  const linked = new Set(node.links.list().flatMap((link) => link.buckets));
-  const suspects = buckets.filter((name) => !linked.has(name) && tables?.catalogue.find(name) !== undefined);
-  if (suspects.length === 0) return run();
-  exchange.ask<readonly BucketCount[]>(
-    (reply) => node.listBuckets(limits.requestTimeoutMs, reply),
-    (all) => {
-      const table = suspects.find((name) => !all.some((bucket) => bucket.name === name));
-      if (table === undefined) return run();
-      const detail = `${table} is a table, and tables can't be linked: each site has its own definitions and indexes`;
-      throw new ProblemError("link-refused", detail);
-    },
-  );
 }
