@@ -11,10 +11,14 @@ it.each([
   ["members.md", "# Members"],
   ["access.md", "# Who may use the cluster"],
   ["access.md", "## TLS"],
+  ["links.md", "# Links"],
 ])("docs/guide/%s from %s on, with its own nodes", async (name, heading) => {
   const page = await readFile(new URL(`../docs/guide/${name}`, import.meta.url), "utf8");
   const [, part = ""] = page.split(heading);
   const base = await freePortBase(32);
-  const told = await follow(part.split("\n## TLS")[0] ?? "", (port) => `127.0.0.1:${base + Number(port) - 7400}`);
+  const told = await follow(
+    part.split(/\n## (?:TLS|Two data centres)/)[0] ?? "",
+    (port) => `127.0.0.1:${base + Number(port) - 7400}`,
+  );
   expectAsPromised(told);
 });

@@ -72,6 +72,7 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 const variables: Readonly<Record<string, string>> = {
   KVORUM_URL: "the default of `--url`",
   KVORUM_TOKEN: "the default of `--token`",
+  KVORUM_LINK_TOKEN: "the default of `--link-token`",
   KVORUM_TLS: "the default of `--tls`",
   KVORUM_WRITER: "the name that is stored with each write; by default the user's name",
   KVORUM_CONFIG: "the default of `--config`",
