@@ -32,6 +32,7 @@ export function secureServer(server: Server, tls: TlsForServer, watcher: Handsha
     for (const each of serve) each.call(server, socket);
   };
   const greeting = new Map<string, Socket>();
+  let allowsHalfOpen = false;
   const secure = createServer({
     requestCert: true,
     rejectUnauthorized: false,
@@ -44,6 +45,7 @@ export function secureServer(server: Server, tls: TlsForServer, watcher: Handsha
     socket.destroy();
   });
   secure.on("secureConnection", (socket) => {
+    socket.allowHalfOpen = allowsHalfOpen;
     greeting.delete(nameOf(socket));
     watcher.accepted(socket);
     begin(socket);
@@ -54,6 +56,9 @@ export function secureServer(server: Server, tls: TlsForServer, watcher: Handsha
     socket.once("close", () => greeting.delete(name));
     const [oldest] = greeting.values();
     if (greeting.size > HANDSHAKES_MAX) oldest?.destroy();
+    // A client that distrusts the certificate closes its side. Left half open, its handshake would hold up a stop.
+    allowsHalfOpen = socket.allowHalfOpen;
+    socket.allowHalfOpen = false;
     secure.emit("connection", socket);
   };
   server.removeAllListeners("connection");

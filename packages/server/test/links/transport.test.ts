@@ -245,7 +245,7 @@ test("calls that get no answer are explained", async () => {
 test.each([false, true])("certificates are checked, also with --insecure (TLS is optional: %s)", async (isOptional) => {
   const authority = await issueAuthority(1);
   const own = await issueFor({ role: "member", names: ["n1"] }, ["127.0.0.1"], authority, 1);
-  const watcher = { accepted() {}, handshakeFailed() {} };
+  const watcher = { accepted() {}, handshakeFailed: vi.fn() };
   const secure = (server) => secureServer(server, { follow: (use) => use(own), isOptional }, watcher);
   const site = await openSite({}, { secure });
   const [to, ca] = [`https://127.0.0.1:${site.port}`, authority.cert];
@@ -257,4 +257,6 @@ test.each([false, true])("certificates are checked, also with --insecure (TLS is
     dial(url, { ca }).send(MIB);
     await (await site.accepted()).gets(MIB);
   }
+  await site.door.close();
+  expect(watcher.handshakeFailed.mock.calls.map(([{ code }]) => code)).not.toContain("ERR_TLS_HANDSHAKE_TIMEOUT");
 });
