@@ -5,9 +5,10 @@
  * With `--one-file` (`npm run bundle`) it makes `dist/kvorum.mjs`: the command with everything that it needs, the console included. It runs wherever
  * Node.js does.
  */
-import { readFileSync, rmSync } from "node:fs";
+import { appendFileSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { collectLicences } from "./licences.js";
 
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const manifest = JSON.parse(readFileSync(pathOf("package.json"), "utf8"));
@@ -78,6 +79,8 @@ const nodeAsOneFunction = (plugins = []) => ({
 });
 
 if (process.argv.includes("--one-file")) {
+  const licences = collectLicences();
+  const plugins = [withoutFolder, licences.plugin];
   const contents = `import { main } from "./dist/cli/main.js";
     import { WORKER_ARGUMENT } from "./dist/workers/messages.js";
     await (process.argv[2] === WORKER_ARGUMENT ? import("./dist/workers/worker-main.js") : main(process.argv));`;
@@ -87,8 +90,9 @@ if (process.argv.includes("--one-file")) {
     banner: { js: `#!/usr/bin/env node\n${require}` },
     outfile: pathOf("dist/kvorum.mjs"),
     minify: true,
-    plugins: [withoutFolder, nodeAsOneFunction([withoutFolder])],
+    plugins: [...plugins, nodeAsOneFunction(plugins)],
   });
+  appendFileSync(pathOf("dist/kvorum.mjs"), licences.comment());
 } else {
   rmSync(pathOf("dist/bundle"), { recursive: true, force: true });
   await build({

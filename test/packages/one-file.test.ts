@@ -2,13 +2,15 @@
 /** `npm run bundle` makes one file that runs wherever Node.js does: a cluster, the commands and the console, without an installation. */
 import { execFile, fork, spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFile, mkdtemp, rm } from "node:fs/promises";
+import { copyFile, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
+import { WebSocket } from "ws";
+import { LINK_PROTOCOL } from "../../packages/core/src/links/messages.js";
 import { freePortBase } from "../support/node.js";
 
 const run = promisify(execFile);
@@ -37,4 +39,14 @@ it("runs a cluster from one file in an empty folder", async () => {
   asWorker.disconnect();
   await once(asWorker, "exit");
   expect(await (await fetch(url(0))).text()).toContain("<script");
+  // Both ends of a link load `ws` only now.
+  const link = async (name: string, body: object) =>
+    (await fetch(`${url(0)}/v1/links/${name}`, { method: "PUT", body: JSON.stringify(body) })).json();
+  const { token } = await link("till", { buckets: ["carts"] });
+  const headers = { authorization: `Bearer ${token}` };
+  const socket = new WebSocket(`${url(0)}/v1/link`, LINK_PROTOCOL, { headers });
+  await once(socket, "open");
+  socket.terminate();
+  expect((await link("hq", { to: url(1), token: `kvorum_${"1f".repeat(26)}` })).detail).toContain("answers 401");
+  expect(await readFile(file, "utf8")).toMatch(/^== ws [\d.]+ ==\n\nCopyright/m);
 });
