@@ -90,7 +90,7 @@ export const settings = {
     help: "also accept connections without TLS, while a running cluster turns it on member by member",
   },
   insecure: {
-    help: "let other machines use this node without tokens or TLS; without this flag such a start is refused",
+    help: "let other machines use this node without tokens or TLS, and its links call them without TLS; otherwise both are refused",
     own: true,
   },
   "join-token": {

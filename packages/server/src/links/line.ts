@@ -28,6 +28,8 @@ const BESIDE_LARGEST_BYTES_MAX = 4 * linkLimits.windowBytesMax;
 const ALL_LINES_BYTES_MAX = 2 * limits.stateBytesMax + 2 * BESIDE_LARGEST_BYTES_MAX;
 /** Sites send no pings, but a proxy may. */
 const PINGS = { max: 32, perMs: 10_000 };
+/** Long, because the system takes more only when a slow line has carried megabytes of its buffer. Heartbeats cause the check. */
+const STALLED_MS = 5 * linkLimits.batchMs;
 const CLOSING_MS = 2_000;
 
 const UNREAD = offline("the other site does not read what is sent to it");
@@ -151,7 +153,8 @@ export class Line implements LinkSocket {
     const context = this.#context;
     this.#largestBytes = Math.max(this.#largestBytes, this.#turnBytes);
     this.#turnBytes = 0;
-    if (this.#unsentBytes > this.#largestBytes + BESIDE_LARGEST_BYTES_MAX) this.end(UNREAD);
+    const isStalled = this.#unsentBytes > 0 && context.clock.monotonicMs() - this.#movedAtMs > STALLED_MS;
+    if (isStalled || this.#unsentBytes > this.#largestBytes + BESIDE_LARGEST_BYTES_MAX) this.end(UNREAD);
     if (context.unsentBytes <= ALL_LINES_BYTES_MAX) return;
     const behind = [...context.lines].filter((line) => line.#unsentBytes > 0);
     for (const line of behind.sort((a, b) => a.#movedAtMs - b.#movedAtMs))

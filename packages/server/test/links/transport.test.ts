@@ -115,6 +115,7 @@ test("an open cluster still asks for the token, and each refusal is an audited p
     expect(answer.json()).toMatchObject({ type: `urn:kvorum:${type}`, detail: expect.stringContaining(detail) });
     expect(site.denied.mock.calls.splice(0)).toMatchObject([[{ path: "/v1/link", why: type }]]);
   }
+  expect((await site.ask("GET", "/v1/link?nonsense=1", { headers: upgrade })).json().detail).toContain("no parameters");
 });
 
 test("a member refuses a token only when it has heard a majority", async () => {
@@ -193,6 +194,20 @@ test("sites that do not read are cut off, alone and together", async () => {
   expect(steady.ending).toMatch(/does not read/);
   for (const end of large) await nextTurn(end.send(80 * MIB));
   expect(large.flatMap(({ ending }) => ending ?? [])).toEqual([steady.ending]);
+});
+
+test("one unread message does not wait for ever", async () => {
+  let nowMs = 0;
+  const site = await openSite({}, { linkTransport: newTransport(vi.fn(), { monotonicMs: () => nowMs }) });
+  const { socket, end } = await site.faulty();
+  socket.pause();
+  await nextTurn(end.send(64 * MIB));
+  expect(end.ending).toBeUndefined();
+  await soon(() => {
+    nowMs += 3_600_000;
+    end.send(1);
+    expect(end.ending).toMatch(/does not read/);
+  });
 });
 
 test("an exception of the listener is a fault, and ends only its connection", async () => {

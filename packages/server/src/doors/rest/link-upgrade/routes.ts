@@ -8,6 +8,7 @@ import { credentialOf } from "../credentials.js";
 import type { Exchange } from "../exchange.js";
 import { ProblemError, type ProblemName } from "../problem.js";
 import type { Route } from "../routes.js";
+import { parseTarget } from "../target.js";
 
 /** It is not measured, so a site that calls again and again does not keep a node from stopping. */
 export const linkUpgradeRoutes: readonly Route[] = [
@@ -43,6 +44,8 @@ function authorize(exchange: Exchange, token: string): void {
 
 function upgrade(exchange: Exchange, token: string): void {
   const { door, request } = exchange;
+  if (parseTarget(request.url as string).query !== "")
+    throw refusal(exchange, "bad-parameter", `${LINK_PATH} takes no parameters`);
   if (!isUpgrade(request)) throw refusal(exchange, "bad-parameter", NO_UPGRADE);
   const offered = request.headers["sec-websocket-protocol"] ?? "";
   if (!offered.split(",").some((each) => each.trim() === LINK_PROTOCOL))
