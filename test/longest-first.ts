@@ -13,6 +13,7 @@ const long = [
   "/test/bench.",
   "/test/cluster-backup.",
   "/test/thirty.",
+  "/test/link-proxy.",
   "/test/watch.",
   "/test/console/",
   "/test/upgrade/",

@@ -1,18 +1,13 @@
 // tier: more
 /** The console in a real browser, and the command line, behind Debian's nginx. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { chromium, type Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
 import { BROWSER } from "./support/browser.js";
-import { installed } from "./support/checker.js";
 import { useCluster } from "./support/cluster.js";
 import { Http, kv } from "./support/http.js";
+import { runNginx } from "./support/nginx.js";
 import { freePort } from "./support/node.js";
 import { kvorum } from "./support/program.js";
-import { until } from "./support/until.js";
 
 const cluster = useCluster({ count: 1, flags: ["--replicas", "1", "--http-hosts", "db.test"] });
 const node = () => cluster().node(0).http;
@@ -27,19 +22,8 @@ afterAll(() => browser.close());
 
 /** Runs nginx with these lines in its `server` until the test ends, and returns its port. */
 async function nginx(context: TestContext, server: string): Promise<number> {
-  const program = installed("nginx", context);
-  const folder = await mkdtemp(join(cluster().folder, "nginx-"));
   const port = await freePort();
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${folder};`);
-  const http = `access_log off; ${paths.join(" ")} server { listen 127.0.0.1:${port}; ${server} }`;
-  await writeFile(join(folder, "conf"), `daemon off; master_process off; pid pid; events {} http { ${http} }`);
-  const child = spawn(program, ["-p", folder, "-c", "conf", "-e", "stderr"], { stdio: "inherit" });
-  const ended = once(child, "exit");
-  context.onTestFinished(async () => {
-    child.kill("SIGKILL");
-    await ended;
-  });
-  await until("nginx answers", () => new Http("127.0.0.1", port).get("/").then(Boolean, () => false));
+  await runNginx(context, cluster().folder, port, `server { listen 127.0.0.1:${port}; ${server} }`);
   return port;
 }
 

@@ -89,7 +89,8 @@ async function serve(answer) {
 
 test("the largest messages cross in both directions at once, and closing sends what waits", async () => {
   const site = await openSite();
-  const near = dial(site.url);
+  const patient = { monotonicMs: () => 0, after: () => () => {} };
+  const near = dial(site.url, {}, newTransport(vi.fn(), patient));
   near.send(80 * MIB);
   const far = await site.accepted();
   far.send(80 * MIB);
