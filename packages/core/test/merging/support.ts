@@ -50,6 +50,8 @@ export function mergeText(ancestor: string, texts: readonly string[]): string | 
 
 export class Key {
   state: KeyState = EMPTY_STATE;
+  /** Of the next write's coordinator. */
+  lifetime = { boot: 1, birth: 1 };
   #stamp = 1_800_000_000_000 * 1024;
 
   constructor(
@@ -85,7 +87,7 @@ export class Key {
       ...(changes && { changes }),
       mode: "siblings",
       instance: 0xabcdef0000 + node,
-      lifetime: { boot: 1, birth: 1 },
+      lifetime: this.lifetime,
       fresh: { boot: 2, birth: this.#stamp % 2 ** 30 },
       context,
       stamp: (this.#stamp += 5_000) as Stamp,

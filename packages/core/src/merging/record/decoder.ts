@@ -19,6 +19,7 @@ import {
   TALLY,
 } from "./layout.js";
 import { NO_MARKS, type Marks } from "./marks.js";
+import { withStandIns } from "./old-starts.js";
 import { NO_RECEIPTS, nameIn } from "./receipts.js";
 import { ABSENT, NO_EARLIER } from "./record.js";
 import type { ChangeNode, Copy, Earlier, Entry, Kept, KeptValue, Tally, Total } from "./record.js";
@@ -94,9 +95,9 @@ export class Decoder {
     const marks = [this.#dot(undefined)];
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (this.#isCovered) return marks;
-    // The clock was shortened, so no later clock would cover these marks. The version's own dot is an upper bound.
+    // The clock was shortened, so no later clock would cover these marks. The version's own dot is an upper bound too.
     this.#forgotten++;
-    return this.#own;
+    return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.#own;
   }
 
   #ownPast(): Marks {

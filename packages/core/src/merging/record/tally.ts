@@ -4,6 +4,7 @@ import type { VersionVector } from "../../versions/version-vector.js";
 import { addDecimals, compareDecimals, type Decimal } from "../decimal.js";
 import { joinAssignments, unseenAssignment } from "./assignments.js";
 import { coversAll, unionOf } from "./marks.js";
+import { standInFor } from "./old-starts.js";
 import { NO_RECEIPTS, withReceipt, withoutRepeats } from "./receipts.js";
 import type { Tally, Total } from "./record.js";
 
@@ -70,7 +71,8 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   for (const total of from.tally.totals) {
     const mine = known.get(formatActor(total.dot.actor));
     const seen = seenOf(to, total.dot, mine);
-    if (seen >= total.dot.n) continue;
+    if (seen >= total.dot.n || (seen === 0 && hasForgotten(to, from, total.dot))) continue;
+    if (seen === 0 && !from.clock.covers(total.dot) && mayHaveDropped(to.tally, total)) return undefined;
     if (seen >= total.from) {
       if (mine?.from !== total.from) return undefined;
       value = addDecimals(value, mine.sum, -1);
@@ -78,6 +80,18 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
     value = addDecimals(value, total.sum);
   }
   return value;
+}
+
+/** Whether `to` has seen a write so many starts ago that its clock has lost it. */
+function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
+  const first = clock.lifetimes.find(({ instance }) => instance === dot.actor.instance);
+  const isOld = dot.actor.boot < (first?.boot ?? 0) || !from.clock.covers(dot);
+  const standIn = isOld ? standInFor(from.clock, dot.actor) : undefined;
+  return standIn !== undefined && clock.covers(standIn);
+}
+
+function mayHaveDropped({ totals }: Tally, { stamp }: Total): boolean {
+  return totals.length >= TOTALS_MAX && totals.every((kept) => kept.stamp >= stamp);
 }
 
 /** The sum of two counters that were set to one number independently, and counted on from there. Undefined for any others. */
