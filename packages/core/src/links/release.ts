@@ -22,7 +22,7 @@ export interface Release {
 export const NO_RELEASE: Release = { pass: 0, released: { number: 0n, atMs: 0 }, pending: [] };
 
 /** Confirmations are noted so often within `keepDeletes`. */
-const STEPS = 8;
+export const STEPS = 8;
 
 /** Whether the other site lacks changes whose tombstones may be gone. */
 export function isBehind({ pass, released }: Release, saved: Cursor): boolean {

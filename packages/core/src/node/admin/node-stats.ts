@@ -50,7 +50,7 @@ export type RequestStats = Pick<
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {
   const { placements, stats, antiEntropy, recordRepair } = parts;
-  const tombstones = parts.reaper.view();
+  const tombstones = parts.reaper.overdue();
   const isOwner = (partition: number): boolean => placements.isOwner(partition);
   return {
     ...requests,

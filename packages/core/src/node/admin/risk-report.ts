@@ -74,7 +74,7 @@ export class RiskReport {
     const { environment, placements, handoff, reaper, antiEntropy, recordRepair } = this.#options;
     const partitions = Array.from({ length: environment.identity.partitions }, (_, partition) => partition);
     const { hintsPending, oldestHintAgeMs } = handoff.stats();
-    const { count, oldest } = reaper.view();
+    const { count, oldest } = reaper.overdue();
     const nowMs = environment.clock.monotonicMs();
     return {
       kind: "risk-said",

@@ -20,6 +20,7 @@ import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
+import { HeldRecords } from "./held-records.js";
 import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
 
@@ -59,10 +60,12 @@ export class DueRecords {
   #rest = ALL_DUE;
   /** When the pass began. It leaves later entries to the next one, so that a busy bucket cannot hold it. */
   #untilMs = 0;
+  readonly held: HeldRecords;
 
   constructor(options: DueRecordsOptions) {
     this.#options = options;
     this.#paced = new PacedScan(options.environment.clock, PACE);
+    this.held = new HeldRecords(options.environment, options.linkHolds);
   }
 
   get isInPass(): boolean {
@@ -85,7 +88,8 @@ export class DueRecords {
       range: (span, limit, read) => storage.range(span, limit, read),
       skip: (last) => {
         const { lane, atMs } = dueIn(last);
-        return atMs + reapDelayMs(lane) > this.#untilMs ? cutInLane(last, Infinity) : undefined;
+        const isSkipped = atMs + reapDelayMs(lane) > this.#untilMs || this.held.isResting(idInDue(last));
+        return isSkipped ? cutInLane(last, Infinity) : undefined;
       },
       onStep: (goOn, entries, next) => {
         const wanted = entries.filter((entry) => this.#isWanted(entry, quotas, found));
@@ -106,7 +110,7 @@ export class DueRecords {
   }
 
   #isWanted(entry: Uint8Array, quotas: Map<number, number>, found: FoundDead): boolean {
-    const { environment, membership, placements } = this.#options;
+    const { environment, membership, placements, linkHolds } = this.#options;
     const { lane, atMs, partition, sinceMs } = dueIn(entry);
     const doubtMs = membership.ageDoubtMs;
     if (lane === lanes.kept || !placements.isOwner(partition)) return false;
@@ -123,6 +127,7 @@ export class DueRecords {
         found.notYet = { id: idInDue(entry), sinceMs, dueMs };
       return false;
     }
+    if (!linkHolds.links.isEmpty && this.held.isHeld(idInDue(entry), sinceMs, dueMs)) return false;
     const quota = quotas.get(partition) ?? 0;
     if (quota > 0) quotas.set(partition, quota - 1);
     return quota > 0;
@@ -139,8 +144,8 @@ export class DueRecords {
   }
 
   /** The record decides, since it may have changed. Returns false if it is not due. */
-  #take({ id, hash, partition }: KeyId, { body, digest, reaped }: LocalRecord, { due }: FoundDead): boolean {
-    const { membership, states, time, modeOf, onExpired } = this.#options;
+  #take({ id, hash, partition }: KeyId, { body, digest, reaped, number }: LocalRecord, { due }: FoundDead): boolean {
+    const { membership, states, time, modeOf, onExpired, linkHolds } = this.#options;
     const isOfRegister = isRegister(id);
     if (isOfRegister && (expiryIn(body) ?? Infinity) <= time.nowMs) {
       onExpired(id);
@@ -149,16 +154,19 @@ export class DueRecords {
     const fromMs = states.reapableFromMs(body);
     if (fromMs > time.nowMs || (isOfRegister && fromMs > 0 && membership.ageDoubtMs > 0)) return false;
     const state = states.decode(body);
+    const sinceMs = stampMs(newestStamp(state));
+    const holder = reaped === true ? undefined : linkHolds.holderOf(id, number, fromMs);
+    if (holder !== undefined) return this.held.note({ id, sinceMs }, holder, "read");
     const records = due.get(partition) ?? [];
     due.set(partition, records);
     records.push({
       id,
       hash,
       digest,
-      sinceMs: stampMs(newestStamp(state)),
+      sinceMs,
       actors: isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance),
       // Any member may be receiving an older state from another site.
-      needsAll: modeOf(id) === "lww" || this.#options.linkHolds.isLinked(id),
+      needsAll: modeOf(id) === "lww" || linkHolds.isLinked(id),
       retries: possibleRetries(state),
       // A record is marked only after all owners have held it. Since then, some may have removed theirs.
       mustBeHeld: isOfRegister && reaped !== true,

@@ -5,20 +5,32 @@ import { seal, unseal } from "../../base/sealed.js";
 import type { Cursor, FeedNumber } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
 import { pairingText } from "../../links/pairing.js";
-import { afterConfirming, NO_RELEASE, readRelease, writeRelease, type Release } from "../../links/release.js";
+import { afterConfirming, NO_RELEASE, readRelease, STEPS, writeRelease, type Release } from "../../links/release.js";
 import type { Storage } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 
 const PREFIX = "released/";
 
+/** How far the links of a bucket can have released its records, by their times. */
+export interface Horizon {
+  /** The link that is furthest behind. */
+  readonly link: SiteLink;
+  /** Records that were written later are held. Milliseconds since the epoch, as is `otherMs`. */
+  readonly writtenMs: number;
+  /** The earliest of the times that the other sites have reported. */
+  readonly otherMs: number;
+  /** How often that link releases records. */
+  readonly stepMs: number;
+}
+
 export class LinkHolds {
   readonly #names: BucketNames;
   /** By the name of their metadata; only what is on disk. */
   readonly #releases = new Map<string, { readonly pairing: string; readonly release: Release }>();
   readonly #saving = new Set<string>();
-  /** By link, the last time that the other site has reported. */
-  readonly #otherMs = new Map<string, number>();
+  /** By link, the last time that the other site has reported, and the agreed `keepDeletes`. */
+  readonly #times = new Map<string, { readonly otherMs: number; readonly keepMs: number }>();
 
   constructor(
     readonly environment: Environment,
@@ -54,8 +66,29 @@ export class LinkHolds {
     const bucket = this.#names.of(id);
     return this.links.of(bucket).find((link) => {
       const isReleased = number !== undefined && number <= this.releaseOf(link, bucket).released.number;
-      return !isReleased || dueMs > (this.#otherMs.get(link.id) ?? 0);
+      return !isReleased || dueMs > this.#timesOf(link).otherMs;
     });
+  }
+
+  /** Undefined if the bucket is not linked. */
+  horizonOf(bucket: string): Horizon | undefined {
+    let found: Horizon | undefined;
+    for (const link of this.links.of(bucket)) {
+      const { otherMs, keepMs } = this.#timesOf(link);
+      const own = { link, writtenMs: otherMs - keepMs, stepMs: keepMs / STEPS };
+      const furthest = found === undefined || own.writtenMs < found.writtenMs ? own : found;
+      found = { ...furthest, otherMs: Math.min(otherMs, found?.otherMs ?? Infinity) };
+    }
+    return found;
+  }
+
+  /** How long the bucket's links hold a tombstone if they all work. */
+  usualHoldMs(bucket: string): number {
+    return Math.ceil(Math.max(0, ...this.links.of(bucket).map((link) => this.#timesOf(link).keepMs)) * (1 + 2 / STEPS));
+  }
+
+  #timesOf({ id, terms }: SiteLink): { readonly otherMs: number; readonly keepMs: number } {
+    return this.#times.get(id) ?? { otherMs: 0, keepMs: terms.keepDeletesMs };
   }
 
   releaseOf({ id, pairing }: SiteLink, bucket: string): Release {
@@ -67,7 +100,7 @@ export class LinkHolds {
   confirm(link: SiteLink, saved: Cursor, otherMs: number, keepMs: number): void {
     const { primitives, clock } = this.environment;
     const [name, before] = [`${PREFIX}${link.id}/${saved.bucket}`, this.releaseOf(link, saved.bucket)];
-    this.#otherMs.set(link.id, otherMs);
+    this.#times.set(link.id, { otherMs, keepMs });
     const release = afterConfirming(before, saved, Math.floor(Math.max(0, Math.min(clock.wallMs(), otherMs))), keepMs);
     if (release === before || link.pairing === undefined || this.#saving.has(name)) return;
     const [pairing, writer] = [pairingText(link.pairing), new Writer(primitives.text)];

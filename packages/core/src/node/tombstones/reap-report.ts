@@ -21,7 +21,8 @@ const ofHolders: Readonly<Record<AwayHolders["reason"], string>> = {
     "it may hold an older version as a fallback or former owner, or has not answered since a removal or an upgrade",
   "notes-lost": "it may hold an older version, because a removal, an upgrade or damage has left open where copies went",
   retried: "if it is running but cut off, it may have taken another attempt of the write that was deleted",
-  "needs-all": "under last-write-wins, any member may hold a write that the delete has won over",
+  "needs-all":
+    "under last-write-wins, any member may hold a write that the delete has won over, and in a linked bucket an older state from another site",
 };
 
 /** Why a tombstone waits, as text for people. */
@@ -30,6 +31,8 @@ export const reasons = {
   again: "the members have changed, or this one is too slow: they are asked again",
   owner: ({ reason, owner }: ReapWait): string | undefined => ofOwners[reason]?.(owner),
   held: (member: string): string => `${member} ${HOLDS}`,
+  link: (name: string): string =>
+    `the link ${name} holds it, until the other site has had it for the time of --keep-deletes, or the link is removed`,
   tooEarly: (leftMs: number): string =>
     `it may go in ${durationText(Math.max(1_000, leftMs))} at the earliest: until then clients may retry a write of it, or clocks may differ`,
   /** `skipped`: members that seemed up when the check began, with the reason why they have not confirmed. */
@@ -37,7 +40,7 @@ export const reasons = {
     `${names.map((name) => `${name} ${skipped?.get(name) ?? "is away"}`).join(", ")}: ${ofHolders[reason]}`,
 };
 
-interface Waiting<Record = Pick<DeadRecord, "id" | "sinceMs">> {
+export interface Waiting<Record = Pick<DeadRecord, "id" | "sinceMs">> {
   readonly record: Record;
   readonly why: string;
 }
@@ -67,9 +70,9 @@ export class ReapReport {
     }
   }
 
-  oldest(primitives: Primitives): OldestTombstone | null {
+  oldest(primitives: Primitives, more: readonly Waiting[]): OldestTombstone | null {
     let oldest = this.notYet;
-    for (const waiting of this.#oldest.values()) {
+    for (const waiting of [...this.#oldest.values(), ...more]) {
       if (oldest === undefined || waiting.record.sinceMs < oldest.record.sinceMs) oldest = waiting;
     }
     if (oldest === undefined) return null;

@@ -77,11 +77,21 @@ export class Reaper {
     this.#options.quiescence.stop();
   }
 
-  view(): TombstonesView {
+  view(held = this.#due.held.oldest): TombstonesView {
     const { environment, placements, stats, service } = this.#options;
     const { primitives } = environment;
     const count = placements.owned.reduce((sum, partition) => sum + stats.deadIn(partition), 0);
-    return { count, reaped: service.removed, oldest: count === 0 ? null : this.#report.oldest(primitives) };
+    return { count, reaped: service.removed, oldest: count === 0 ? null : this.#report.oldest(primitives, held) };
+  }
+
+  /** For alarms. Links hold tombstones for days on purpose, so these are left out, and that time does not count afterwards. */
+  overdue(): TombstonesView {
+    const { environment, linkHolds } = this.#options;
+    const { oldest, ...counts } = this.view([]);
+    const holdMs = oldest === null ? 0 : linkHolds.usualHoldMs(oldest.bucket);
+    if (oldest === null || holdMs === 0) return { ...counts, oldest };
+    const since = oldest.since + holdMs;
+    return { ...counts, oldest: since < environment.clock.wallMs() ? { ...oldest, since } : null };
   }
 
   // ── Which records ──
@@ -90,7 +100,7 @@ export class Reaper {
     const { time, placements, stats } = this.#options;
     const { owned } = placements;
     const isNewPass = !this.#due.isInPass;
-    if (isNewPass) this.#passes++;
+    if (isNewPass) this.#due.held.beginPass(++this.#passes % LATER_EVERY === 0);
     this.#hasMore = false;
     time.look();
     this.#report.keepOnly(owned);
@@ -183,6 +193,8 @@ export class Reaper {
         for (const owner of asked) answers.set(owner, answers.get(owner) ?? allGone(records));
       if (step === "remove") answers.set(self, allGone(records));
       for (const { record, wait } of batch.take(step, answers)) {
+        if (wait.reason === "earlier-owner") this.#due.held.charge(record.id, "read");
+        if (wait.reason === "owner-unsure" && this.#due.held.note(record, undefined, "read")) continue;
         const why = reasons.owner(wait);
         if (why !== undefined) this.#report.waits(partition, record, why);
       }
