@@ -41,6 +41,8 @@ export interface LinkParts {
   readonly ca: string;
   /** At the caller, once it has reached the other site: for each bucket, where its settings come from (sources.ts). */
   readonly sources: readonly string[];
+  /** How often members of this site have lost records. */
+  readonly losses: number;
   /** Final. A link that is made again has another id. */
   readonly removed: boolean;
 }
@@ -70,6 +72,7 @@ export const EXAMPLE_PARTS: LinkParts = {
   pairing: { own: ANY_SIDE, other: ANY_SIDE, tokenAt: 0 },
   ca: "",
   sources: [""],
+  losses: 0,
   removed: true,
 };
 

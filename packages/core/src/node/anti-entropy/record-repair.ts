@@ -50,6 +50,8 @@ export interface RecordRepairOptions {
    * owners.
    */
   readonly onTooMany: (partition: number) => void;
+  /** Called when no other owner has an intact copy. */
+  readonly onLost: (key: KeyId) => void;
 }
 
 export class RecordRepair {
@@ -173,7 +175,7 @@ export class RecordRepair {
     replica.merge(task.key, merged, isAll, (status) => {
       if (status !== "durable" || !isAll) return this.#retry(task);
       if (coverage === "all") this.healed++;
-      else this.lost++;
+      else this.#lose(task);
       if (coverage === "all") log("info", "damaged record healed", about);
       else log("error", "damaged record made of what is left: other owners' were damaged too", about);
       this.#over(task);
@@ -200,9 +202,14 @@ export class RecordRepair {
 
   #giveUp(task: RepairTask): void {
     const { log } = this.#options.environment;
-    this.lost++;
+    this.#lose(task);
     log("error", "damaged record lost: no other owner has it", { partition: task.key.partition });
     this.#over(task);
+  }
+
+  #lose({ key }: RepairTask): void {
+    this.lost++;
+    this.#options.onLost(key);
   }
 
   #over(task: RepairTask): void {

@@ -59,13 +59,15 @@ export function composeLinks(
   const links = new Links({
     ...{ ...shared, epochs, memberCalls, reports, positions, sendingRoom, receivingRoom },
     majorities: new Majorities({ ...shared, memberCalls }),
+    losses: parts.linkLosses,
     siteNames: parts.siteNames,
     canServe: () => node.canCoordinate(),
     onQuorum: (make, reply) => quorum.change(make, reply),
     adopt: (link, greeting, reply) => adoption.adopt(link, greeting, reply),
   });
   riskReport.links = () => links.list();
-  const jobs = [numbering, feedService, links];
+  parts.linkLosses.canServe = () => node.canCoordinate();
+  const jobs = [parts.linkLosses, numbering, feedService, links];
   parts.laterJobs.push(...jobs);
   return {
     links,

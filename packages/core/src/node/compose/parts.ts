@@ -17,6 +17,7 @@ import type { Registers } from "../consensus/registers.js";
 import { OwnSuffrage } from "../consensus/suffrage.js";
 import { EntryCheck } from "../due/entry-check.js";
 import { EntryCount } from "../due/entry-count.js";
+import { LinkLosses } from "../links/link-losses.js";
 import { LinkFacts } from "../membership/link-facts.js";
 import { Releases } from "../membership/releases.js";
 import { FeedNumbers } from "../replica/feed-numbers.js";
@@ -96,6 +97,7 @@ export class NodeParts {
   readonly siteNames: SiteNames;
   readonly feedNumbers: FeedNumbers;
   readonly linkHolds: LinkHolds;
+  readonly linkLosses: LinkLosses;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
   readonly bucketSweeper: BucketSweeper;
@@ -318,6 +320,7 @@ export class NodeParts {
       ...{ environment, peers, membership, placements, replica, budget, hints, journalCopies },
       onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
     });
+    this.linkLosses = new LinkLosses(environment, storage, this.linkFacts, memberTable);
     this.linkHolds = new LinkHolds(environment, storage, this.linkFacts);
     const reaping = composeReaping({
       linkHolds: this.linkHolds,
@@ -360,6 +363,7 @@ export class NodeParts {
       epochs,
     });
     this.recordRepair = new RecordRepair({
+      onLost: (key) => reactions.lostRecord(this, key),
       environment,
       peers,
       membership,

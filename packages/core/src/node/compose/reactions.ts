@@ -6,6 +6,8 @@ import type { RecordRepair } from "../anti-entropy/record-repair.js";
 import type { Boot } from "../boot/boot.js";
 import type { Registers } from "../consensus/registers.js";
 import type { EntryCount } from "../due/entry-count.js";
+import type { LinkLosses } from "../links/link-losses.js";
+import type { Placements } from "../membership/placements.js";
 import type { Streams } from "../streams/streams.js";
 import type { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
@@ -16,6 +18,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { Membership } from "../membership/membership.js";
 import type { Rebalancing } from "../rebalancing/rebalancing.js";
+import type { LinkHolds } from "../tombstones/link-holds.js";
 import type { OwnChanges } from "../watch/own-changes.js";
 
 interface Parts {
@@ -32,6 +35,9 @@ interface Parts {
   readonly changes: OwnChanges;
   readonly entryCount: EntryCount;
   readonly boot: Boot;
+  readonly placements: Placements;
+  readonly linkHolds: LinkHolds;
+  readonly linkLosses: LinkLosses;
   readonly hints: Hints;
   readonly recordRepair: RecordRepair;
   readonly rebalancing: Rebalancing;
@@ -84,6 +90,12 @@ export function foundDamage(parts: Parts, key: KeyId): void {
   parts.journal.loseStates(key.id.length === 0 ? undefined : isRegister(key.id) ? "ballot" : "dot");
   parts.boot.retireActors();
   parts.recordRepair.found(key);
+  if (parts.placements.of(key.partition).all.length === 1) lostRecord(parts, key);
+}
+
+/** Only a linked site may still have the key. Its id is empty if that was lost too. */
+export function lostRecord(parts: Parts, { id }: KeyId): void {
+  if (id.length === 0 || parts.linkHolds.isLinked(id)) parts.linkLosses.found();
 }
 
 /**
@@ -95,4 +107,5 @@ export function foundUnreadable(parts: Parts, partition: number): void {
   parts.journal.loseStates();
   parts.boot.retireActors();
   parts.rebalancing.transfers.resync(partition);
+  parts.linkLosses.found();
 }

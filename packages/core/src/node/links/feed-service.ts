@@ -68,6 +68,8 @@ export class FeedService {
         const fromBoot = outcome.kind === "absent" ? 0 : bootOf(feedNumbers.end);
         this.#history =
           bytes === undefined ? { fromBoot, starts: [] } : readHistory(new Reader(primitives.text, bytes));
+        // Otherwise each further start would forget its predecessors too.
+        if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
       }),
     );
   }
@@ -153,12 +155,16 @@ export class FeedService {
 
   /** A crash would bring back the entries that these have replaced, behind the reader's cursor (I645). */
   #afterFlush(said: FeedSaid, answer: Answer): void {
+    const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
+    this.#keep(history, (error) => answer(error === undefined ? said : DISK_FULL));
+  }
+
+  #keep(history: FeedHistory, done: (error: unknown) => void): void {
     const { environment, storage } = this.#options;
     const writer = new Writer(environment.primitives.text);
-    this.#history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
-    writeHistory(writer, this.#history);
-    const meta = [{ name: HISTORY, value: seal(environment.primitives, HISTORY, writer.view()) }];
-    storage.apply({ meta }, (error) => answer(error === undefined ? said : DISK_FULL));
+    this.#history = history;
+    writeHistory(writer, history);
+    storage.apply({ meta: [{ name: HISTORY, value: seal(environment.primitives, HISTORY, writer.view()) }] }, done);
   }
 
   #said(verdict: FeedSaid["verdict"]): FeedSaid {

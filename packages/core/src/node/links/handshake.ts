@@ -23,6 +23,7 @@ import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import { unexpected, type Channel } from "./channel.js";
+import type { LinkLosses } from "./link-losses.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
 import type { SavedPositions } from "./saved-positions.js";
 import { parseSettings } from "./shared-settings.js";
@@ -31,6 +32,7 @@ export interface HandshakeOptions {
   readonly environment: Environment;
   readonly linkFacts: LinkFacts;
   readonly linked: LinkedBuckets;
+  readonly losses: LinkLosses;
   readonly positions: SavedPositions;
   /** Makes a change on a majority of the members. */
   readonly onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>) => void;
@@ -58,6 +60,8 @@ export const CHANGED: Halt = { state: "offline", reason: "the link or its bucket
 export class Handshake {
   /** Called when the other site has shown that it means to exchange states. */
   onGreeted: () => void = () => {};
+  /** What this side's greeting says. */
+  readonly resyncs: number;
 
   /** `done` must set the channel's `onMessage`. */
   constructor(
@@ -65,7 +69,9 @@ export class Handshake {
     readonly channel: Channel,
     public link: SiteLink,
     readonly done: (agreement: Agreement) => void,
-  ) {}
+  ) {
+    this.resyncs = options.losses.resyncsOf(link);
+  }
 
   begin(): void {
     if (isCalling(this.link)) this.#greet();
@@ -88,7 +94,7 @@ export class Handshake {
       ...{
         name: terms.name,
         isPaired: pairing !== undefined,
-        resyncs: terms.resyncs,
+        resyncs: this.resyncs,
         keepDeletesMs: terms.keepDeletesMs,
       },
       buckets: terms.buckets.map((name) => ({ name, settings: linked.settingsOf(name) })),

@@ -163,6 +163,7 @@ export class Links implements LinkApi {
   #tend(link: SiteLink, { handshake, exchange, settings }: Connection): void {
     const isSame =
       handshake.link.terms === link.terms &&
+      handshake.resyncs === this.#options.losses.resyncsOf(link) &&
       (settings === undefined || settings === this.#settingsOf(link)) &&
       (exchange === undefined || this.#options.linked.agreedOn(exchange.agreement.of) !== undefined);
     if (isSame) exchange?.step();

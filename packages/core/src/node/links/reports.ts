@@ -136,11 +136,11 @@ function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state"
 }
 
 function adviceFor(link: SiteLink, restored: Halt | undefined): string {
-  const name = operands(link.terms.name);
+  const [name, { to, insecure }] = [operands(link.terms.name), link.terms];
+  const flags = `${link.ca ? " --ca FILE" : ""}${insecure ? " --insecure" : ""}`;
   // A backup has no key for the token.
-  const command =
-    restored && isCalling(link)
-      ? `add --merge --to ${link.terms.to} --link-token TOKEN ${name}`
-      : `resync --merge ${name}`;
-  return `\`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, remove the link on both sides, delete its buckets at the outdated site, and let that site call a new link`;
+  const needsToken = restored !== undefined && isCalling(link);
+  const command = needsToken ? `add --merge --to ${to} --link-token TOKEN${flags} ${name}` : `resync --merge ${name}`;
+  const token = needsToken ? ". No backup has the token; if it is lost, repeat the invitation at the other site" : "";
+  return `\`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, remove the link on both sides, delete its buckets at the outdated site, and let that site call a new link${token}`;
 }

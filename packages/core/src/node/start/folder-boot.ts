@@ -9,6 +9,8 @@ import { startsToReport } from "../boot/boot.js";
 import type { NodeOptions } from "../compose/node-options.js";
 import { Promises } from "../consensus/promises.js";
 import { loadHints } from "../handoff/load-hints.js";
+import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
+import { UNCOUNTED_LOSS } from "../links/link-losses.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
 import { FactStore } from "../membership/fact-store.js";
@@ -95,7 +97,10 @@ export class FolderBoot {
         write(batch, () => write({ meta: [counted] }, () => this.#load(boot, start, journal, done)));
       // The journal must note the losses before the store forgets them.
       journal.load({ hasLosses, isFirstStart: last === undefined }, () => {
-        if (hasLosses) this.#removeSynced((more) => keep({ meta: [...meta, ...more], heard: true }));
+        if (hasLosses)
+          this.#removeSynced((more) =>
+            keep({ meta: [...meta, ...more, FORGET_FEED_HISTORY, UNCOUNTED_LOSS], heard: true }),
+          );
         else keep({ meta });
       });
     });

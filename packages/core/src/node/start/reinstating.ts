@@ -6,6 +6,8 @@
 import type { Primitives } from "../../base/primitives.js";
 import type { Storage, StorageError } from "../../ports/storage.js";
 import { decodeDisowned, decodeIdentity, disownedMetaName, identityMetaName } from "../api/identity.js";
+import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
+import { UNCOUNTED_LOSS } from "../links/link-losses.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
@@ -42,6 +44,8 @@ export function reinstate(
             encodeBoot(primitives, { ...boot, boot: counted, clean: false, unproven: [] }),
             new SyncedPartitions().encode(primitives, identity.partitions),
             ...removals,
+            FORGET_FEED_HISTORY,
+            UNCOUNTED_LOSS,
           ];
           storage.apply({ meta }, (error) => done(error ?? { name: identity.name, reason }));
         });

@@ -1,0 +1,197 @@
+/** A site with old data stops its link, and the advice that it gives works (I649). A site that has lost data gets it again (I662). */
+import { describe, expect, test } from "vitest";
+import { reinstate } from "../../../src/node/start/reinstating.js";
+import { testPrimitives } from "../../primitives.js";
+import { foldersOf, startOn, storageOn } from "../folders.js";
+import { Sites } from "./sites.js";
+
+const OTHER = { hq: "shop", shop: "hq" };
+const BOTH = ["hq", "shop"];
+const QUIET = { gossipIntervalMs: 500 };
+
+/** The shop calls. `early` and `late` are copies of one site's folders, from before and after the first contact. */
+function linked(at: string, members = 1) {
+  const sites = new Sites();
+  for (const name of BOTH) sites.found(name, name === at ? members : 1, QUIET);
+  const [site, other] = [sites.site(at), sites.site(OTHER[at])];
+  const token = sites.invite("hq", "shop");
+  sites.add("shop", "hq", token, { buckets: ["b"] });
+  site.put("n1", "deleted", "old");
+  const early = foldersOf(site);
+  sites.wait("shop", "hq");
+  const late = foldersOf(site);
+  other.put("n1", "deleted", undefined, { context: other.contextOf("n1", "deleted") });
+  site.put("n1", "k", "first");
+  sites.wait("shop", "hq");
+  return { sites, site, other, token, early, late };
+}
+
+function expectDiverged(sites: Sites, names: readonly string[], reason: string): void {
+  for (const name of BOTH) sites.site(name).put("n1", "k", name);
+  sites.timeline.run(25_000);
+  for (const name of names) {
+    expect(sites.status(name, OTHER[name])).toMatchObject({ state: "diverged", reason: expect.stringMatching(reason) });
+    expect(resync(sites, name, false)).toMatchObject({ failure: { code: "link-refused" } });
+  }
+  for (const name of BOTH) expect(sites.site(name).values("n1", "k")).not.toContain(OTHER[name]);
+}
+
+function expectEqual(sites: Sites, values = ["first", "hq", "shop"]): void {
+  for (const name of BOTH) sites.wait(name, OTHER[name]);
+  for (const site of sites.all.values())
+    expect([site.values("n1", "k"), site.values("n1", "deleted")]).toEqual([values, []]);
+}
+
+function resync(sites: Sites, at: string, merge: boolean) {
+  return sites.site(at).wait((done) => sites.node(at).linkAdmin.resync(OTHER[at], merge, done));
+}
+
+function remove(sites: Sites, at: string): void {
+  sites.site(at).wait((done) => sites.node(at).linkAdmin.remove(OTHER[at], done));
+}
+
+describe("a site with old data", { timeout: 60_000 }, () => {
+  test.each([
+    ["hq", "late", "hq", 3],
+    ["hq", "early", "shop", 1],
+    ["shop", "late", "hq", 1],
+    ["shop", "early", "shop", 1],
+  ])("%s is rolled back to its %s copy, and %s merges", (at, copy, merger, members) => {
+    const { sites, site, ...copies } = linked(at, members);
+    startOn(site, copies[copy]);
+    expectDiverged(sites, BOTH, `${at === "hq" ? "inviting" : "calling"} site runs on an old copy.*resync --merge`);
+    resync(sites, merger, true);
+    expectEqual(sites);
+  });
+
+  test.each([
+    ["late", "hq"],
+    ["late", "shop"],
+    ["early", "hq"],
+  ])("the inviting site is restored from its %s backup, and %s merges", (copy, merger) => {
+    const { sites, site, ...copies } = linked("hq");
+    startOn(site, copies[copy], "restored");
+    expectDiverged(sites, BOTH, "inviting site was restored.*resync --merge");
+    resync(sites, merger, true);
+    expectEqual(sites);
+  });
+
+  test("a restored caller stays silent until it is given the token", () => {
+    const { sites, site, late, token } = linked("shop", 3);
+    sites.bytes = 0;
+    sites.isCut = true;
+    startOn(site, late, "restored");
+    sites.timeline.run(100);
+    sites.isCut = false;
+    expectDiverged(sites, ["shop"], "calling site was restored.*add --merge --to hq --link-token");
+    expect(sites.bytes).toBe(0);
+    expect(resync(sites, "shop", true)).toMatchObject({ failure: { detail: expect.stringContaining("--link-token") } });
+    expect(sites.add("shop", "hq", token, { merge: true }).ok).toBe(true);
+    expectEqual(sites);
+  });
+
+  test("a caller that is restored from before its first contact diverges when it gets a new token", () => {
+    const { sites, site, early } = linked("shop");
+    startOn(site, early, "restored");
+    sites.link("shop", "hq");
+    expectDiverged(sites, BOTH, "calling site was restored");
+    resync(sites, "shop", true);
+    expectEqual(sites);
+  });
+
+  test.each(BOTH)("a merge at %s counts once: the twin of a merged copy diverges too", (at) => {
+    const { sites, site, late } = linked("shop");
+    startOn(site, late);
+    site.put("n1", "k", "twin");
+    resync(sites, at, true);
+    expectEqual(sites, ["first", "twin"]);
+    startOn(site, late);
+    expectDiverged(sites, BOTH, "old copy");
+    resync(sites, at, true);
+    expectEqual(sites, ["first", "hq", "shop", "twin"]);
+  });
+
+  test("a plain resync before the first call hides no rollback", () => {
+    const { sites, site, late } = linked("shop");
+    sites.isCut = true;
+    startOn(site, late);
+    for (const name of BOTH) expect(resync(sites, name, false).ok).toBe(true);
+    sites.isCut = false;
+    expectDiverged(sites, BOTH, "old copy");
+  });
+
+  test.each(BOTH)("%s may instead delete its bucket, and call a new link", (at) => {
+    const { sites, site, late } = linked(at);
+    startOn(site, late, "restored");
+    for (const name of BOTH) remove(sites, name);
+    expect(site.wait((done) => site.node("n1").deleteBucket("b", done))).toMatchObject({ ok: true });
+    sites.link(at, OTHER[at]);
+    sites.timeline.run(120_000);
+    expectEqual(sites, ["first"]);
+  });
+
+  test("a link that was made again needs a merge, on either side", () => {
+    const { sites } = linked("hq");
+    remove(sites, "hq");
+    const token = sites.invite("hq", "shop");
+    sites.add("shop", "hq", token);
+    expectDiverged(sites, BOTH, "made it again");
+    resync(sites, "hq", true);
+    expectEqual(sites);
+
+    remove(sites, "shop");
+    expect(sites.add("shop", "hq", token)).toMatchObject({ failure: { code: "link-refused" } });
+    sites.add("shop", "hq", token, { merge: true });
+    expectEqual(sites);
+  });
+});
+
+describe("a site that loses data", { timeout: 60_000 }, () => {
+  const LOST = { records: true, facts: false };
+
+  test("does not diverge by a member that has lost records, is reinstated, or is wiped", () => {
+    const { sites, site, late } = linked("shop", 3);
+    const startAgain = (storage) => {
+      site.kill("n2");
+      site.start("n2", storage);
+      site.settle();
+      expectEqual(sites, ["first"]);
+    };
+    startAgain(Object.assign(storageOn(site, late.get("n2")!), { lost: LOST }));
+
+    site.kill("n2");
+    const refused = site.start("n2", storageOn(site, late.get("n2")!));
+    sites.timeline.until(() => refused.fatal !== undefined, 10_000, "the copy is refused");
+    sites.timeline.run(100);
+    const storage = storageOn(site, refused.storage.disk);
+    site.wait((done) => reinstate(testPrimitives, storage, 1_700_000_000_000, done));
+    startAgain(storage);
+
+    startAgain(site.emptyStorage());
+    expect(site.log.filter((line) => line.includes("diverged"))).toEqual([]);
+  });
+
+  test.each(["lost", "damaged"])("gets a %s record again, if it is a lone node", (how) => {
+    const { sites, site } = linked("shop");
+    sites.timeline.run(5_000);
+    const storage = storageOn(site, site.member("n1").storage.disk);
+    if (how === "damaged") storage.damage(site.place("k"));
+    else Object.assign(storage, { lost: LOST }).disk.apply({ records: [{ ...site.place("k"), value: undefined }] });
+    site.kill("n1");
+    site.start("n1", storage);
+    site.settle();
+    site.get("n1", "k");
+    sites.timeline.run(10_000);
+    expectEqual(sites, ["first"]);
+  });
+
+  test("gets a key again whose only holders were wiped", () => {
+    const { sites, site } = linked("shop", 3);
+    sites.timeline.run(5_000);
+    for (const name of ["n2", "n3"]) site.kill(name);
+    site.member("n1").storage.disk.apply({ records: [{ ...site.place("k"), value: undefined }] });
+    for (const name of ["n2", "n3"]) site.start(name, site.emptyStorage());
+    site.settle();
+    expectEqual(sites, ["first"]);
+  });
+});
