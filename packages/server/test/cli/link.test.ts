@@ -34,10 +34,10 @@ test("wait ends when syncedAt has passed the node's time at its start, also acro
 });
 
 test.each([
-  [false, /^hq: 25%, 1,000 keys copied\n/],
+  [false, /^hq: 25%, 1,000 keys copied; n2 is down\n/],
   [true, /█░+ +25% hq: 1,000 keys copied/],
 ])("wait shows the progress of a first copy (terminal: %s)", async (terminal, shown) => {
-  answers({ keysReceived: 1_000, keysLeft: 3_000 }, { syncedAt: 1_001 });
+  answers({ keysReceived: 1_000, keysLeft: 3_000, reason: "n2 is down" }, { syncedAt: 1_001 });
   expect((await link("wait hq", { terminal })).err).toMatch(shown);
 });
 

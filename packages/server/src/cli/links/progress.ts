@@ -23,7 +23,7 @@ export class SyncProgress {
   }
 
   show(link: LinkStatus): void {
-    const { state, keysLeft, syncedAt } = link;
+    const { state, reason, keysLeft, syncedAt } = link;
     const count = link.keysSent + link.keysReceived;
     const before = this.#counted ?? (syncedAt === null ? 0 : count);
     this.#crossed += count < before ? count : count - before;
@@ -31,10 +31,12 @@ export class SyncProgress {
     // Keys that the other site has already never cross, but they too are progress.
     this.#mostLeft = Math.max(this.#mostLeft, this.#crossed + keysLeft);
     if (state !== "syncing" && state !== "live") return this.tell(stateText(link));
-    if (link.reason !== null) return this.tell(stateText(link), "held up");
+    // A copy goes on while a member is down, or single keys fail.
+    if (reason !== null && (count === 0 || keysLeft <= link.failedCount)) return this.tell(stateText(link), "held up");
     if (keysLeft === 0 && (count === 0 || this.#crossed === 0)) return this.tell("comparing the sites");
     // `keysLeft` itself would seem to stand still, because each copied key is offered back once.
-    this.tell(`${plural(this.#crossed, "key")} copied`, "copying", Math.min(0.99, 1 - keysLeft / this.#mostLeft));
+    const text = `${plural(this.#crossed, "key")} copied${reason === null ? "" : `; ${reason}`}`;
+    this.tell(text, "copying", Math.min(0.99, 1 - keysLeft / this.#mostLeft));
   }
 
   /** A pipe gets a new topic at once, and news of the same topic only after a pause. */
