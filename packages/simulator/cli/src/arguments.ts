@@ -28,6 +28,8 @@ export interface Arguments {
   readonly longOutages: boolean;
   /** Whether each run has long outages and a lull. */
   readonly lull: boolean;
+  /** Each run has several linked clusters. */
+  readonly links: boolean;
   readonly workers: number;
   /** The regression file to replay. */
   readonly replay: string;
@@ -58,6 +60,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --retrying WHAT  in each run, clients retry late and all members restart: ${retriedKinds.join(", ")}
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
+  --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -87,6 +90,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     retrying: retriedIn(values),
     longOutages: values["long-outages"],
     lull: values.lull,
+    links: linksIn(values),
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -100,6 +104,23 @@ function modeOf(values: ReturnType<typeof parse>["values"]): Arguments["mode"] {
   if (values.replay !== undefined) return "replay";
   if (values.seed === undefined) return "seeds";
   return values.shrink ? "shrink" : "story";
+}
+
+function linksIn(values: ReturnType<typeof parse>["values"]): boolean {
+  const others = [
+    "shrink",
+    "replay",
+    "nodes",
+    "erring",
+    "contending",
+    "ordering",
+    "retrying",
+    "long-outages",
+    "lull",
+  ] as const;
+  const other = others.find((name) => (values[name] ?? false) !== false);
+  if (values.links && other !== undefined) throw new UsageError(`--links excludes --${other}`);
+  return values.links;
 }
 
 function retriedIn({
@@ -141,6 +162,7 @@ function parse(argv: readonly string[]) {
         ordering: { type: "boolean", default: false },
         retrying: { type: "string" },
         lull: { type: "boolean", default: false },
+        links: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

@@ -11,6 +11,7 @@ import {
   playSeeds,
   SCENARIO_SEEDS,
   run,
+  runLinked,
   scenarios,
   shrink,
   Story,
@@ -39,7 +40,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "scenarios":
       return playAll(given);
     case "story":
-      return tell(given, scriptOf(given));
+      return tell(given, given.links ? undefined : scriptOf(given));
     case "replay":
       return tell(given, decodeRegression(readFileSync(given.replay, "utf8")).script);
     case "shrink":
@@ -54,8 +55,8 @@ function listPlants(isJson: boolean): void {
   console.log(isJson ? JSON.stringify(list) : list.map(({ name, what }) => `${name}\n    ${what}`).join("\n"));
 }
 
-/** Runs one script and prints its events as they happen. */
-async function tell(given: Arguments, script: Script): Promise<number> {
+/** Runs one script, or without one a seed of linked sites, and prints its events as they happen. */
+async function tell(given: Arguments, script: Script | undefined): Promise<number> {
   const primitives = await createPrimitives();
   const before = spending();
   const story = new Story((line) => console.log(line), {
@@ -63,13 +64,12 @@ async function tell(given: Arguments, script: Script): Promise<number> {
     hasFlushes: given.verbose,
     key: given.key,
   });
-  if (!given.json) console.log(`seed ${script.seed}: ${JSON.stringify(script.config)}`);
-  if (!given.json) for (const planned of script.plan.faults) console.log(`  planned: ${JSON.stringify(planned)}`);
-  const result = await run(script, {
-    primitives,
-    plants: planted(given.plant),
-    ...(!given.json && { story }),
-  });
+  if (!given.json && script !== undefined) {
+    console.log(`seed ${script.seed}: ${JSON.stringify(script.config)}`);
+    for (const planned of script.plan.faults) console.log(`  planned: ${JSON.stringify(planned)}`);
+  }
+  const options = { primitives, plants: planted(given.plant), ...(!given.json && { story }) };
+  const result = script === undefined ? runLinked(given.first, options) : await run(script, options);
   const totals = new Totals(given.plant, optionsOf(given));
   totals.add(result);
   return finish(totals, given, before());
@@ -103,6 +103,7 @@ async function runMany(given: Arguments): Promise<number> {
   await runSeeds({
     plants: [...planted(given.plant)],
     given: configOf(given),
+    links: given.links,
     workers: given.workers,
     first: given.first,
     wants: (count) => (endsAt === undefined ? count < given.seeds : Date.now() < endsAt),
@@ -160,7 +161,7 @@ function configOf({ nodes, erring, contending, ordering, retrying, longOutages, 
   };
 }
 
-function optionsOf({ nodes, erring, contending, ordering, retrying, longOutages, lull }: Arguments): string[] {
+function optionsOf({ nodes, erring, contending, ordering, retrying, longOutages, lull, links }: Arguments): string[] {
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
@@ -169,6 +170,7 @@ function optionsOf({ nodes, erring, contending, ordering, retrying, longOutages,
     erring && "--erring",
     longOutages && "--long-outages",
     lull && "--lull",
+    links && "--links",
   ];
   return options.filter((option) => option !== false);
 }

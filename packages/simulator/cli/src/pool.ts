@@ -28,11 +28,11 @@ class Pool {
     readonly resolve: () => void,
     readonly reject: (error: unknown) => void,
   ) {
-    const { workers, plants, given } = options;
+    const { workers, plants, given, links } = options;
     const url = new URL("worker.js", import.meta.url);
     this.#workers = Array.from(
       { length: workers },
-      () => new Worker(url, { workerData: { plants, given } satisfies WorkerSetup }),
+      () => new Worker(url, { workerData: { plants, given, links } satisfies WorkerSetup }),
     );
     for (const worker of this.#workers) {
       worker.on("error", (error) => this.#end(() => reject(error)));

@@ -1,6 +1,6 @@
 /** Sums up many runs: counts, violations, one digest, and whether the runs were hard enough to prove anything. */
 import { createHash } from "node:crypto";
-import { families, rarePaths, type Played, type RunResult } from "@kvorum/simulator";
+import { families, linkedEvents, rarePaths, type Played, type RunResult } from "@kvorum/simulator";
 
 export interface FoundViolation {
   readonly seed: number;
@@ -75,6 +75,10 @@ export class Totals {
   /** Why these runs prove nothing: a fault without effect, or too few acknowledged writes. Always empty below 200 seeds. */
   get void(): string[] {
     if (this.seeds < SEEDS_FOR_PROOF) return [];
+    if (this.options.includes("--links"))
+      return linkedEvents.flatMap((each) =>
+        this.faults.has(each) || this.sometimes.has(each) ? [] : `never once: ${each}`,
+      );
     const reasons = [...this.#enabled].filter((kind) => !this.faults.has(kind)).map((kind) => `no ${kind} ever bit`);
     const each = this.acknowledged / this.seeds;
     if (each < ACKNOWLEDGED_MIN)

@@ -34,6 +34,8 @@ export class Disk {
   failNextFlush = false;
   /** Reads and flushes take this many times as long. */
   slowness = 1;
+  /** Called before a batch becomes visible. */
+  onWrite: ((batch: Batch) => void) | undefined;
 
   constructor(readonly rng: Rng) {}
 
@@ -60,6 +62,7 @@ export class Disk {
   }
 
   write(batch: Batch): void {
+    this.onWrite?.(batch);
     this.#visible.apply(batch);
     this.#unflushed.push(batch);
   }

@@ -89,7 +89,7 @@ export class Member {
             mistake: mistakeIn(world.plants),
           })
         : new Disk(rng.fork("disk"));
-    this.wall = new WallClock(world.network.timeline);
+    this.wall = new WallClock(world.network.timeline, world.shape.clockOffsetMs);
   }
 
   /** The address of its current process, or of the next one. */

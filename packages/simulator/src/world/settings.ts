@@ -22,6 +22,7 @@ export function settingsOf(shape: WorldShape, zone: string, seeds: readonly stri
     journalBytesMax: shape.journalBytesMax ?? defaultSettings.journalBytesMax,
     receiptsMax: shape.journalBytesMax === undefined ? RECEIPTS_MAX : defaultSettings.receiptsMax,
     messageLifeMs: MESSAGE_LIFE_MS,
+    keepDeletesMinMs: REAP_INTERVAL_MS,
     ...shape.healers,
   };
 }

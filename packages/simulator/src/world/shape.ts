@@ -40,6 +40,8 @@ export interface WorldShape {
   /** How far wall clocks differ at the founding, and how much faster or slower they may run. */
   readonly clockErrorMs: number;
   readonly clockDrift: number;
+  /** By how much the time service of all members is wrong. No healing ends that. */
+  readonly clockOffsetMs?: number;
   /** The consistent bucket has a stream. */
   readonly streams?: boolean;
   /** There are two ordered buckets with an index, and in a run, clients that use them (workload/ordered/). */

@@ -39,6 +39,8 @@ export interface WorldOptions {
   /** Bugs to inject into the nodes. */
   readonly plants?: ReadonlySet<Plant>;
   readonly extend?: Surroundings["extend"];
+  /** Linked sites share one. */
+  readonly timeline?: Timeline;
 }
 
 const DIAL_TIMEOUT_MS = 1_000;
@@ -48,9 +50,9 @@ const SETTLE_MS = 60_000;
 export const SETTLED_LOOK_MS = 50;
 
 export class SimulatedWorld implements World {
-  readonly digest = new RunDigest();
-  readonly timeline = new Timeline(this.digest);
-  readonly chronicle = new Chronicle(this.digest);
+  readonly digest: RunDigest;
+  readonly timeline: Timeline;
+  readonly chronicle: Chronicle;
   readonly primitives: Primitives;
   readonly shape: WorldShape;
   readonly plants: ReadonlySet<Plant>;
@@ -69,6 +71,9 @@ export class SimulatedWorld implements World {
   readonly #keys = new Map<string, Map<string, KeyId>>();
 
   constructor(options: WorldOptions) {
+    this.timeline = options.timeline ?? new Timeline(new RunDigest());
+    this.digest = this.timeline.digest;
+    this.chronicle = new Chronicle(this.digest);
     this.primitives = options.primitives;
     this.shape = options.shape;
     this.plants = options.plants ?? new Set();

@@ -12,9 +12,12 @@ export class WallClock {
   #sinceMs: number;
   #rate = 1;
 
-  constructor(readonly timeline: Timeline) {
+  constructor(
+    readonly timeline: Timeline,
+    readonly offsetMs = 0,
+  ) {
     this.#sinceMs = timeline.nowMs;
-    this.#baseMs += timeline.nowMs;
+    this.#baseMs += timeline.nowMs + offsetMs;
   }
 
   get nowMs(): number {
@@ -41,7 +44,7 @@ export class WallClock {
 
   /** Back to true time, as a time service would bring it, but at once. */
   heal(): void {
-    this.#set(this.#trueMs, 1);
+    this.#set(this.#trueMs + this.offsetMs, 1);
   }
 
   #set(nowMs: number, rate: number): void {

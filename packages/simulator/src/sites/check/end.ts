@@ -1,0 +1,102 @@
+/** After the healing, the sites become equal, reap their tombstones, fall silent, and hold what the clients were told (I666). */
+import { limits, valued, type LinkMessage, type Sibling } from "@kvorum/core";
+import { EPOCH_MS } from "../../world/wall-clock.js";
+import { described, tagIn, type SiteWrite } from "../ledger.js";
+import type { LinkedWorld } from "../linked-world.js";
+import { editsIn, paperOf } from "../papers.js";
+import type { Site } from "../site.js";
+import { copyText } from "./disk-watch.js";
+
+const REST_MS = 60_000;
+const LOOK_MS = 1_000;
+/** Longer than the pause between two heartbeats. */
+const SILENCE_MS = 2_500;
+
+export function healSites({ sites, lines }: LinkedWorld): void {
+  for (const line of lines) line.heal();
+  for (const site of sites) {
+    site.healAll();
+    for (const member of site.standing) site.start(member);
+  }
+}
+
+export function judgeSites(world: LinkedWorld): void {
+  const { timeline, ledger, lines, sites } = world;
+  let spokeAtMs = timeline.nowMs;
+  for (const line of lines) line.listeners.add((message) => isHeartbeat(message) || (spokeAtMs = timeline.nowMs));
+  const demands: [string, () => string | undefined][] = [
+    ["settles", () => sites.find(({ settled }) => !settled)?.name],
+    ["links-become-live", () => linkProblems(world)[0]],
+    ["sites-become-equal", () => firstKey(world, (key) => !isEqual(world, key))],
+    ["tombstones-are-reaped", () => firstKey(world, (key) => sites.some((site) => hasDead(site, key)))],
+    ["links-fall-silent", () => (timeline.nowMs - spokeAtMs < SILENCE_MS ? "more than heartbeats cross" : undefined)],
+  ];
+  // The cheapest first.
+  timeline.until(() => demands.toReversed().every(([, unmet]) => unmet() === undefined), REST_MS, LOOK_MS);
+  for (const [invariant, unmet] of demands) {
+    const what = unmet();
+    if (what !== undefined) ledger.report(invariant, what);
+  }
+  for (const key of ledger.keys) judgeKey(world, key);
+}
+
+export function linkProblems({ lines }: LinkedWorld): string[] {
+  return lines.flatMap(({ name, caller, host }) =>
+    [...caller.viewsOf(host), ...host.viewsOf(caller)].flatMap(({ state, reason, failedKeys }) =>
+      state === "live" ? [] : `${name} is ${state}: ${reason} ${failedKeys.map(({ key }) => key).join(", ")}`,
+    ),
+  );
+}
+
+function isHeartbeat(message: LinkMessage): boolean {
+  return message.kind === "saved" || (message.kind === "checkpoint" && message.cursors.length === 0);
+}
+
+function firstKey({ ledger, sites }: LinkedWorld, isWrong: (key: string) => boolean): string | undefined {
+  const key = ledger.keys.find(isWrong);
+  if (key === undefined) return undefined;
+  const held = sites.flatMap((site) =>
+    site.ownersOf(key).map((owner) => `${site.name}.${owner} has ${copyText(site.copiesOf(key, [owner])[0])}`),
+  );
+  return `${key}: ${held.join("; ")}`;
+}
+
+function isEqual({ sites }: LinkedWorld, key: string): boolean {
+  const digests = sites.flatMap((site) => site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0]?.digest));
+  return new Set(digests).size === 1;
+}
+
+function hasDead(site: Site, key: string): boolean {
+  const dueMs = EPOCH_MS + site.nowMs - limits.clockSkewMaxMs / 2;
+  return site.copiesOf(key).some(({ body }) => (site.nodes[0]?.states.reapableFromMs(body) ?? 0) < dueMs);
+}
+
+function judgeKey(world: LinkedWorld, key: string): void {
+  const { ledger, disks, sites } = world;
+  const writes = ledger.writes.filter((write) => write.key === key);
+  for (const site of sites) {
+    const [copy] = site.copiesOf(key, site.ownersOf(key));
+    const values = copy === undefined ? [] : valued(copy.state);
+    const tags = key.startsWith("papers/") ? editsIn(paperOf(ledger, site, key, values)) : values.map(tagIn);
+    for (const write of writes.filter(({ kind }) => kind !== "delete")) {
+      const later = writes.filter(({ replaces, outcome }) => outcome !== "not-done" && replaces.includes(write.tag));
+      const [version, by] = [disks.versionOf(key, write.tag), later.find(({ outcome }) => outcome === "done")];
+      if (!tags.includes(write.tag)) {
+        if (write.outcome === "done" && later.length === 0 && !mayHaveEnded(world, write, version))
+          ledger.report("no-acknowledged-write-lost", `${site.name} lacks ${described(write)}`);
+      } else if (by !== undefined && !ledger.mayReturn(version && disks.reapingsOf(key, version)[0]?.atMs))
+        ledger.report("nothing-replaced-comes-back", `${site.name} has ${described(write)} after ${described(by)}`);
+    }
+  }
+}
+
+/** It has expired by the true time, or lost under last-write-wins. */
+function mayHaveEnded({ disks, timeline }: LinkedWorld, { key }: SiteWrite, version: Sibling | undefined): boolean {
+  if (key.startsWith("latest/"))
+    if (
+      version === undefined ||
+      disks.versionsOf(key).some((other) => other !== version && other.stamp >= version.stamp)
+    )
+      return true;
+  return (version?.expiresAtMs ?? Infinity) < EPOCH_MS + timeline.nowMs + limits.clockSkewMaxMs;
+}

@@ -1,0 +1,125 @@
+/** A client of one site. It neither names nor repeats its writes, since their tombstones would then stay for ten minutes. */
+import { decodeState, EMPTY_STATE, KVORUM_PATCH_TYPE, Reader, valued } from "@kvorum/core";
+import type { GetCommand, Message, PutCommand, Rng, Sibling } from "@kvorum/core";
+import { idOfName, type LinkedBucket } from "./buckets.js";
+import { answerOf, type Errand } from "./errands.js";
+import { described, tagIn, type SiteWrite } from "./ledger.js";
+import type { LinkedWorld } from "./linked-world.js";
+import { amountOf, paperOf } from "./papers.js";
+import type { Site } from "./site.js";
+
+interface Read {
+  readonly values: readonly Sibling[];
+  readonly context: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+export interface Habits {
+  readonly name?: string;
+  /** The member that it asks. Default: an owner, because a member that forwards a write names it. */
+  readonly via?: string;
+  readonly sloppy?: boolean;
+  readonly quorum?: "one";
+}
+
+const NOTHING = new Uint8Array();
+const UNREAD: Read = { values: [], context: NOTHING, body: NOTHING };
+export const REQUEST_MS = 800;
+/** More than a frame of a link. */
+const LARGE_BYTES = 70_000;
+
+export class SiteClient {
+  constructor(
+    readonly world: LinkedWorld,
+    readonly site: Site,
+    readonly habits: Habits = {},
+  ) {}
+
+  /** Most keys are used for a few seconds by all sites, and then left alone, so that their tombstones are reaped. */
+  *step(rng: Rng, bucket: LinkedBucket): Errand {
+    if (bucket === "papers") return yield* this.edit(`papers/p${rng.below(4)}`, rng.chance(0.5));
+    const [now, choice] = [Math.floor(this.site.nowMs / 1_000), rng.float()];
+    const keyAt = (number: number): string =>
+      bucket === "items" ? `items/c${number % 3}/${number}` : `${bucket}/k${number}`;
+    const recent = (from: number, count: number): string => keyAt(Math.max(0, now - from - rng.below(count)));
+    if (choice < 0.42) yield* this.delete(rng.chance(0.7) ? recent(1, 3) : recent(0, now + 1));
+    else if (choice < 0.65) yield* this.put(recent(0, 2), {}, rng.chance(0.02) ? LARGE_BYTES : 0);
+    else if (choice < 0.93) yield* this.update(rng.chance(0.7) ? recent(0, 2) : recent(0, now + 1));
+    else yield* this.put(keyAt(10_000 + this.world.ledger.writes.length), { ttlSeconds: rng.pick([1, 1_800]) });
+  }
+
+  /** Without a context. */
+  *put(key: string, more: Partial<PutCommand> = {}, bytes = 0): Errand {
+    yield* this.#write("put", key, UNREAD, (tag) => ({ value: ascii(tag.padEnd(bytes)), ...more }));
+  }
+
+  *update(key: string): Errand {
+    const read = yield* this.#read(key);
+    if (read !== undefined) yield* this.#write("put", key, read, (tag) => ({ value: ascii(tag) }));
+  }
+
+  *delete(key: string): Errand {
+    const read = yield* this.#read(key);
+    if (read !== undefined && read.values.length > 0) yield* this.#write("delete", key, read, () => ({}));
+  }
+
+  *edit(key: string, isPatch: boolean): Errand {
+    const read = isPatch ? undefined : yield* this.#read(key);
+    if (read === undefined || read.values.length === 0)
+      return yield* this.#write("edit", key, UNREAD, (tag) => ({
+        value: ascii(JSON.stringify({ increment: { "/sum": amountOf(tag) }, add: { "/patches": [tag] } })),
+        ...{ contentType: KVORUM_PATCH_TYPE, document: { action: "patch" } },
+      }));
+    const paper = paperOf(this.world.ledger, this.site, key, read.values);
+    yield* this.#write("edit", key, { ...read, values: [] }, (tag) => ({
+      value: ascii(JSON.stringify({ ...paper, sum: (paper.sum ?? 0) + amountOf(tag), [tag]: true })),
+      ...{ contentType: "application/json", document: { action: "put", read: read.body } },
+    }));
+  }
+
+  *#read(key: string): Errand<Read | undefined> {
+    const [{ primitives }, { sloppy = false, quorum: r }] = [this.site, this.habits];
+    const reply = yield* this.#ask(key, {
+      kind: "get",
+      id: idOfName(primitives, key),
+      r,
+      sloppy,
+      local: false,
+      hops: 0,
+    });
+    if (reply?.kind !== "got") return undefined;
+    const { body, context } = reply;
+    return {
+      body,
+      context,
+      values: valued(body.length === 0 ? EMPTY_STATE : decodeState(new Reader(primitives.text, body))),
+    };
+  }
+
+  *#write(kind: SiteWrite["kind"], key: string, read: Read, fieldsOf: (tag: string) => Partial<PutCommand>): Errand {
+    const [{ world, site }, { sloppy = false, quorum: w }] = [this, this.habits];
+    const [tag, replaces] = [`w${world.ledger.writes.length + 1}`, read.values.map(tagIn)];
+    const write: SiteWrite = { tag, kind, site, key, replaces, outcome: "unknown", endMs: Infinity, isSynced: false };
+    world.ledger.writes.push(write);
+    const reply = yield* this.#ask(key, {
+      ...{ kind: "put", id: idOfName(site.primitives, key), value: undefined, contentType: "text/plain" },
+      ...{ context: read.context, w, sloppy, ifAbsent: false, operation: undefined, hops: 0 },
+      ...fieldsOf(tag),
+    });
+    const failure = reply?.kind === "failed" ? reply.failure : undefined;
+    write.endMs = site.nowMs;
+    write.outcome = reply?.kind === "put-done" ? "done" : failure?.effect === "none" ? "not-done" : "unknown";
+    if (reply?.kind === "put-done" && reply.fallbacks > 0) world.ledger.mark("a fallback took a linked write");
+    world.tell(`${described(write)}, after [${replaces.join(", ")}]: ${write.outcome} ${failure?.detail ?? ""}`);
+  }
+
+  *#ask(key: string, command: GetCommand | PutCommand): Errand<Message | undefined> {
+    const { name = "c1", via = this.site.anyMember(this.site.ownersOf(key)) ?? this.site.anyMember() ?? "n1" } =
+      this.habits;
+    return yield* answerOf<Message | undefined>((done) => this.site.request(name, via, command, REQUEST_MS, done));
+  }
+}
+
+function ascii(text: string): Uint8Array {
+  return Uint8Array.from(text, (char) => char.charCodeAt(0));
+}

@@ -1,0 +1,75 @@
+/** What a seed draws for a world of linked sites. */
+import { Rng } from "@kvorum/core";
+import type { FaultFamily } from "../faults/all.js";
+import { drawConfig, type RunConfig } from "../run/config.js";
+import { allHealers } from "../world/healers.js";
+import type { LinkedBucket } from "./buckets.js";
+
+/** For each site after the first, the one that it calls. In a triangle, the first site calls the last one later. */
+const layouts = { pair: [0], chain: [0, 1], star: [0, 0, 0], triangle: [0, 1] } as const;
+const troubles = ["none", "none", "none", "resync", "restore", "rollback", "twin", "remade", "clock"] as const;
+
+export interface SiteConfig extends RunConfig {
+  readonly calls: number | undefined;
+  /** Before its link, it has no buckets, empty ones, or keys. */
+  readonly begins: "bare" | "empty" | "used";
+}
+
+export interface LinkedConfig {
+  readonly layout: keyof typeof layouts;
+  readonly sites: readonly SiteConfig[];
+  readonly buckets: readonly LinkedBucket[];
+  readonly activeMs: number;
+  readonly keepDeletesMs: number;
+  readonly delayMs: number;
+  /** What happens once, to the first or the second site. */
+  readonly trouble: (typeof troubles)[number];
+  readonly troubled: number;
+  /** The run goes on until values with a short TTL must be reaped. */
+  readonly awaitsExpiry: boolean;
+}
+
+/** The steps of all clients together. */
+export const STEPS = 180;
+const ACTIVE_MS = 16_000;
+const PASSING: readonly FaultFamily[] = ["crash", "power", "pause", "partition", "network", "disk", "order", "clock"];
+/** They change which folders a site has, so a site that goes back to a backup is spared them. */
+const LASTING: readonly FaultFamily[] = ["ring", "loss", "copy"];
+
+export function drawLinkedConfig(seed: number): LinkedConfig {
+  const rng = new Rng(seed).fork("config");
+  const layout = rng.pick(["pair", "pair", "pair", "pair", "chain", "chain", "star", "triangle"] as const);
+  const [trouble, troubled, callees] = [rng.pick(troubles), rng.below(2), [undefined, ...layouts[layout]]];
+  const goesBack = trouble === "restore" || trouble === "rollback" || trouble === "twin";
+  // Each member costs time, so with many sites most are small.
+  const large = rng.below(callees.length);
+  const sites = callees.map((calls, at): SiteConfig => {
+    const own = rng.fork(`site/${at}`);
+    const nodes = own.pick(at === large ? [2, 3, 3, 4] : layout === "pair" ? [1, 1, 1, 2, 3] : [1, 1, 1, 1, 1, 2, 3]);
+    const begins = at === 0 ? "used" : own.pick(["bare", "empty", "used"] as const);
+    return { ...drawSite(own, nodes, goesBack && at === troubled), operations: STEPS / callees.length, calls, begins };
+  });
+  return {
+    ...{ layout, sites, trouble, troubled, activeMs: ACTIVE_MS },
+    buckets: ["carts", ...(["items", "latest", "papers"] as const).filter(() => rng.chance(0.5))],
+    keepDeletesMs: rng.pick([500, 500, 2_000]),
+    delayMs: rng.pick([2, 20, 50, 150]),
+    awaitsExpiry: rng.chance(0.02),
+  };
+}
+
+function drawSite(rng: Rng, nodes: number, goesBack: boolean): RunConfig {
+  const drawn = drawConfig(rng.fork("cluster"));
+  return {
+    ...drawn,
+    ...{ nodes, replicas: rng.pick([1, 2, 3, 3, 3, 3]), partitions: rng.pick([64, 64, 64, 128]) },
+    ...{ sameSeeds: false, ordered: false, streams: false, healers: allHealers, gossipIntervalMs: 700 },
+    ...{ clients: 2, activeMs: ACTIVE_MS, longOutages: rng.chance(0.3), queueBytesMax: 1024 * 1024 },
+    ...{ clockErrorMs: 0, clockDrift: 0, wrongFromStart: undefined, skewMsMax: 20_000 },
+    clockOffsetMs: rng.pick([0, 0, 300, -300, 15_000, -15_000]),
+    families: [...PASSING, ...(goesBack ? [] : LASTING)].filter((family) => rng.chance(family === "clock" ? 0.1 : 0.3)),
+    engine: !goesBack && rng.chance(0.04) ? "log" : "image",
+    reapIntervalMs: 1_000,
+    handoffIntervalMs: 1_000,
+  };
+}

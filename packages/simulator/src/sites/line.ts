@@ -1,0 +1,132 @@
+/** The line between a calling and an inviting site. Its connections keep the promises of the port for links, and no more. */
+import { FrameJoiner, type LinkListener, type LinkMessage, type LinkSocket, type Rng } from "@kvorum/core";
+import type { Process } from "../world/process.js";
+import type { Site } from "./site.js";
+
+interface End {
+  readonly site: Site;
+  readonly member: string;
+  readonly process: Process | undefined;
+  listener: LinkListener | undefined;
+  /** What this end has sent, and the other has not received yet. */
+  readonly queue: { readonly atMs: number; readonly arrive: () => void }[];
+}
+
+const STALLED_LOOK_MS = 50;
+
+export class Line {
+  readonly #connections = new Set<readonly [End, End]>();
+  /** What these sites send waits. */
+  readonly stalled = new Set<Site>();
+  /** They hear of each message as it is sent. */
+  readonly listeners = new Set<(message: LinkMessage, from: Site, member: string) => void>();
+  #cuts = 0;
+  slowness = 1;
+  /** The member of the inviting site that takes calls. Default: any. */
+  door: string | undefined;
+
+  constructor(
+    readonly caller: Site,
+    readonly host: Site,
+    readonly delayMs: number,
+    readonly rng: Rng,
+  ) {
+    for (const site of [caller, host])
+      site.on((event) => {
+        if (event.kind !== "down" || event.how === "power") return;
+        for (const ends of this.#connections)
+          if (ends.some((end) => end.site === site && end.member === event.node)) this.#close(ends);
+      });
+  }
+
+  get name(): string {
+    return `${this.caller.name}>${this.host.name}`;
+  }
+
+  /** Breaks all connections. Only the sites in `told` notice it at once. The returned function mends the line. */
+  cut(told: readonly Site[] = [this.caller, this.host]): () => void {
+    this.#cuts++;
+    for (const end of [...this.#connections].flat()) {
+      if (told.includes(end.site)) end.process?.clock.after(0, () => hangUp(end, "the connection was reset"));
+      else end.listener = undefined;
+      end.queue.length = 0;
+    }
+    this.#connections.clear();
+    return () => (this.#cuts = Math.max(0, this.#cuts - 1));
+  }
+
+  heal(): void {
+    this.#cuts = 0;
+    this.slowness = 1;
+    this.stalled.clear();
+  }
+
+  dial(member: string, token: string, listener: LinkListener): LinkSocket {
+    const near = endAt(this.caller, member, listener);
+    const door = this.door ?? this.host.anyMember();
+    const node = door === undefined || this.#cuts > 0 ? undefined : this.host.node(door);
+    if (node === undefined) {
+      near.process?.clock.after(2 * this.delayMs, () => hangUp(near, "the site can't be reached"));
+      return { send: () => {}, close: () => (near.listener = undefined) };
+    }
+    const far = endAt(this.host, node.self, undefined);
+    const ends = [near, far] as const;
+    this.#connections.add(ends);
+    this.#carry(near, far, () => {
+      far.listener = node.links.admit(token)?.(this.#socket(far, near, ends));
+      if (far.listener === undefined) this.#carry(far, near, () => hangUp(near, "the token is refused", true));
+    });
+    return this.#socket(near, far, ends);
+  }
+
+  #socket(own: End, other: End, ends: readonly [End, End]): LinkSocket {
+    const joiner = new FrameJoiner(own.site.primitives.text);
+    return {
+      send: (frame) => {
+        if (!this.#connections.has(ends) || own.process?.alive !== true) return;
+        own.site.digest.bytes(frame);
+        this.#carry(own, other, () => other.listener?.receive(frame));
+        const message = joiner.take(frame, Infinity);
+        if (message !== undefined) for (const hear of this.listeners) hear(message, own.site, own.member);
+      },
+      close: () => {
+        own.listener = undefined;
+        this.#close(ends);
+      },
+    };
+  }
+
+  /** What was sent before still arrives. */
+  #close(ends: readonly [End, End]): void {
+    if (!this.#connections.delete(ends)) return;
+    const [near, far] = ends;
+    this.#carry(near, far, () => hangUp(far, "the connection was closed"));
+    this.#carry(far, near, () => hangUp(near, "the connection was closed"));
+  }
+
+  #carry(from: End, to: End, receive: () => void): void {
+    const atMs = from.site.nowMs + this.delayMs * this.slowness * (0.5 + this.rng.float());
+    if (from.queue.push({ atMs, arrive: () => to.process?.run(receive) }) === 1) this.#deliver(from);
+  }
+
+  #deliver(from: End, leastMs = 0): void {
+    const { site, queue } = from;
+    if (queue[0] === undefined) return;
+    site.after(Math.max(leastMs, queue[0].atMs - site.nowMs), () => {
+      if (this.stalled.has(site)) return this.#deliver(from, STALLED_LOOK_MS);
+      const first = queue.shift();
+      this.#deliver(from);
+      first?.arrive();
+    });
+  }
+}
+
+function endAt(site: Site, member: string, listener: LinkListener | undefined): End {
+  return { site, member, process: site.member(member).process, listener, queue: [] };
+}
+
+function hangUp(end: End, reason: string, isRefused = false): void {
+  const { listener } = end;
+  end.listener = undefined;
+  listener?.closed(reason, isRefused);
+}
