@@ -94,8 +94,10 @@ const runs = {
     await tests("unit");
     await tests("general-path");
     await programs();
+    const linked = begin("links", sim("--links --seeds 8 --workers 1"), { isIdle: true });
     await tests("outside");
     await seeds();
+    await linked();
     await secure();
   },
   async long() {
@@ -108,6 +110,7 @@ const runs = {
     await tests("outside");
     await step("sim", sim("--minutes 30"));
     await step("lull", sim("--contending --lull"));
+    await step("links", sim("--links --seeds 1000"));
     await step("large", sim("--seeds 4 --nodes 200"));
     await secure();
   },

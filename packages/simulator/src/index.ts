@@ -18,6 +18,8 @@ export * from "./scenarios/scenario.js";
 export * from "./scenarios/scene.js";
 export * from "./shrink.js";
 export * from "./sites/linked-run.js";
+export * from "./sites/scenarios/all.js";
+export * from "./sites/scenarios/scene.js";
 export * from "./sometimes.js";
 export * from "./story.js";
 export * from "./workload/clients.js";

@@ -8,6 +8,8 @@ import {
   drawScript,
   MUCH_CONTENTION,
   encodeRegression,
+  linkedScenarios,
+  playLinked,
   playSeeds,
   SCENARIO_SEEDS,
   run,
@@ -19,7 +21,7 @@ import {
   allPlants,
   type Plant,
 } from "@kvorum/simulator";
-import type { RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
+import type { Played, RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
 import { runSeeds } from "./pool.js";
 import { jsonReport, textReport, type Spent } from "./report.js";
@@ -130,18 +132,25 @@ async function playAll(given: Arguments): Promise<number> {
 /** Plays the selected scenarios; with `aims`, only those written for the injected bug. */
 async function playScenarios(
   totals: Totals,
-  { plant, scenario, json }: Arguments,
+  { plant, scenario, json, links, trace }: Arguments,
   aims?: (scenario: Scenario) => readonly Plant[],
 ): Promise<void> {
   const primitives = await createPrimitives();
-  const wanted = scenarios.filter(({ name }) => name.includes(scenario));
+  const wanted = scenarios.filter(({ name }) => !links && name.includes(scenario));
+  const add = (name: string, played: Played): void => {
+    totals.addScenario(name, played);
+    if (!json) console.log(`${played.violations.length === 0 ? "holds" : "FAILS"}: ${name}`);
+  };
   for (const each of wanted) {
     if (plant !== undefined && aims?.(each).includes(plant) === false) continue;
     // An injected bug may show with only some seeds of its scenario.
     const seeds = plant !== undefined && each.finds.includes(plant) ? SCENARIO_SEEDS : 1;
-    const played = playSeeds(each, { primitives, plants: planted(plant) }, seeds);
-    totals.addScenario(each.name, played);
-    if (!json) console.log(`${played.violations.length === 0 ? "holds" : "FAILS"}: ${each.name}`);
+    add(each.name, playSeeds(each, { primitives, plants: planted(plant) }, seeds));
+  }
+  const story = trace && !json && { story: new Story((line) => console.log(line), { isDetailed: true }) };
+  for (const each of linkedScenarios.filter(({ name }) => name.includes(scenario))) {
+    if (plant !== undefined && aims !== undefined && !(plant in each.finds)) continue;
+    add(each.name, { seed: 1, violations: playLinked(each, 1, { primitives, plants: planted(plant), ...story }) });
   }
 }
 

@@ -54,17 +54,17 @@ export class SiteClient {
   }
 
   *update(key: string): Errand {
-    const read = yield* this.#read(key);
+    const read = yield* this.read(key);
     if (read !== undefined) yield* this.#write("put", key, read, (tag) => ({ value: ascii(tag) }));
   }
 
   *delete(key: string): Errand {
-    const read = yield* this.#read(key);
+    const read = yield* this.read(key);
     if (read !== undefined && read.values.length > 0) yield* this.#write("delete", key, read, () => ({}));
   }
 
   *edit(key: string, isPatch: boolean): Errand {
-    const read = isPatch ? undefined : yield* this.#read(key);
+    const read = isPatch ? undefined : yield* this.read(key);
     if (read === undefined || read.values.length === 0)
       return yield* this.#write("edit", key, UNREAD, (tag) => ({
         value: ascii(JSON.stringify({ increment: { "/sum": amountOf(tag) }, add: { "/patches": [tag] } })),
@@ -77,7 +77,7 @@ export class SiteClient {
     }));
   }
 
-  *#read(key: string): Errand<Read | undefined> {
+  *read(key: string): Errand<Read | undefined> {
     const [{ primitives }, { sloppy = false, quorum: r }] = [this.site, this.habits];
     const reply = yield* this.#ask(key, {
       kind: "get",

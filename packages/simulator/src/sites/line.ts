@@ -9,7 +9,7 @@ interface End {
   readonly process: Process | undefined;
   listener: LinkListener | undefined;
   /** What this end has sent, and the other has not received yet. */
-  readonly queue: { readonly atMs: number; readonly arrive: () => void }[];
+  readonly queue: { readonly atMs: number; readonly kind: string | undefined; readonly arrive: () => void }[];
 }
 
 const STALLED_LOOK_MS = 50;
@@ -18,6 +18,8 @@ export class Line {
   readonly #connections = new Set<readonly [End, End]>();
   /** What these sites send waits. */
   readonly stalled = new Set<Site>();
+  /** What this site sends waits, from its next message of this kind on. */
+  stallsAt: { readonly site: Site; readonly kind: LinkMessage["kind"] } | undefined;
   /** They hear of each message as it is sent. */
   readonly listeners = new Set<(message: LinkMessage, from: Site, member: string) => void>();
   #cuts = 0;
@@ -59,6 +61,7 @@ export class Line {
     this.#cuts = 0;
     this.slowness = 1;
     this.stalled.clear();
+    this.stallsAt = undefined;
   }
 
   dial(member: string, token: string, listener: LinkListener): LinkSocket {
@@ -85,8 +88,8 @@ export class Line {
       send: (frame) => {
         if (!this.#connections.has(ends) || own.process?.alive !== true) return;
         own.site.digest.bytes(frame);
-        this.#carry(own, other, () => other.listener?.receive(frame));
         const message = joiner.take(frame, Infinity);
+        this.#carry(own, other, () => other.listener?.receive(frame), message?.kind);
         if (message !== undefined) for (const hear of this.listeners) hear(message, own.site, own.member);
       },
       close: () => {
@@ -104,16 +107,17 @@ export class Line {
     this.#carry(far, near, () => hangUp(near, "the connection was closed"));
   }
 
-  #carry(from: End, to: End, receive: () => void): void {
+  #carry(from: End, to: End, receive: () => void, kind?: string): void {
     const atMs = from.site.nowMs + this.delayMs * this.slowness * (0.5 + this.rng.float());
-    if (from.queue.push({ atMs, arrive: () => to.process?.run(receive) }) === 1) this.#deliver(from);
+    if (from.queue.push({ atMs, kind, arrive: () => to.process?.run(receive) }) === 1) this.#deliver(from);
   }
 
   #deliver(from: End, leastMs = 0): void {
     const { site, queue } = from;
     if (queue[0] === undefined) return;
     site.after(Math.max(leastMs, queue[0].atMs - site.nowMs), () => {
-      if (this.stalled.has(site)) return this.#deliver(from, STALLED_LOOK_MS);
+      const isAtStall = this.stallsAt?.site === site && this.stallsAt.kind === queue[0]?.kind;
+      if (isAtStall || this.stalled.has(site)) return this.#deliver(from, STALLED_LOOK_MS);
       const first = queue.shift();
       this.#deliver(from);
       first?.arrive();

@@ -29,6 +29,11 @@ export class Hold {
     return true;
   }
 
+  /** Lets later frames overtake the kept ones. */
+  close(): void {
+    this.#isOver = true;
+  }
+
   /** Sends the kept frames, even if their sender has died meanwhile, and lets later ones pass. */
   release(): void {
     this.#isOver = true;

@@ -9,6 +9,7 @@ import { run } from "../../src/run/runner.js";
 import { scenarios } from "../../src/scenarios/all.js";
 import { registerReceipts } from "../../src/scenarios/register-receipts.js";
 import { registers } from "../../src/scenarios/registers.js";
+import { linkedScenarios } from "../../src/sites/scenarios/all.js";
 
 /** Bugs that nearly every run detects. The others need more seeds (see decision 10) and have scenarios of their own (scenarios.test.ts). */
 const common: readonly InjectedBug[] = [
@@ -68,11 +69,14 @@ const directedOnly: readonly InjectedBug[] = [
 ];
 /** They change no answer. world/bytes-read.test.ts finds them. */
 const costly: readonly InjectedBug[] = ["page-scans", "start-scans"];
+/** sites.test.ts finds them. */
+const ofLinks = linkedScenarios.flatMap(({ finds }) => Object.keys(finds));
 const others = (Object.keys(injectedBugs) as InjectedBug[]).filter(
   (plant) =>
     ![
       ...common,
       ...costly,
+      ...ofLinks,
       ...directedOnly,
       ...[...registers, ...registerReceipts].flatMap(({ finds }) => finds),
     ].includes(plant),
@@ -97,7 +101,7 @@ describe("injected bugs", () => {
 
   it("are each found by seeds or by a scenario directed at them", () => {
     const directed = new Set(scenarios.flatMap(({ finds }) => finds));
-    const seen = new Set([...common, ...costly, ...directed]);
+    const seen = new Set([...common, ...costly, ...ofLinks, ...directed]);
     expect(Object.keys(injectedBugs).filter((plant) => !seen.has(plant as InjectedBug))).toEqual([]);
   });
 });

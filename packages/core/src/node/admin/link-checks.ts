@@ -7,6 +7,7 @@ import { operands } from "../../base/shell.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, linkBucketsProblem, linkNameProblem, tableProblem, type SiteLink } from "../../links/link.js";
 import type { Reply } from "../api/api.js";
+import type { Environment } from "../environment.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
@@ -16,6 +17,7 @@ import type { Releases } from "../membership/releases.js";
 import { FULLNESS_MAX } from "./bucket-admin.js";
 
 export interface LinkChecksOptions {
+  readonly environment: Environment;
   readonly facts: FactStore;
   readonly membership: Membership;
   readonly releases: Releases;
@@ -54,7 +56,7 @@ export class LinkChecks {
   }
 
   #ifLinkable(bucket: string, { calls, merge }: WantedLink, refuse: Reply<never>, run: () => void): void {
-    const { buckets, linkFacts, lister } = this.options;
+    const { environment, buckets, linkFacts, lister } = this.options;
     if (buckets.config(bucket).consistency === "consistent")
       return refuse(
         refused(
@@ -76,7 +78,8 @@ export class LinkChecks {
     if (!mustBeUnused && !mayBeTable) return run();
     lister.hasKeys(bucket, limits.requestTimeoutMs, (has) => {
       if (!has.ok) refuse(has);
-      else if (has.value && mustBeUnused) refuse(used(`${bucket} has keys`));
+      else if (has.value && mustBeUnused && !environment.injectedBugs.has("remade-link-unchecked"))
+        refuse(used(`${bucket} has keys`));
       else if (!has.value && mayBeTable) refuse(refused(tableProblem(bucket)));
       else run();
     });

@@ -122,6 +122,24 @@ export const injectedBugs = {
   "update-not-rebased": "an owner takes an update of a document although it has missed a version (I621)",
   "doubtful-retry-refused": "a retried update is told to run again although its first attempt may be done (I621)",
   "candidates-not-carried": "a write of a document keeps only the newest candidate of each question (I622)",
+  "reaping-ignores-links": "a tombstone is reaped although another site has not confirmed it (I648)",
+  "reaping-ignores-fetches": "a tombstone is reaped while an older state is on its way from another site (I648)",
+  "one-owner-skips": "a site declines an offered state that only one of its owners has (I646)",
+  "one-owner-read": "a link sends the copy of a single owner (I646)",
+  "one-owner-stores": "a site confirms a state that only one of its owners has stored (I646)",
+  "absent-tombstone-dropped": "a site drops another's tombstone of a key that it lacks (I648)",
+  "position-behind-accepted": "a link goes on from a position below what it has released (I649)",
+  "position-ahead-accepted": "a link goes on from a position that its feed never had (I649)",
+  "remade-link-unchecked": "a site adds a link without --merge although its bucket has keys (I649)",
+  "births-from-zero": "each start counts its births from zero, also in two restores of one backup (I659)",
+  "modes-differ": "a calling site keeps its own mode of conflicts (I650)",
+  "link-despite-floor": "a link does not wait for the end of its bucket's deletion (I650)",
+  "expiry-by-one-clock": "a linked site reaps expired values by its own clock alone (I648)",
+  "repairs-unnumbered": "only the keys that a member has written itself are in its feed (I645)",
+  "page-before-flush": "a page of a feed is shown before it is on disk (I645)",
+  "position-without-end": "a position does not say where the feed ended (I649)",
+  "failed-key-passed": "a position passes a key that the other site could not store (I647)",
+  "unchanged-state-numbered": "a record gets a new number although its state is the same (I645)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;
@@ -141,6 +159,7 @@ const OF_GENERAL_PATH: readonly InjectedBug[] = [
   "tree-outside-batch",
   "exchange-copies",
   "expired-is-shown",
+  "repairs-unnumbered",
 ];
 
 export function hasFastPath(node: {

@@ -73,6 +73,8 @@ export class CopyService {
       const [key, arrived] = [placements.keyOf(sent.id), states.receive(sent.body)];
       if (!fence.admits(key.partition, sent, from)) return done(MOVED);
       if (arrived === undefined) return done(PROBLEMS.refused);
+      if (linked.environment.injectedBugs.has("absent-tombstone-dropped") && replica.glance(key) === "absent")
+        if (arrived.state.siblings.every(({ deleted }) => deleted)) return done("");
       // Without other owners, the other site's state is all that can heal a damaged record (I662).
       const isComplete = placements.of(key.partition).all.length === 1;
       replica.merge(key, arrived, isComplete, (status) =>

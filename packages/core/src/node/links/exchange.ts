@@ -4,6 +4,7 @@ import { Backlog } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
 import { plainText, type LinkMessage } from "../../links/messages.js";
 import type { SiteNames } from "../membership/site-names.js";
+import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { unexpected } from "./channel.js";
 import { Checkpoints, type CheckpointsOptions } from "./checkpoints.js";
 import type { Agreement } from "./handshake.js";
@@ -37,7 +38,8 @@ export class Exchange {
   ) {
     this.#feeds = new SiteFeeds(options, agreement, this.#backlog);
     this.#sender = new Sender(options, agreement, this.#backlog);
-    this.#receiver = new Receiver(options, agreement);
+    const isUncounted = options.environment.injectedBugs.has("reaping-ignores-fetches");
+    this.#receiver = new Receiver(isUncounted ? { ...options, epochs: new InFlightEpochs(0, 0) } : options, agreement);
     this.#checkpoints = new Checkpoints(options, agreement, this.#feeds);
     this.#tellSites = options.siteNames.teller(agreement.link, (instances) =>
       agreement.channel.send({ kind: "sites", instances }),

@@ -84,9 +84,11 @@ export class FeedService {
     if (link === undefined) return answer(NOT_AGREED);
     if (history === undefined || boot.isInQuestion) return answer(refusal("is starting"));
     const saved = ask.feeds.map((feed) => feed.saved);
-    if (!saved.every((cursor) => hasShown(history, cursor))) return answer(this.#said("ahead"));
-    if (saved.some((cursor) => isBehind(linkHolds.releaseOf(link, cursor.bucket), cursor)))
-      return answer(this.#said("behind"));
+    const { injectedBugs } = environment;
+    if (!saved.every((cursor) => hasShown(history, cursor)) && !injectedBugs.has("position-ahead-accepted"))
+      return answer(this.#said("ahead"));
+    const hasForgotten = saved.some((cursor) => isBehind(linkHolds.releaseOf(link, cursor.bucket), cursor));
+    if (hasForgotten && !injectedBugs.has("position-behind-accepted")) return answer(this.#said("behind"));
     if (ask.limit === 0) return answer(this.#said("fits"));
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
@@ -156,7 +158,9 @@ export class FeedService {
   /** A crash would bring back the entries that these have replaced, behind the reader's cursor (I645). */
   #afterFlush(said: FeedSaid, answer: Answer): void {
     const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
-    this.#keep(history, (error) => answer(error === undefined ? said : DISK_FULL));
+    const isEarly = this.#options.environment.injectedBugs.has("page-before-flush");
+    this.#keep(history, (error) => isEarly || answer(error === undefined ? said : DISK_FULL));
+    if (isEarly) answer(said);
   }
 
   #keep(history: FeedHistory, done: (error: unknown) => void): void {

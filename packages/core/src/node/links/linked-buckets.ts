@@ -37,7 +37,8 @@ export class LinkedBuckets {
     return buckets.map(({ name: bucket, settings: json }) => {
       const { settings, sources: told } = parseSettings(json) as ToldSettings;
       const sources = sourcesAfter(sourcesOf(link, bucket), told, this.#cluster);
-      const altered = alteredBy(settings, this.buckets.config(bucket));
+      const isIgnored = this.environment.injectedBugs.has("modes-differ");
+      const altered = isIgnored ? [] : alteredBy(settings, this.buckets.config(bucket));
       return { bucket, settings, sources, altered: sources === "" ? altered.filter(isBinding) : altered };
     });
   }
@@ -56,6 +57,7 @@ export class LinkedBuckets {
   obstacle({ terms }: SiteLink): string | undefined {
     const consistent = terms.buckets.find((bucket) => this.buckets.config(bucket).consistency === "consistent");
     if (consistent !== undefined) return `the bucket ${consistent} is consistent`;
+    if (this.environment.injectedBugs.has("link-despite-floor")) return undefined;
     // Its floor would remove the other site's older versions.
     const deleted = terms.buckets.find((bucket) => this.buckets.deletedAt(bucket) !== NO_STAMP);
     return (

@@ -5,6 +5,7 @@ import { majority, readMajority } from "../../quorum/needed.js";
 import type { Placement } from "../../ring/placement.js";
 import type { OfLink, ShownCopy } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
+import type { InjectedBug } from "../api/injected-bugs.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
@@ -67,7 +68,7 @@ export class Majorities {
       isDecided: (poll) =>
         poll.item.digest === 0n || has(poll) || isOnMajority(poll, ({ digest }) => digest !== poll.item.digest),
     };
-    this.#run(keys, round, (polls) => done(polls.map(has)));
+    this.#run(keys, round, "one-owner-skips", (polls) => done(polls.map(has)));
   }
 
   /** Gives for each state why it is not on a majority of disks, or an empty text. */
@@ -83,7 +84,9 @@ export class Majorities {
     };
     const why = ({ answers, problem }: Poll<unknown, string>): string =>
       `too few owners have stored it: ${[...answers].find(([, said]) => said !== "")?.join(" ") ?? problem}`;
-    this.#run(states, round, (polls) => done(polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)))));
+    this.#run(states, round, "one-owner-stores", (polls) =>
+      done(polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)))),
+    );
   }
 
   /** Expired versions and tombstones are included. */
@@ -100,7 +103,7 @@ export class Majorities {
       answersIn: copiesIn,
       isDecided: (poll) => isReadByMajority(poll) && missedBy(poll).length === 0 && !lacksState(poll),
     };
-    this.#run(keys, round, (polls) => done(polls.map((poll) => this.#merged(poll))));
+    this.#run(keys, round, "one-owner-read", (polls) => done(polls.map((poll) => this.#merged(poll))));
   }
 
   #merged(poll: Poll<KeyToRead, ShownCopy>): KeyRead {
@@ -124,16 +127,18 @@ export class Majorities {
   #run<Item extends { readonly id: Uint8Array }, Answer>(
     items: readonly Item[],
     round: Round<Item, Answer>,
+    bug: InjectedBug,
     done: (polls: Poll<Item, Answer>[]) => void,
   ): void {
-    const { placements, memberCalls } = this.options;
+    const { environment, placements, memberCalls } = this.options;
     const byMember = new Map<string, Poll<Item, Answer>[]>();
     const polls = items.map((item): Poll<Item, Answer> => {
       const key = placements.keyOf(item.id);
+      const placement = placements.of(key.partition);
       return {
         item,
         key,
-        placement: placements.of(key.partition),
+        placement: environment.injectedBugs.has(bug) ? withOneOwner(placement, environment.self) : placement,
         answers: new Map(),
         problem: "they are changing or being repaired",
       };
@@ -155,6 +160,11 @@ export class Majorities {
       });
     }
   }
+}
+
+function withOneOwner(placement: Placement, self: string): Placement {
+  const one = placement.all.includes(self) ? [self] : placement.all.slice(0, 1);
+  return { ...placement, all: one, reads: one, writes: [one] };
 }
 
 function asked(

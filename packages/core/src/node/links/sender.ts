@@ -85,7 +85,8 @@ export class Sender {
     for (const [at, key] of batch.keys.entries()) {
       const [digests, problem] = [batch.sent[at], message.problems[at]];
       if (digests === undefined) continue;
-      if (problem === "") this.backlog.crossed(key, digests);
+      if (problem === "" || this.options.environment.injectedBugs.has("failed-key-passed"))
+        this.backlog.crossed(key, digests);
       else this.#retry(key, `at the other site, ${problem}`);
       if (problem === "" && digests.length > 0) this.keysSent++;
     }

@@ -150,7 +150,9 @@ export class SiteFeeds {
     });
   }
 
-  #take(source: Source, { pages, end, mark, waitedMs, steadyMs }: FeedSaid, askedMs: number): void {
+  #take(source: Source, said: FeedSaid, askedMs: number): void {
+    const { pages, mark, waitedMs, steadyMs } = said;
+    const end = this.options.environment.injectedBugs.has("position-without-end") ? 0n : said.end;
     this.#gaveUpAtMs = Math.max(this.#gaveUpAtMs, this.options.environment.clock.monotonicMs() - steadyMs);
     source.entriesLeft = 0;
     for (const [at, { entries, hasMore, keys }] of pages.slice(0, source.feeds.length).entries()) {

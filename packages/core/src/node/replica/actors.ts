@@ -140,6 +140,7 @@ export class Actors {
    * `proven` and `witnessed` are called.
    */
   doubt(provisionalFrom: number): void {
+    if (this.injectedBugs.has("births-from-zero")) return;
     this.#provisionalFrom = provisionalFrom;
     this.#births = provisionalFrom;
     this.#mayHaveTwin = true;

@@ -160,7 +160,8 @@ export class RecordWriter {
     const sameBody = before !== undefined && before.body === change.body;
     const receipts = this.#leaving.of(key, before?.body, change);
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
-    const number = this.#numberOf(key, before, change.body, digest);
+    const isLeftOut = change.lifetime === undefined && this.#options.injectedBugs.has("repairs-unnumbered");
+    const number = isLeftOut ? undefined : this.#numberOf(key, before, change.body, digest);
     if (sameBody && isSameBeside(before, change) && number === before.number) {
       // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
       storage.apply({ records: receipts.map(({ write }) => write), meta }, (error) => {
@@ -205,7 +206,8 @@ export class RecordWriter {
 
   /** A state that stays keeps its number. Otherwise two sites would send it back and forth. */
   #numberOf(key: KeyId, before: EnteredRecord | undefined, body: Uint8Array, digest: bigint): bigint | undefined {
-    if (before?.number !== undefined && before.digest === digest) return before.number;
+    const isSame = before?.number !== undefined && before.digest === digest;
+    if (isSame && !this.#options.injectedBugs.has("unchanged-state-numbered")) return before.number;
     return this.#options.feedNumbers.next(key.id, digest, body.length);
   }
 

@@ -62,7 +62,7 @@ export class LinkHolds {
 
   /** A link for which the record must stay. The other site's clock must have reached `dueMs` too: one wrong clock must not empty all sites. */
   holderOf(id: Uint8Array, number: FeedNumber | undefined, dueMs: number): SiteLink | undefined {
-    if (this.links.isEmpty) return undefined;
+    if (this.links.isEmpty || this.environment.injectedBugs.has("reaping-ignores-links")) return undefined;
     const bucket = this.#names.of(id);
     return this.links.of(bucket).find((link) => {
       const isReleased = number !== undefined && number <= this.releaseOf(link, bucket).released.number;
@@ -88,6 +88,9 @@ export class LinkHolds {
   }
 
   #timesOf({ id, terms }: SiteLink): { readonly otherMs: number; readonly keepMs: number } {
+    const { injectedBugs, clock } = this.environment;
+    if (injectedBugs.has("expiry-by-one-clock") || injectedBugs.has("reaping-ignores-links"))
+      return { otherMs: clock.wallMs(), keepMs: 0 };
     return this.#times.get(id) ?? { otherMs: 0, keepMs: terms.keepDeletesMs };
   }
 

@@ -20,7 +20,7 @@ export function healSites({ sites, lines }: LinkedWorld): void {
   }
 }
 
-export function judgeSites(world: LinkedWorld): void {
+export function judgeSites(world: LinkedWorld, limitMs = REST_MS): void {
   const { timeline, ledger, lines, sites } = world;
   let spokeAtMs = timeline.nowMs;
   for (const line of lines) line.listeners.add((message) => isHeartbeat(message) || (spokeAtMs = timeline.nowMs));
@@ -32,7 +32,7 @@ export function judgeSites(world: LinkedWorld): void {
     ["links-fall-silent", () => (timeline.nowMs - spokeAtMs < SILENCE_MS ? "more than heartbeats cross" : undefined)],
   ];
   // The cheapest first.
-  timeline.until(() => demands.toReversed().every(([, unmet]) => unmet() === undefined), REST_MS, LOOK_MS);
+  timeline.until(() => demands.toReversed().every(([, unmet]) => unmet() === undefined), limitMs, LOOK_MS);
   for (const [invariant, unmet] of demands) {
     const what = unmet();
     if (what !== undefined) ledger.report(invariant, what);

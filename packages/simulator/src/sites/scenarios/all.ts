@@ -1,0 +1,7 @@
+/** All directed scenarios with linked sites. */
+import { deletes } from "./deletes.js";
+import { losses } from "./losses.js";
+import { oldData } from "./old-data.js";
+import type { LinkedScenario } from "./scene.js";
+
+export const linkedScenarios: readonly LinkedScenario[] = [...deletes, ...oldData, ...losses];

@@ -1,0 +1,77 @@
+/** The stage of a directed scenario with linked sites, named a, b and c. They share the bucket `carts` once they are linked. */
+import type { InjectedBug, LinkMessage } from "@kvorum/core";
+import type { Violation } from "../../run/result.js";
+import type { RunOptions } from "../../run/runner.js";
+import { calmShape, type WorldShape } from "../../world/shape.js";
+import { healSites, judgeSites, linkProblems } from "../check/end.js";
+import { SiteClient } from "../client.js";
+import { answerOf, until, type Errand } from "../errands.js";
+import type { Line } from "../line.js";
+import { LinkOperator } from "../link-operator.js";
+import { LinkedWorld } from "../linked-world.js";
+import type { Site } from "../site.js";
+
+export interface LinkedScenario {
+  /** One sentence: what must hold. */
+  readonly name: string;
+  /** The injected bugs that it must detect, each with the invariant that fails. */
+  readonly finds: Partial<Record<InjectedBug, string>>;
+  /** Default: two sites of one member. */
+  readonly sites?: readonly Partial<WorldShape>[];
+  readonly keepDeletesMs?: number;
+  readonly play: (scene: LinkedScene, ...sites: Site[]) => Errand;
+}
+
+export const KEY = "carts/k";
+const PLAY_MS = 200_000;
+const REST_MS = 20_000;
+const DELAY_MS = 20;
+
+export class LinkedScene extends LinkOperator {
+  at(site: Site, via?: string): SiteClient {
+    return new SiteClient(this.world, site, via === undefined ? {} : { via });
+  }
+
+  /** Links two sites, and waits until they are in sync. Calls reach the member `door`. */
+  *join(caller: Site, host: Site, { merge = false, door = "n1" } = {}): Errand<Line> {
+    const line = this.world.addLine(caller, host, DELAY_MS);
+    line.door = door;
+    yield* this.link(line, merge);
+    yield* this.wait(line);
+    return line;
+  }
+
+  *untilSent(line: Line, site: Site, kind: LinkMessage["kind"]): Errand {
+    yield* answerOf<void>((done) =>
+      line.listeners.add(function hear(message, from) {
+        if (from === site && message.kind === kind && line.listeners.delete(hear)) done();
+      }),
+    );
+  }
+
+  *untilReaped(site: Site): Errand {
+    yield* until(() => site.copiesOf(KEY).length === 0);
+  }
+
+  *restart(site: Site, member = "n1"): Errand {
+    site.crash(member, "power");
+    site.start(member);
+    yield* until(() => site.settled);
+  }
+}
+
+export function playLinked(scenario: LinkedScenario, seed: number, options: RunOptions): readonly Violation[] {
+  const { sites: shapes = [{}, {}], keepDeletesMs = 500 } = scenario;
+  const world = new LinkedWorld(seed, options);
+  const { timeline, ledger } = world;
+  const sites = shapes.map((shape, at) =>
+    world.addSite("abc".charAt(at), { ...calmShape, nodes: 1, gossipIntervalMs: 500, ...shape }),
+  );
+  timeline.until(() => sites.every(({ settled }) => settled), PLAY_MS, 100);
+  const isOver = world.begin(scenario.play(new LinkedScene(world, ["carts"], keepDeletesMs), ...sites));
+  if (!timeline.until(isOver, PLAY_MS, 100))
+    ledger.report("comes-to-rest", `the scenario waits in vain. ${linkProblems(world).join("; ")}`);
+  healSites(world);
+  judgeSites(world, REST_MS);
+  return ledger.list;
+}
