@@ -61,6 +61,18 @@ test("every entrance names the sites, also of candidates that a write has carrie
   await shows("sites-key", "/data/prices/lamp", /from shop7/);
 });
 
+test("an undo does not make the candidates those of its own site", async () => {
+  await put(hq, "/v1/kv/prices/desk", { price: 1 });
+  await put(shop, "/v1/kv/prices/desk", { price: 2 });
+  const read = () => hq().http.envelope("/v1/kv/prices/desk?siblings=document");
+  await until("both versions", async () => (await read()).siblings.length === 2);
+  await run("resolve", "prices", "desk", "--pick", "1", "--context", (await read()).context);
+  await run("resolve", "prices", "desk", "--undo");
+  expect((await read()).paths[0].candidates.map(({ site }) => site)).toEqual([undefined, undefined]);
+  const { siblings } = await hq().http.json("/v1/conflicts/prices/desk");
+  expect(siblings.map(({ origin }) => origin.site).sort()).toEqual(["hq", "shop7"]);
+});
+
 test("a link that is down shows in risk, the metrics and the console, until it is removed", async () => {
   await shop().kill();
   await until("an offline link", async () => (await metrics()).includes('{link="shop7",state="offline"} 1'));

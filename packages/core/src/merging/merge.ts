@@ -8,6 +8,7 @@ import { printJson, sameJson, type Json } from "./json.js";
 import { Cursor } from "./record/cursor.js";
 import { Trail } from "./record/trail.js";
 import { RulesAt, takesNewest, type MergeRules } from "./rules.js";
+import { mayBeRewritten } from "./setter.js";
 import { siteField } from "./settings.js";
 import { Site } from "./site.js";
 import type { Hashing, Merge, MergeOptions, MergeVersion } from "./types.js";
@@ -116,7 +117,7 @@ function unmerged(
     value: undefined,
     versions: [index],
     stamp: version.stamp,
-    ...siteField(version.sites?.[version.dot.actor.instance]),
+    ...(version.sites && !mayBeRewritten(version, placed) && siteField(version.sites[version.dot.actor.instance])),
   }));
   return {
     kind: "bytes",

@@ -176,13 +176,14 @@ export function assessRisk(facts: RiskFacts): RiskView {
   };
   const [own, { links }] = [linesOf(facts, view), facts];
   const risks = [...own, ...(links?.risks ?? [])];
+  const linksAtRisk = links?.atRisk ?? [];
   const ok = risks.length === 0;
   const full = view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on);
   const withRoom = new Map([...said].filter(([name]) => !full.includes(name)));
   const verdict = verdictOf({
     ...{ isAtRisk: !ok, replicas: facts.replicas, quorum: facts.quorum, hasFallbacks: facts.hasFallbacks },
     ...{ up: [...said.keys()], down: membersDown, fewest: underReplicated.fewest ?? facts.replicas },
-    ...{ full, hasConsistent: facts.hasConsistent },
+    ...{ full, hasConsistent: facts.hasConsistent, isLinkBehind: linksAtRisk.length > 0 },
     hasMajorities: hasMajorities(facts),
     hasMajoritiesWithRoom: hasMajorities({ ...facts, said: withRoom }),
   });
@@ -197,7 +198,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
       ...conflictLine(view),
     ],
     ...view,
-    ...(links && links.atRisk.length > 0 && { linksAtRisk: links.atRisk, okWithoutLinks: own.length === 0 }),
+    ...(linksAtRisk.length > 0 && { linksAtRisk, okWithoutLinks: own.length === 0 }),
   };
 }
 

@@ -32,6 +32,7 @@ export interface VerdictFacts {
   readonly hasMajoritiesWithRoom: boolean;
   /** Whether a bucket or a table is consistent. */
   readonly hasConsistent: boolean;
+  readonly isLinkBehind: boolean;
 }
 
 export function verdictOf(facts: VerdictFacts): Verdict {
@@ -64,7 +65,7 @@ function failureOf(facts: VerdictFacts): string | undefined {
   return undefined;
 }
 
-function adviceOf({ replicas, quorum, up, down, full, fewest }: VerdictFacts): string[] {
+function adviceOf({ replicas, quorum, up, down, full, fewest, isLinkBehind }: VerdictFacts): string[] {
   const advice: string[] = [];
   if (fewest > 0 && fewest < quorum && up.length >= quorum)
     advice.push("A read of these keys may miss recent writes, and strict requests and lists of keys fail.");
@@ -77,6 +78,7 @@ function adviceOf({ replicas, quorum, up, down, full, fewest }: VerdictFacts): s
   }
   if (full.length > 0) advice.push(`Make room on the ${full.length === 1 ? "disk" : "disks"} of ${listed(full)}.`);
   if (up.length + down.length < replicas) advice.push(`Add members until there are ${replicas}.`);
+  if (isLinkBehind) advice.push("While a link is behind, recent writes may be at one site only.");
   return advice;
 }
 

@@ -1,7 +1,7 @@
 /**
  * The conflict inbox: the keys with several versions, and the information that a person needs to resolve one of them.
  */
-import { EMPTY_STATE, contentKindOf, conflictStory, live } from "@kvorum/core";
+import { EMPTY_STATE, contentKindOf, conflictStory, live, withSites } from "@kvorum/core";
 import type {
   ConflictQuery,
   ConflictStory,
@@ -127,7 +127,7 @@ export interface ShownConflict {
 }
 
 export async function showConflict(keys: NodeKeys, name: Name, withReading = false): Promise<ShownConflict> {
-  const [{ state, body, context, hasExpired }, record, notes] = await Promise.all([
+  const [{ state, body, context, hasExpired, merging }, record, notes] = await Promise.all([
     keys.read(name),
     unless(readRecord(keys, name), undefined),
     unless(readNotes(keys), {} as Notes),
@@ -135,7 +135,7 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
   const story = conflictStory(name.bucket, state, keys.nowMs());
   const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
   // If an undo has restored all versions, they are shown with their original writers, times and reason.
-  const shown = originals === undefined ? story : storyOf(name.bucket, originals, keys.nowMs());
+  const shown = originals === undefined ? story : storyOf(name.bucket, withSites(originals, merging), keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
   return {
     // A value for a key that had expired already is a first value, and no decision for an expired one.

@@ -40,7 +40,7 @@ export function nameOf({ bucket, key, sort }: Name): string {
   return sort === undefined ? `${bucket}/${key}` : `${bucket} ${JSON.stringify([key, sort])}`;
 }
 
-export interface ReadKey {
+export interface ReadKey extends Pick<Got, "merging"> {
   /** Whether the key also has expired versions, which `state` lacks and `context` covers. */
   readonly hasExpired: boolean;
   /** The versions, without expired ones but with deletes. */
@@ -160,7 +160,7 @@ export class NodeKeys {
     });
     const { siblings, vector } = this.stateOf(body);
     const state = { siblings: withSites(siblings, merging), vector };
-    return { state, body, context, hasExpired: expiredStamp !== undefined };
+    return { state, body, context, merging, hasExpired: expiredStamp !== undefined };
   }
 
   readExpired(name: Name): Promise<readonly Sibling[]> {

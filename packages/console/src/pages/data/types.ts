@@ -62,7 +62,7 @@ export interface Version {
   readonly timestamp: number;
   /** Milliseconds since the epoch; undefined for a value that stays. */
   readonly expires?: number;
-  readonly origin: { readonly node: string; readonly writer?: string };
+  readonly origin: { readonly node: string; readonly site?: string; readonly writer?: string };
 }
 
 export interface StoredKey extends KeyName {
