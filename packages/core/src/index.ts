@@ -1,5 +1,6 @@
 /** The pure core of Kvorum: the six steps of Dynamo as six rooms, the ports around them, and the node that introduces them. */
 export * from "./client.js";
+export { countEvents, shownClock } from "./versions/version-vector.js";
 export * from "./access/access-control.js";
 export * from "./access/token-record.js";
 export * from "./base/assert.js";

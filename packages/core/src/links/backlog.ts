@@ -2,6 +2,7 @@
  * The keys that a sender has read from the feeds, until the other site has them. They cross in any order, but a feed's
  * cursor passes a page only when all keys of that page and of the earlier ones have (I647).
  */
+import { isRefusal } from "./arrival.js";
 import type { Cursor, FeedEntry, FeedNumber } from "./feed.js";
 import { linkLimits } from "./limits.js";
 import type { Offered } from "./messages.js";
@@ -78,6 +79,8 @@ export interface WaitingKey {
 
 const REMEMBERED_DIGESTS = 16_384;
 const RETRY_MS = { first: 100, last: 10_000 };
+/** A refused state waits a millisecond for each byte, unless it changes. */
+const REFUSED_MS_MAX = 6 * 3_600_000;
 
 export class Backlog {
   readonly #waiting = new Map<string, WaitingKey>();
@@ -96,7 +99,9 @@ export class Backlog {
 
   /** A single failure is usual while owners change. */
   get failing(): WaitingKey[] {
-    return [...this.#waiting.values(), ...this.#crossing].filter(({ failures }) => failures > 2);
+    return [...this.#waiting.values(), ...this.#crossing].filter(
+      ({ failures, problem }) => failures > 2 || isRefusal(problem),
+    );
   }
 
   add(feed: FeedReading, entries: readonly FeedEntry[], cursor: Cursor, completeMs: number): void {
@@ -152,6 +157,7 @@ export class Backlog {
     this.#land(key);
     if (problem !== undefined) {
       key.dueMs = nowMs + Math.min(RETRY_MS.last, RETRY_MS.first * 2 ** key.failures++);
+      if (isRefusal(problem)) key.dueMs = nowMs + Math.min(REFUSED_MS_MAX, RETRY_MS.last + key.bytes);
       key.problem = problem;
     }
     const later = this.#waiting.get(key.name);
@@ -165,6 +171,7 @@ export class Backlog {
     // The merge of the copies may be larger than the last one that was named. A refused key may have shrunk.
     known.bytes = known.failures > 0 ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
+      if (isRefusal(known.problem) && known.namings.every(({ digest }) => digest !== naming.digest)) known.dueMs = 0;
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);
       else {

@@ -26,10 +26,26 @@ export const linkLimits = {
   cursorsMax: 8_192,
   failedKeysShown: 5,
 
+  /** Of a state that arrives, and of its merge (versions/state-size.ts). Two of them fit into a frame between members. */
+  stateMax: {
+    bytes: 60 * MIB,
+    siblings: 4_096,
+    vectorRuns: 65_536,
+    clockRuns: 262_144,
+    clockActors: 262_144,
+    sharedClocks: 8,
+    receiptBytes: MIB,
+    textBytes: 8 * KIB,
+  },
+  /** Far more than a correct site causes. Full frames are not counted, and each call may make a new pairing. */
+  frameRate: { atOnce: 10_000, perSecond: 2_000 },
+  checkpointRate: { atOnce: 50, perSecond: 10 },
+  callRate: { atOnce: 30, perSecond: 2 },
+
   heartbeatMs: 2_000,
   /** A connection ends after this long without a frame. */
   silenceMs: 15_000,
-  /** A batch must cross in this time, plus that of its bytes at the slowest rate. It holds up reaping meanwhile. */
+  /** A batch must cross in this time, plus that of its bytes at the slowest rate. */
   batchMs: 60_000,
   slowestBytesPerMs: 8,
 } as const;

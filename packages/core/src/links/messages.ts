@@ -141,9 +141,9 @@ export function readCursors(reader: Reader): Cursor[] {
   return readList(reader, () => readCursor(reader), linkLimits.cursorsMax);
 }
 
-/** The room that the states of these keys get. They may have grown since they were offered. */
+/** The room that the states of these keys get. They may have grown since they were offered. One that is too large gets no room. */
 export function roomFor(keys: readonly Offered[]): number {
-  const bytes = keys.reduce((sum, each) => sum + each.bytes, 0);
+  const bytes = keys.reduce((sum, each) => sum + (each.bytes > linkLimits.stateMax.bytes ? 0 : each.bytes), 0);
   return bytes + Math.ceil(bytes / 4) + 4_096;
 }
 

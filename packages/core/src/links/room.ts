@@ -1,34 +1,78 @@
-/** Bytes that the batches of all links of a node share. They get them in turn, and one that needs more than all runs alone. */
+/** Bytes that the batches of all links of a node share. No link gets all of them, so one that stalls stops no other (I665). */
+
+interface Claim {
+  readonly link: string;
+  readonly bytes: number;
+  readonly run: () => void;
+}
+
+const SHARE = 0.75;
+/** So many links at once may each have one batch that does not fit. */
+const BESIDE_MAX = 2;
 
 export class Room {
-  readonly #waiting = new Set<{ readonly bytes: number; readonly run: () => void }>();
+  readonly #waiting = new Set<Claim>();
+  readonly #inside = new Set<Claim>();
+  readonly #beside = new Set<Claim>();
   #isGranting = false;
-  bytes = 0;
+  #isChanged = false;
 
   constructor(readonly bytesMax: number) {}
 
-  /** `run` must call `free` once, also if it has no use for the bytes any more. */
-  take(bytes: number, run: (free: () => void) => void): void {
-    const free = (): void => {
-      this.bytes -= bytes;
+  get bytes(): number {
+    return bytesOf(this.#inside) + bytesOf(this.#beside);
+  }
+
+  /**
+   * Calls `run` when the bytes are there. First `keep` gets the function that returns them, or ends the wait for them.
+   * The batches of one link run in their order.
+   */
+  take(link: string, bytes: number, keep: (free: () => void) => void, run: () => void): void {
+    const claim = { link, bytes, run };
+    this.#waiting.add(claim);
+    keep(() => {
+      for (const claims of [this.#waiting, this.#inside, this.#beside]) claims.delete(claim);
       this.#grant();
-    };
-    this.#waiting.add({ bytes, run: () => run(free) });
+    });
     this.#grant();
   }
 
   #grant(): void {
+    this.#isChanged = true;
     if (this.#isGranting) return;
     this.#isGranting = true;
     try {
-      for (const next of this.#waiting) {
-        if (this.bytes > 0 && this.bytes + next.bytes > this.bytesMax) break;
-        this.#waiting.delete(next);
-        this.bytes += next.bytes;
-        next.run();
+      while (this.#isChanged) {
+        this.#isChanged = false;
+        this.#pass();
       }
     } finally {
       this.#isGranting = false;
     }
   }
+
+  #pass(): void {
+    const blocked = new Set<string>();
+    for (const claim of this.#waiting) {
+      const place = blocked.has(claim.link) ? undefined : this.#placeFor(claim);
+      if (place === undefined) blocked.add(claim.link);
+      else {
+        this.#waiting.delete(claim);
+        place.add(claim);
+        claim.run();
+      }
+    }
+  }
+
+  #placeFor({ link, bytes }: Claim): Set<Claim> | undefined {
+    const own = bytesOf(this.#inside, link) + bytesOf(this.#beside, link);
+    if (own + bytes <= SHARE * this.bytesMax && bytesOf(this.#inside) + bytes <= this.bytesMax) return this.#inside;
+    return own === 0 && this.#beside.size < BESIDE_MAX ? this.#beside : undefined;
+  }
+}
+
+function bytesOf(claims: ReadonlySet<Claim>, link?: string): number {
+  let bytes = 0;
+  for (const claim of claims) if (link === undefined || claim.link === link) bytes += claim.bytes;
+  return bytes;
 }

@@ -25,6 +25,7 @@ const NEVER = -Infinity;
 export class InFlightEpochs {
   /** Earlier epochs that have not drained, oldest first. */
   readonly #earlier: InFlightEpoch[] = [];
+  readonly #narrowed = new Set<{ readonly number: number; readonly partitions: ReadonlySet<number> }>();
   #now: InFlightEpoch;
 
   /**
@@ -57,6 +58,20 @@ export class InFlightEpochs {
   leave(epoch: InFlightEpoch): void {
     assert(epoch.open > 0, "work in flight ends once");
     epoch.open--;
+  }
+
+  /** Like {@link leave}, but the work goes on in these partitions until the result is called. */
+  narrow(epoch: InFlightEpoch, partitions: readonly number[]): () => void {
+    const work = { number: epoch.number, partitions: new Set(partitions) };
+    this.#narrowed.add(work);
+    this.leave(epoch);
+    return () => void this.#narrowed.delete(work);
+  }
+
+  /** Whether narrowed work of epoch `upTo` or an earlier one goes on in the partition. */
+  holds(partition: number, upTo: number): boolean {
+    for (const { number, partitions } of this.#narrowed) if (number <= upTo && partitions.has(partition)) return true;
+    return false;
   }
 
   /** Ends the work without having seen a reply: its message may still arrive. */

@@ -45,6 +45,11 @@ export function compareLifetimes(a: Lifetime & { instance: number }, b: Lifetime
   return a.instance - b.instance || a.boot - b.boot || a.birth - b.birth;
 }
 
+/** For maps and sets of lifetimes. */
+export function lifetimeKey({ instance, boot, birth }: Lifetime & { instance: number }): string {
+  return `${instance}.${boot}.${birth}`;
+}
+
 export function compareActors(a: Actor, b: Actor): number {
   return compareLifetimes(a, b) || a.chain - b.chain;
 }

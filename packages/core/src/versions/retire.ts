@@ -7,7 +7,7 @@
  * covers more, so no write is lost.
  */
 import type { Dot, Lifetime } from "./actor.js";
-import { compareLifetimes } from "./actor.js";
+import { compareLifetimes, lifetimeKey } from "./actor.js";
 import { NO_CHAINS, counterAt, eventfulChains, singleChain, unionRuns } from "./chain-runs.js";
 import type { ChainRuns } from "./chain-runs.js";
 import { compareNumbers } from "./order.js";
@@ -47,10 +47,11 @@ export function boundVector(vector: VersionVector, bound: VectorBound): BoundedV
 
   const reduced = new Map<LifetimeEvents, ChainRuns>();
   const left = lifetimesByInstance(vector);
+  const kept = dotsByLifetime(bound.keep);
   let dropped = 0;
   for (const events of inOrderOfRetirement(vector, bound)) {
     if (excess <= 0) break;
-    const runs = keptRuns(events, bound.keep);
+    const runs = keptRuns(events, kept.get(lifetimeKey(events)) ?? []);
     const forgotten = eventfulChains(events.runs) - eventfulChains(runs);
     const saved = savedBytes(events, runs, left);
     if (forgotten === 0 || saved <= 0) continue;
@@ -67,6 +68,15 @@ export function boundVector(vector: VersionVector, bound: VectorBound): BoundedV
     if (runs.length > 0) lifetimes.push(runs === events.runs ? events : { ...events, runs });
   }
   return { vector: VersionVector.ofLifetimes(lifetimes), dropped };
+}
+
+function dotsByLifetime(dots: readonly Dot[]): Map<string, Dot[]> {
+  const found = new Map<string, Dot[]>();
+  for (const dot of dots) {
+    const key = lifetimeKey(dot.actor);
+    if (found.get(key)?.push(dot) === undefined) found.set(key, [dot]);
+  }
+  return found;
 }
 
 function lifetimesByInstance({ lifetimes }: VersionVector): Map<number, number> {
@@ -111,11 +121,11 @@ function inOrderOfRetirement(vector: VersionVector, bound: VectorBound): readonl
     .map(({ events }) => events);
 }
 
-/** The chains of a lifetime that contain a dot of `keep`. */
+/** The chains of a lifetime that contain one of its dots in `keep`. */
 function keptRuns(events: LifetimeEvents, keep: readonly Dot[]): ChainRuns {
   let runs = NO_CHAINS;
   for (const { actor } of keep) {
-    const n = compareLifetimes(actor, events) === 0 ? counterAt(events.runs, actor.chain) : 0;
+    const n = counterAt(events.runs, actor.chain);
     if (n > 0) runs = unionRuns(runs, singleChain(actor.chain, n));
   }
   return runs;

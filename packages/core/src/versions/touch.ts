@@ -44,7 +44,15 @@ export function withoutDeletedTouches(siblings: readonly Sibling[]): readonly Si
   if (siblings.length < 2 || siblings.every(({ touch }) => touch === undefined)) return siblings;
   const tombstones = siblings.filter(({ deleted }) => deleted);
   if (tombstones.length === 0) return siblings;
-  const deleted = tombstones.reduce((all, { clock }) => all.union(clock), VersionVector.EMPTY);
+  const deleted = seenBy(tombstones);
   const kept = siblings.filter(({ touch }) => touch === undefined || !deleted.dominates(touch.repeats));
   return kept.length === siblings.length ? siblings : kept;
+}
+
+/** By halves, because adding thousands of clocks one by one would copy their union as often. */
+function seenBy(siblings: readonly Sibling[]): VersionVector {
+  const half = siblings.length >>> 1;
+  return half === 0
+    ? (siblings[0] as Sibling).clock
+    : seenBy(siblings.slice(0, half)).union(seenBy(siblings.slice(half)));
 }

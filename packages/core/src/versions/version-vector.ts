@@ -9,6 +9,7 @@ import {
   NO_CHAINS,
   commonRuns,
   counterAt,
+  eventfulChains,
   maskRuns,
   runsDominate,
   setBack,
@@ -215,6 +216,22 @@ function orderRuns(a: ChainRuns, b: ChainRuns): number {
     if (order !== 0) return order;
   }
   return compareNumbers(a.length, b.length);
+}
+
+/** A few kilobytes of runs can stand for millions of actors, whose list would fill the memory. */
+export const SHOWN_ACTORS_MAX = 65_536;
+
+/** The clock that an answer lists for a version: only its dot if there are too many actors. */
+export function shownClock(clock: VersionVector, dot: Dot): VersionVector {
+  const actors = clock.lifetimes.reduce((sum, { runs }) => sum + eventfulChains(runs), 0);
+  return actors > SHOWN_ACTORS_MAX ? VersionVector.of(dot) : clock;
+}
+
+export function countEvents({ lifetimes }: VersionVector): number {
+  let count = 0;
+  for (const { runs } of lifetimes)
+    for (let i = 0; i < runs.length; i += 2) count += (runs[i] as number) * (runs[i + 1] as number);
+  return count;
 }
 
 /** `{"<actor>": n}`: the JSON form in which people compare versions. */

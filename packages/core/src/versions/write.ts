@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.js";
 import { STAMP_MAX, type Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
-import { compareLifetimes, type Actor, type Dot, type Lifetime } from "./actor.js";
+import { lifetimeKey, type Actor, type Dot, type Lifetime } from "./actor.js";
 import { NO_CHAINS, lowestCoveredChain, runsDominate } from "./chain-runs.js";
 import type { CausalContext } from "./context.js";
 import { boundContextVector } from "./context.js";
@@ -108,11 +108,13 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   const held = state.siblings.filter((sibling) => seen.covers(sibling.dot));
 
   const dots = [dot, ...kept.map((sibling) => sibling.dot)];
+  let spared: Set<string> | undefined;
   const bounded = boundVector(state.vector.union(clock), {
     bytesMax: limits.vectorBytesMax,
     keep: dots,
     minting,
-    isSpared: (events) => held.some((sibling) => compareLifetimes(sibling.dot.actor, events) === 0),
+    isSpared: (events) =>
+      (spared ??= new Set(held.map((sibling) => lifetimeKey(sibling.dot.actor)))).has(lifetimeKey(events)),
     isCurrentInstance: request.isCurrentInstance,
   });
   const boundedClock = clock.maskedBy(bounded.vector);

@@ -3,7 +3,7 @@
  * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
  * last write.
  */
-import { asRestoring, clockJson, compareAge, conflictStory, equalBytes, versionsOf } from "@kvorum/core";
+import { asRestoring, compareAge, conflictStory, countEvents, equalBytes, versionsOf } from "@kvorum/core";
 import type { GivenVersion, KeyState, Sibling } from "@kvorum/core";
 import { NodeFailure } from "../node-failure.js";
 import { HISTORIES } from "./computations.js";
@@ -147,9 +147,7 @@ function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn:
 
 /** The number of writes that `now` has seen, and `before` has not. */
 function writesBetween(before: KeyState, now: KeyState): number {
-  const seen = clockJson(before.vector);
-  const counters = Object.entries(clockJson(now.vector));
-  return counters.reduce((sum, [actor, n]) => sum + Math.max(0, n - (seen[actor] ?? 0)), 0);
+  return countEvents(now.vector) - countEvents(now.vector.intersection(before.vector));
 }
 
 /** The versions that the last decision replaced, the oldest first. */

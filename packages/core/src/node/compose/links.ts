@@ -1,4 +1,5 @@
 /** Creates the parts of a node that exchange states with other sites. */
+import { ArrivalRules } from "../../links/arrival.js";
 import { Room } from "../../links/room.js";
 import { LinkAdmin } from "../admin/link-admin.js";
 import { LinkAdoption } from "../admin/link-adoption.js";
@@ -46,18 +47,19 @@ export function composeLinks(
   const shared = { environment, storage, membership, placements, buckets, replica, states, stats, linkFacts, linked };
   const numbering = new Numbering({ ...shared, tags });
   const feedService = new FeedService({ ...shared, order, feedNumbers, linkHolds, boot, numbering, mark });
+  const arrivalRules = new ArrivalRules(environment.primitives.text, environment.settings.siblingsMax);
   const memberCalls = new MemberCalls({
     ...shared,
     peers,
     feedService,
-    copyService: new CopyService({ ...shared, fence }),
+    copyService: new CopyService({ ...shared, fence, arrivalRules }),
   });
   const [reports, positions] = [new LinkReports({ ...shared, facts }), new SavedPositions(environment, states, node)];
   const half = environment.settings.linkBytesMax / 2;
   const [sendingRoom, receivingRoom] = [new Room(half), new Room(half)];
   const adoption = new LinkAdoption({ ...shared, bucketAdmin, overview, lister });
   const links = new Links({
-    ...{ ...shared, epochs, memberCalls, reports, positions, sendingRoom, receivingRoom },
+    ...{ ...shared, epochs, memberCalls, reports, positions, sendingRoom, receivingRoom, arrivalRules },
     majorities: new Majorities({ ...shared, memberCalls }),
     losses: parts.linkLosses,
     siteNames: parts.siteNames,

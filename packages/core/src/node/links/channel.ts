@@ -1,5 +1,6 @@
 /** One connection to another site, as messages. Its timers and what it holds end with it. */
 import { MalformedError } from "../../base/bytes.js";
+import { Allowance } from "../../links/allowance.js";
 import { FrameJoiner, framesOf } from "../../links/frames.js";
 import { linkLimits } from "../../links/limits.js";
 import type { LinkMessage } from "../../links/messages.js";
@@ -7,12 +8,17 @@ import type { Halt } from "../../links/pairing.js";
 import type { LinkListener, LinkSocket } from "../../ports/link-transport.js";
 import type { Environment } from "../environment.js";
 
+export const FLOOD: Halt = { state: "blocked", reason: "a site calls or sends far more often than a link needs" };
+
 export class Channel implements LinkListener {
   readonly #joiner: FrameJoiner;
   readonly #socket: LinkSocket;
   readonly #held = new Set<() => void>();
+  readonly #frames = new Allowance(linkLimits.frameRate);
+  readonly #checkpoints = new Allowance(linkLimits.checkpointRate);
   #sentAtMs: number;
   heardAtMs: number;
+  bytesHeard = 0;
   isOpen = true;
   /** The room that was granted for states. A message may be so much longer. */
   grantedBytes = 0;
@@ -39,9 +45,12 @@ export class Channel implements LinkListener {
   receive(frame: Uint8Array): void {
     if (!this.isOpen) return;
     this.heardAtMs = this.environment.clock.monotonicMs();
+    this.bytesHeard += frame.length;
+    if (frame.length < linkLimits.frameBytesMax && !this.#frames.take(this.heardAtMs)) return this.halt(FLOOD);
     try {
       const message = this.#joiner.take(frame, linkLimits.messageBytesMax + this.grantedBytes);
       if (message?.kind === "halt") this.#end({ state: message.state, reason: message.reason });
+      else if (message?.kind === "checkpoint" && !this.#checkpoints.take(this.heardAtMs)) this.halt(FLOOD);
       else if (message !== undefined) this.onMessage(message);
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;

@@ -1,8 +1,10 @@
 /** Shows and stores this member's copies for a link, a batch at a time. */
 import { together } from "../../base/repeat.js";
+import type { ArrivalRules } from "../../links/arrival.js";
 import type { Storage } from "../../ports/storage.js";
 import type { AskCopies, ShownCopy, StoreCopies } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
+import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import { recordOf } from "../replica/held.js";
@@ -17,6 +19,7 @@ export interface CopyServiceOptions {
   readonly fence: Fence;
   readonly replica: Replica;
   readonly states: States;
+  readonly arrivalRules: ArrivalRules;
   readonly linked: LinkedBuckets;
 }
 
@@ -67,7 +70,7 @@ export class CopyService {
 
   /** Also the tombstone of a key that is absent here: an older state may be on its way from a third site. */
   store(ask: StoreCopies, from: string, answer: (message: Message) => void): void {
-    const { placements, fence, replica, states, linked } = this.options;
+    const { placements, fence, replica, states, linked, arrivalRules } = this.options;
     if (linked.agreedOn(ask) === undefined) return answer(NOT_AGREED);
     const merge = (sent: StoreCopies["states"][number], done: (problem: string) => void): void => {
       const [key, arrived] = [placements.keyOf(sent.id), states.receive(sent.body)];
@@ -77,9 +80,13 @@ export class CopyService {
         if (arrived.state.siblings.every(({ deleted }) => deleted)) return done("");
       // Without other owners, the other site's state is all that can heal a damaged record (I662).
       const isComplete = placements.of(key.partition).all.length === 1;
-      replica.merge(key, arrived, isComplete, (status) =>
-        done(fence.serves(key.partition, sent) ? PROBLEMS[status] : MOVED),
-      );
+      let problem: string | undefined;
+      const end = (status: StoredStatus): void =>
+        done(fence.serves(key.partition, sent) ? (problem ? `says that ${problem}` : PROBLEMS[status]) : MOVED);
+      replica.merge(key, arrived, isComplete, end, undefined, (held, merged) => {
+        problem = arrivalRules.growthProblem(held, merged);
+        return problem === undefined;
+      });
     };
     together(ask.states, merge, (problems) => answer({ kind: "link-stored", problems }));
   }

@@ -4,6 +4,7 @@
  */
 import { hashOfToken, hexOf } from "../../access/token.js";
 import { fail, ok } from "../../base/failure.js";
+import { Allowance } from "../../links/allowance.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, type SiteLink } from "../../links/link.js";
 import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../links/pairing.js";
@@ -12,7 +13,7 @@ import type { LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck 
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { LinkApi, LinkView } from "../api/links.js";
-import { Channel, unexpected } from "./channel.js";
+import { Channel, FLOOD, unexpected } from "./channel.js";
 import { Exchange, type ExchangeOptions } from "./exchange.js";
 import { CHANGED, checkGreeting, Handshake, type HandshakeOptions } from "./handshake.js";
 import type { LinkReports } from "./reports.js";
@@ -34,6 +35,7 @@ interface Connection {
 interface Running {
   link: SiteLink;
   readonly connections: Set<Connection>;
+  readonly calls: Allowance;
   /** Since when it has known of no connection. */
   unheldSinceMs: number;
   dialAtMs: number;
@@ -155,6 +157,7 @@ export class Links implements LinkApi {
     const unheldSinceMs = this.#options.environment.clock.monotonicMs();
     const running = this.#running.get(link.id) ?? {
       ...{ link, connections: new Set(), unheldSinceMs, dialAtMs: 0, dials: 0, failures: 0, loadAtMs: 0 },
+      calls: new Allowance(linkLimits.callRate),
     };
     this.#running.set(link.id, running);
     return running;
@@ -222,6 +225,10 @@ export class Links implements LinkApi {
   #connect(link: SiteLink, connect: (listener: LinkListener) => LinkSocket): Channel {
     const [options, running] = [this.#options, this.#runningOf(link)];
     const channel = new Channel(options.environment, connect);
+    if (!isCalling(link) && !running.calls.take(options.environment.clock.monotonicMs())) {
+      channel.halt(FLOOD);
+      return channel;
+    }
     const handshake = new Handshake(options, channel, link, (agreement) => {
       connection.settings ??= this.#settingsOf(link);
       connection.exchange = new Exchange(options, agreement);

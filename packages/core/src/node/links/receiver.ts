@@ -1,12 +1,12 @@
 /** The other direction: asks for the offered states that this site lacks, checks them, and stores them. */
 import { MalformedError } from "../../base/bytes.js";
-import { limits } from "../../base/limits.js";
+import type { ArrivalRules } from "../../links/arrival.js";
 import { linkLimits } from "../../links/limits.js";
 import { roomFor, type LinkMessage, type Offered } from "../../links/messages.js";
 import type { Room } from "../../links/room.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
-import type { States } from "../replica/states.js";
+import type { Placements } from "../membership/placements.js";
 import { idProblem } from "../rpc/message-check.js";
 import { unexpected } from "./channel.js";
 import type { Agreement } from "./handshake.js";
@@ -16,7 +16,8 @@ import type { Majorities } from "./majorities.js";
 export interface ReceiverOptions {
   readonly environment: Environment;
   readonly epochs: InFlightEpochs;
-  readonly states: States;
+  readonly placements: Placements;
+  readonly arrivalRules: ArrivalRules;
   readonly linked: LinkedBuckets;
   readonly majorities: Majorities;
   readonly receivingRoom: Room;
@@ -25,7 +26,8 @@ export interface ReceiverOptions {
 interface Wanted {
   readonly keys: readonly Offered[];
   readonly room: number;
-  readonly release: () => void;
+  /** Ends the wait for the states. Returns what releases their room, which the end of the channel then leaves alone. */
+  readonly arrive: () => () => void;
 }
 
 export class Receiver {
@@ -42,8 +44,8 @@ export class Receiver {
     const { environment, linked, majorities } = this.options;
     const [{ link, of, channel }, { batch, keys }] = [this.agreement, message];
     if (this.#batches.has(batch) || this.#batches.size >= linkLimits.batchesMax) throw unexpected(message);
-    if (roomFor(keys) > 2 * (keys.length > 1 ? linkLimits.batchBytesMax : limits.stateBytesMax))
-      throw new MalformedError("too large a batch");
+    if (keys.length === 0 || (keys.length > 1 && roomFor(keys) > 2 * linkLimits.batchBytesMax))
+      throw new MalformedError("a batch that is empty or too large");
     if (keys.some(({ id }) => idProblem(environment.primitives, id) !== undefined || !linked.covers(link, id)))
       throw new MalformedError("a key that is not of the link's buckets");
     this.#batches.set(batch, undefined);
@@ -63,21 +65,63 @@ export class Receiver {
 
   /** From here on the states are in flight, so that no tombstone is reaped before an older one has arrived (I648). */
   #want(batch: number, keys: readonly Offered[], ask: () => void): void {
-    const { epochs, receivingRoom } = this.options;
-    const [{ channel }, room] = [this.agreement, roomFor(keys)];
-    receivingRoom.take(room, (free) => {
-      const epoch = epochs.enter();
+    const [{ channel, of }, room] = [this.agreement, roomFor(keys)];
+    const releases: (() => void)[] = [];
+    const release = (): void => releases.splice(0).forEach((each) => each());
+    let [hasArrived, detach] = [false, (): void => {}];
+    const keep = (free: () => void): void => {
+      releases.push(free);
+      detach = channel.hold(() => hasArrived || release());
+    };
+    this.options.receivingRoom.take(of.link, room, keep, () => {
+      if (!channel.isOpen) return;
       channel.grantedBytes += room;
-      const cancel = channel.expect("receiving a batch", channel.grantedBytes);
-      const release = channel.hold(() => {
+      const flight = this.#enterFlight(keys);
+      releases.push(flight.leave);
+      const stopWatching = this.#watch(flight.narrow);
+      const arrive = (): (() => void) => {
+        hasArrived = true;
         channel.grantedBytes -= room;
-        cancel();
-        epochs.leave(epoch);
-        free();
-      });
-      this.#batches.set(batch, { keys, room, release });
+        stopWatching();
+        detach();
+        return release;
+      };
+      this.#batches.set(batch, { keys, room, arrive });
       ask();
     });
+  }
+
+  /** A large state on a slow line may take hours. After `narrow`, only its own partition waits for it (I665). */
+  #enterFlight(keys: readonly Offered[]): Record<"narrow" | "leave", () => void> {
+    const { epochs, placements } = this.options;
+    const epoch = epochs.enter();
+    let leaveNarrowed: (() => void) | undefined;
+    return {
+      narrow: () =>
+        (leaveNarrowed ??= epochs.narrow(
+          epoch,
+          keys.map(({ id }) => placements.keyOf(id).partition),
+        )),
+      leave: () => (leaveNarrowed === undefined ? epochs.leave(epoch) : leaveNarrowed()),
+    };
+  }
+
+  /** Ends the channel unless states keep coming, until the result is called. */
+  #watch(onSlow: () => void): () => void {
+    const { channel } = this.agreement;
+    const cancelDeadline = channel.expect("receiving a batch", channel.grantedBytes);
+    const look = (heard: number): (() => void) =>
+      channel.after(linkLimits.batchMs, () => {
+        if (channel.bytesHeard - heard < linkLimits.frameBytesMax)
+          return channel.halt({ state: "offline", reason: "states that were offered do not arrive" });
+        onSlow();
+        cancel = look(channel.bytesHeard);
+      });
+    let cancel = look(channel.bytesHeard);
+    return () => {
+      cancelDeadline();
+      cancel();
+    };
   }
 
   states(message: LinkMessage<"states">): void {
@@ -86,6 +130,7 @@ export class Receiver {
     const bytes = bodies.reduce((sum, { length }) => sum + length, 0);
     if (wanted?.keys.length !== bodies.length || bytes > wanted.room) throw unexpected(message);
     this.#batches.set(batch, undefined);
+    const release = wanted.arrive();
     const problems = bodies.map((body) => (body.length === 0 ? "" : this.#problemOf(body)));
     const valid = wanted.keys
       .map(({ id }, at) => ({ id, at, body: bodies[at] as Uint8Array }))
@@ -95,11 +140,12 @@ export class Receiver {
       this.keysReceived += results.filter((problem) => problem === "").length;
       this.#batches.delete(batch);
       channel.send({ kind: "stored", batch, problems });
-      wanted.release();
+      release();
     });
   }
 
   #problemOf(body: Uint8Array): string {
-    return this.options.states.receive(body) === undefined ? "its state can't be read" : "";
+    const { arrivalRules, environment } = this.options;
+    return arrivalRules.problemOf(body, environment.clock.wallMs()) ?? "";
   }
 }

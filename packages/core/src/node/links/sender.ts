@@ -1,4 +1,5 @@
 /** One direction of a connection: offers the keys of the backlog, and sends the states that the other site wants. */
+import { sizeProblem } from "../../links/arrival.js";
 import { offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
 import { roomFor, type LinkMessage } from "../../links/messages.js";
@@ -98,8 +99,9 @@ export class Sender {
     const { epochs, majorities, sendingRoom } = this.options;
     const { channel, of } = this.agreement;
     const room = roomFor(batch.keys.map(offerOf));
-    sendingRoom.take(room, (free) => {
-      batch.releases.push(channel.hold(free), channel.expect("sending a batch", this.#bytes));
+    const keep = (free: () => void): void => void batch.releases.push(channel.hold(free));
+    sendingRoom.take(of.link, room, keep, () => {
+      batch.releases.push(channel.expect("sending a batch", this.#bytes));
       if (!channel.isOpen) return;
       // An old copy must not be read before a tombstone is reaped, and the majority after it.
       const epoch = epochs.enter();
@@ -129,7 +131,7 @@ export class Sender {
       else if ("bytes" in read || read.body.length > left) {
         key.bytes = "bytes" in read ? read.bytes : read.body.length;
         this.#unsettled.add(key);
-        this.#retry(key);
+        this.#retry(key, sizeProblem(key.bytes));
       } else {
         for (const { feed } of key.namings) if (read.missed.includes(this.#nameOf(feed.crossed))) feed.rewind();
         batch.sent[at] = read.digests;

@@ -176,7 +176,7 @@ export class Replica {
   /**
    * Merges a state that another member has sent. `complete`: it includes the states of all other owners, so that a
    * damaged record on this node is complete again. `meta` returns facts to write in the same batch, or undefined if the
-   * state must not be stored.
+   * state must not be stored. `mayGrow` is asked if the merge is neither of the two states.
    */
   merge(
     key: KeyId,
@@ -184,6 +184,7 @@ export class Replica {
     complete: boolean,
     done: (status: StoredStatus, kept: Kept) => void,
     meta: (body: Uint8Array) => readonly MetaWrite[] | undefined = NO_FACTS,
+    mayGrow?: (held: Uint8Array, merged: Uint8Array) => boolean,
   ): void {
     const isOfRegister = isRegisterBody(arrived.body);
     if (isOfRegister !== isRegister(key.id)) return done("refused", { body: arrived.body, changed: false });
@@ -200,8 +201,10 @@ export class Replica {
       (held) => {
         const merged = isOfRegister ? copied(held, arrived.body, complete) : this.#merged(key, held, arrived, complete);
         const facts = isOfRegister ? this.#options.raiseWith(key.partition, ballotIn(merged.body)) : meta(merged.body);
-        kept = { body: merged.body, changed: recordOf(held)?.body !== merged.body };
-        if (facts !== undefined) {
+        const before = recordOf(held)?.body;
+        kept = { body: merged.body, changed: before !== merged.body };
+        const isGrown = before !== undefined && kept.changed && merged.body !== arrived.body;
+        if (facts !== undefined && (!isGrown || mayGrow?.(before, merged.body) !== false)) {
           const { body, state, outranked, incomplete, lifetime, reaped, voted } = merged;
           return { body, state, merged: merged.merged, outranked, incomplete, lifetime, reaped, voted, meta: facts };
         }

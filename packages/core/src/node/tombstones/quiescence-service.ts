@@ -73,11 +73,11 @@ export class QuiescenceService {
 
   /** Finds the partitions of which this node has older hints, or may have copies that the sender does not expect here. */
   #held({ partitions }: QuiescenceScope, upTo: number, done: (held: ReadonlySet<number>) => void): void {
-    const { storage, placements, hints, sweep } = this.#options;
+    const { storage, placements, hints, sweep, epochs } = this.#options;
     const held = new Set<number>();
     const foreign: number[] = [];
     for (const { partition, epoch } of partitions) {
-      if (hints.hasHintUpTo(partition, upTo)) held.add(partition);
+      if (hints.hasHintUpTo(partition, upTo) || epochs.holds(partition, upTo)) held.add(partition);
       else if (!placements.isOwner(partition)) foreign.push(partition);
       else if (placements.of(partition).epoch !== epoch) held.add(partition);
     }

@@ -10,6 +10,7 @@ import {
   decodeState,
   entityTag,
   formatDot,
+  shownClock,
   stampMs,
   valued,
   withSites,
@@ -118,7 +119,7 @@ export function siblingDocument({
     dot: formatDot(dot),
     timestamp: stampMs(stamp),
     ...(expiresAtMs !== undefined && { expires: expiresAtMs }),
-    clock: clockJson(clock),
+    clock: clockJson(shownClock(clock, dot)),
     origin,
   };
 }

@@ -6,6 +6,7 @@ import {
   entityTag,
   formatActor,
   formatDot,
+  shownClock,
   stampMs,
   versionsOf,
   type ItemPage,
@@ -58,7 +59,8 @@ export async function tableFields(primitives: Primitives, { items }: ItemPage): 
 function siblingJson({ value, contentType, dot, stamp, expiresAtMs, clock, origin }: Sibling): string {
   const shown = valueDocument(value);
   let events = "";
-  for (const [actor, n] of clock.entries()) events += `${events === "" ? "" : ","}"${formatActor(actor)}":${n}`;
+  for (const [actor, n] of shownClock(clock, dot).entries())
+    events += `${events === "" ? "" : ","}"${formatActor(actor)}":${n}`;
   const content = `${field("value", shown.value)}"encoding":"${shown.encoding}",${field("contentType", contentType)}`;
   const times = `"timestamp":${stampMs(stamp)},${field("expires", expiresAtMs)}`;
   const from = `${field("node", origin.node)}${field("site", origin.site)}${field("writer", origin.writer)}"fallback":${origin.fallback},"context":${origin.context}`;
