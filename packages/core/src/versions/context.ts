@@ -5,7 +5,7 @@
 import type { Stamp } from "../base/hlc.js";
 import { NO_STAMP, STAMP_MAX } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
-import type { Dot } from "./actor.js";
+import { lifetimeKey, type Dot } from "./actor.js";
 import { newestStamp } from "./key-state.js";
 import type { KeyState } from "./key-state.js";
 import { boundVector } from "./retire.js";
@@ -64,8 +64,8 @@ export function boundContextVector(
 ): VersionVector {
   if (vectorBytes(vector) <= CONTEXT_VECTOR_BYTES_MAX) return vector;
   const clocks = read?.slice(0, limits.siblingsMax).map(({ clock }) => clock) ?? [];
-  const isSpared = (events: LifetimeEvents): boolean =>
-    clocks.some((clock) => clock.runsOf(events.instance, events).length > 0);
+  const spared = new Set(clocks.flatMap(({ lifetimes }) => lifetimes.map(lifetimeKey)));
+  const isSpared = (events: LifetimeEvents): boolean => spared.has(lifetimeKey(events));
   const fit = boundVector(vector, { keep, isSpared, bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
   return boundVector(fit, { keep: keep.length === 1 ? keep : [], bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
 }

@@ -116,6 +116,7 @@ export function withoutReplacedDuplicates(
     const isDuplicate = (other: PastOperation): boolean =>
       compareOperations(other.operation, operation) === 0 && compareDots(other.dot, dot) !== 0;
     const remembered = past(operation);
+    left -= remembered.length;
     if (!known.some(isDuplicate) && !remembered.some(isDuplicate)) return NONE;
     const duplicates = [...known, ...remembered].filter(isDuplicate);
     left -= duplicates.length * siblings.length;

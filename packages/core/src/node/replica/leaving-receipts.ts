@@ -16,6 +16,8 @@ import type { Change } from "./held.js";
 import type { States } from "./states.js";
 
 export const NO_ADDITIONS: readonly Addition[] = [];
+/** Each search of the journal may read all receipts of a large state. After so many finds, the others are added without a search. */
+const SEARCHED_MAX = 1_024;
 
 export class LeavingReceipts {
   readonly #plain = new PlainState();
@@ -77,7 +79,12 @@ export class LeavingReceipts {
 
   /** An old state may arrive many times. */
   #addNew(volume: Volume, key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
-    const news = receipts.filter((receipt) => !volume.atHand(key, receipt).some((known) => equalBytes(known, receipt)));
+    let left = SEARCHED_MAX;
+    const news = receipts.filter((receipt) => {
+      const found = left > 0 ? volume.atHand(key, receipt) : [];
+      left -= found.length;
+      return !found.some((known) => equalBytes(known, receipt));
+    });
     return this.#add(
       volume,
       key,

@@ -8,7 +8,7 @@ import { isItemsBucket } from "../../base/names.js";
 import { COPIED_INSTANCE } from "../actor.js";
 import { live, versionsOf, type KeyState } from "../key-state.js";
 import { compareAge, type Sibling } from "../sibling.js";
-import { VersionVector } from "../version-vector.js";
+import { orderVectors, VersionVector } from "../version-vector.js";
 
 /** `mixed`: the versions are of different kinds. */
 export const contentKinds = ["json", "text", "image", "binary", "mixed"] as const;
@@ -21,7 +21,7 @@ export type ContentKind = (typeof contentKinds)[number];
  * - `same-version`: all writers had seen the same.
  * - `old-version`: a writer had seen less than another one.
  * - `crossed`: each writer had seen a write that the other one had not.
- * - `unknown`: the clocks no longer say what a writer had seen.
+ * - `unknown`: the clocks no longer say what a writer had seen, or are too many to compare.
  */
 export const conflictReasons = [
   "none",
@@ -80,13 +80,27 @@ function pastOf({ clock, dot }: Sibling): VersionVector {
   return VersionVector.ofLifetimes(clock.before(dot).lifetimes.filter(({ instance }) => instance !== COPIED_INSTANCE));
 }
 
+/** A thousand usual clocks need fewer steps. */
+const COMPARED_MAX = 4_000_000;
+
+function areComparable(pasts: readonly VersionVector[], bases: number): boolean {
+  const runs = pasts.flatMap(({ lifetimes }) => lifetimes).reduce((sum, events) => sum + events.runs.length / 2, 0);
+  return bases * runs <= COMPARED_MAX;
+}
+
 function basesOf(pasts: readonly VersionVector[]): readonly Base[] {
-  const distinct: VersionVector[] = [];
-  for (const past of pasts) if (!distinct.some((known) => known.equals(past))) distinct.push(past);
-  return distinct.map((base) => ({
-    versions: [...pasts.keys()].filter((at) => base.equals(pasts[at] as VersionVector)),
-    after: [...distinct.keys()].filter((at) => base.compare(distinct[at] as VersionVector) === "after"),
-    blind: base.isEmpty,
+  const groups: { past: VersionVector; first: number; versions: number[] }[] = [];
+  for (const [at, past] of [...pasts.entries()].sort((a, b) => orderVectors(a[1], b[1]))) {
+    const last = groups.at(-1);
+    if (last?.past.equals(past)) last.versions.push(at);
+    else groups.push({ past, first: at, versions: [at] });
+  }
+  groups.sort((a, b) => a.first - b.first);
+  const others = areComparable(pasts, groups.length) ? groups : [];
+  return groups.map(({ past, versions }) => ({
+    versions,
+    after: others.flatMap((other, at) => (other.past !== past && past.dominates(other.past) ? at : [])),
+    blind: past.isEmpty,
   }));
 }
 
@@ -102,6 +116,7 @@ function reasonOf(
   if (pasts.some((past) => past.isEmpty)) return "no-read";
   if (versions.some(({ origin }) => origin.fallback)) return "stand-in";
   if (bases.length === 1) return "same-version";
+  if (!areComparable(pasts, bases.length)) return "unknown";
   return bases.some(({ after }) => after.length > 0) ? "old-version" : "crossed";
 }
 

@@ -11,6 +11,7 @@ import { COUNTER_MAX } from "../../../src/versions/actor.js";
 import { live } from "../../../src/versions/key-state.js";
 import { OPERATION_ID_BYTES } from "../../../src/versions/operation.js";
 import { encodePast } from "../../../src/versions/past-operation.js";
+import { conflictStory } from "../../../src/versions/reading/conflict.js";
 import { shownClock } from "../../../src/versions/version-vector.js";
 import { count } from "../../counts.js";
 import { testPrimitives } from "../../primitives.js";
@@ -109,6 +110,14 @@ test("merges do not let a key grow without bound, and its resolution crosses", (
   expect(mock.send("k", many(5_000, 1))).toContain("would have more than 4096 siblings");
   expect(mock.send("k", bodyOf([version(4_097, { clock: births(1, 4_097) })]))).toBe("");
   expect(hq.values("n1", "k")).toHaveLength(1);
+});
+
+test("thousands of different clocks are not all compared with each other", () => {
+  const reasonOf = (length: number) => {
+    const siblings = Array.from({ length }, (_, at) => version(4 * at, { clock: births(4 * at, 4) }));
+    return conflictStory("b", { siblings, vector: births(0, 4 * length) }, 0).reason;
+  };
+  expect([reasonOf(256), reasonOf(2_000)]).toEqual(["crossed", "unknown"]);
 });
 
 test("a refused key is named, and a large one is sent again only when it changes", () => {

@@ -64,7 +64,7 @@ const sibling = z.object({
   }),
   clock: z.record(z.string(), count).meta({
     description:
-      "The version vector that the write was made with, its own dot included: by it any two versions can be compared",
+      "The version vector that the write was made with, its own dot included: by it any two versions can be compared. Only that dot, if it has more than 65,536 actors",
   }),
   origin: z.object({
     node: name.meta({ description: "Where the write was coordinated" }),
