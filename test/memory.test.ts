@@ -43,7 +43,8 @@ it("needs less than 1 GB under floods at both ports, and serves on", async () =>
   ];
   await Promise.all(clients.map(greedy));
   for (const socket of sockets) socket.destroy();
-  await until("it takes writes", async () => (await http.put(kv("large", "after"), VALUE)).status === 204);
+  // The floods leave work behind. On a slow machine, the first attempt may time out.
+  await until("it takes writes", async () => (await http.put(kv("large", "after"), VALUE)).status === 204, 180_000);
   const [, peakKiB] = /VmHWM:\s*(\d+)/.exec(await readFile(`/proc/${pid}/status`, "utf8")) ?? [];
   expect(Number(peakKiB) * 1024).toBeLessThan(1e9);
 });

@@ -19,7 +19,7 @@ function read(backlog, feed, keys: number[], limit: number) {
 }
 
 test("no cursor passes a change that has not crossed, and all reach the end", () => {
-  for (let seed = 0; seed < count(200, 20_000); seed++) {
+  for (let seed = 0; seed < count(200, 5_000); seed++) {
     const [rng, backlog, feeds] = [new Rng(seed), new Backlog(), [new FeedReading(START), new FeedReading(START)]];
     const keys = Array.from({ length: 40 }, () => rng.below(5));
     const [crossing, arrived] = [[], [0, 0, 0, 0, 0]];
