@@ -10,9 +10,10 @@ async function send(method, path, body) {
 function showSite(site, { link, products }) {
   const section = document.getElementById(site);
   Object.assign(section.querySelector("output"), { value: `link: ${link.state}`, className: link.state });
-  const rows = products.map((product) => {
+  const rows = products.map((product, place) => {
     const path = `${site}/${product.key}`;
-    const row = document.getElementById(path) ?? section.appendChild(newRow(path));
+    const row =
+      document.getElementById(path) ?? section.children[place].insertAdjacentElement("afterend", newRow(path));
     if (row.dataset.context !== product.context) showProduct(row, product);
     return row;
   });
