@@ -2,8 +2,8 @@
 const [cable, problem, template] = ["#cable", "#problem", "template"].map((each) => document.querySelector(each));
 
 async function send(method, path, body) {
-  const headers = { "content-type": "application/json" };
-  const answer = await fetch(`/api/${path}`, { method, headers, body: JSON.stringify(body) });
+  const request = { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+  const answer = await fetch(`/api/${path}`, request);
   problem.textContent = answer.ok ? "" : await answer.text();
 }
 

@@ -6,6 +6,7 @@ const COMMAND = /`kvorum link (add|list|wait|resync|remove)\b([^`]*)`/g;
 export function inCalls(text: string): string {
   return text
     .replaceAll(COMMAND, (_, verb: string, rest: string) => callOf(verb, rest.split(" ").filter(Boolean)))
+    .replaceAll(/\bremove th(?:e|at) link\b(?! \()/g, "$& (`kv.links.remove`)")
     .replaceAll(/`kvorum bucket (\S+) --conflicts lww`/g, '`kv.configure("$1", { conflicts: "lww" })`')
     .replaceAll(/(?<= )(?<!`kvorum [^`]*)--(merge|insecure)(?![\w-])/g, "`$1: true`")
     .replaceAll(/(?<= )--ca(?![\w-])/g, "the option `ca`");

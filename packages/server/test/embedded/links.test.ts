@@ -81,6 +81,7 @@ test.concurrent.each(["before", "after"])(
     const advice = failure("link-refused", '`kv.links.resync("hq", { merge: true })`');
     await expect(copy.links.wait("hq", { timeout: 1 })).rejects.toMatchObject(advice);
     await expect(copy.links.resync("hq")).rejects.toMatchObject(advice);
+    expect((await copy.links.list())[0]?.reason).toContain("kv.links.remove");
     expect(await valueOf(sites.hq, name, "unsent")).toBeUndefined();
     await copy.links.resync("hq", { merge: true });
     await copy.links.wait("hq");
@@ -148,9 +149,9 @@ test.concurrent("a member joins with the same link, and repeats or renews it wit
   const n2 = await sites.open("n2", { ...member, name: "n2", seeds: [n1.address as string] });
   expect(await n2.links.list()).toHaveLength(1);
   await Promise.all([n1.close(), n2.close()]);
-  await (await sites.open("n1", { ...member, listen: n1.address })).close();
-  const renewing = await sites.open("n1", { ...member, listen: n1.address, links: { hq: link } });
-  await sites.open("n2", { name: "n2", listen: n2.address });
+  await (await sites.open("n1", member)).close();
+  const renewing = await sites.open("n1", { ...member, links: { hq: link } });
+  await sites.open("n2", { ...member, name: "n2", seeds: [renewing.address as string], links: {} });
   await vi.waitFor(async () => expect(await renewing.links.list()).toMatchObject([{ to: link.to }]), 30_000);
 });
 
