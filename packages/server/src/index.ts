@@ -6,7 +6,7 @@
 export * from "@kvorum/client";
 export type { LinkState, LinkStatus } from "@kvorum/core";
 export { ConfigError } from "./config/config-error.js";
-export type { LinkOptions } from "./config/link-options.js";
+export type { LinkOptions } from "./doors/embedded/link-options.js";
 export type { NodeOptions } from "./config/open-options.js";
 export { DataFolderError } from "./data-folder/errors.js";
 export { EmbeddedKvorum } from "./doors/embedded/embedded.js";

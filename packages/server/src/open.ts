@@ -2,7 +2,7 @@
 import type { AnyResolver, ClientDefaults } from "@kvorum/client";
 import { checkOptions, keptAlive, warn, warnOfUnknown } from "@kvorum/client/internal";
 import type { Log } from "@kvorum/core";
-import { linkOrdersOf, type LinkOptions } from "./config/link-options.js";
+import { linkOrdersOf, type LinkOptions } from "./doors/embedded/link-options.js";
 import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "./config/open-options.js";
 import { declareLinks } from "./doors/embedded/declare-links.js";
 import { EmbeddedKvorum } from "./doors/embedded/embedded.js";

@@ -7,7 +7,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { ConfigError, type EmbeddedKvorum, type LinkOptions } from "kvorum";
-import { inCalls } from "../../src/config/link-words.js";
+import { inCalls } from "../../src/doors/embedded/link-words.js";
 import { Sites } from "./sites.js";
 
 const sites = new Sites();

@@ -1,7 +1,7 @@
 /** Makes or renews the links that `open` was given, without calling another site (I655). */
 import { KvorumError, reasonOf, untilAnswered, warn } from "@kvorum/client/internal";
 import type { LinkChange, LinkView, StandingOrder } from "@kvorum/core";
-import { linkError } from "../../config/link-options.js";
+import { linkError } from "./link-options.js";
 import type { LinkDoor } from "./link-door.js";
 
 /** `isAlone`: the node is its cluster's only member. @throws ConfigError, or KvorumError if the cluster can't make a new link now. */

@@ -12,7 +12,7 @@ import {
 import type { EmbeddedApi } from "@kvorum/client/internal";
 import { entryCovers, everyone, linkStatusOf, refusalOf, refusalText } from "@kvorum/core";
 import type { Authorizer, Caller, LinkAdminApi, LinkStatus, LinkView, NodeApi, Reply } from "@kvorum/core";
-import { inCalls } from "../../config/link-words.js";
+import { inCalls } from "./link-words.js";
 
 export interface LinkedNode extends Pick<NodeApi, "links" | "linkAdmin"> {
   readonly access: Authorizer;

@@ -1,8 +1,8 @@
 /** The option `links` of `open`, with the checks that need no data folder. */
 import { warnOfUnknown } from "@kvorum/client/internal";
 import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, type StandingOrder } from "@kvorum/core";
-import { checkLinkTarget } from "../links/target.js";
-import { ConfigError } from "./config-error.js";
+import { checkLinkTarget } from "../../links/target.js";
+import { ConfigError } from "../../config/config-error.js";
 import { inCalls } from "./link-words.js";
 
 /** A link to the site that has invited this one with `kvorum link invite` (docs/guide/embedding.md). */
