@@ -145,10 +145,14 @@ export class Backlog {
   }
 
   /** A majority of the other site's owners has the states with these digests, or later ones. */
-  crossed(key: WaitingKey, digests: readonly bigint[]): void {
-    this.#land(key);
+  know(digests: readonly bigint[]): void {
     if (this.#known[0].size >= REMEMBERED_DIGESTS) this.#known = [new Set(), this.#known[0]];
     for (const digest of digests) this.#known[0].add(digest);
+  }
+
+  crossed(key: WaitingKey, digests: readonly bigint[]): void {
+    this.#land(key);
+    this.know(digests);
     for (const { feed, page } of key.namings) feed.end(page);
   }
 

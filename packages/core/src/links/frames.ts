@@ -7,7 +7,7 @@ const LENGTH_BYTES = 4;
 
 export function framesOf(text: TextCodec, message: LinkMessage): Uint8Array[] {
   const writer = new Writer(text);
-  if (message.kind === "states") writer.reserve(message.bodies.reduce((sum, { length }) => sum + length + 4, 16));
+  if (message.kind === "states") writer.reserve(message.bodies.reduce((sum, { length }) => sum + length + 12, 32));
   writer.u32(0);
   writeLinkMessage(writer, message);
   const [bytes, size] = [writer.view(), linkLimits.frameBytesMax];

@@ -24,8 +24,11 @@ interface Fields {
   offer: { batch: number; keys: readonly Offered[] };
   /** The places in the offer of the states that a majority of the owners lacks. */
   wanted: { batch: number; places: readonly number[] };
-  /** One for each of those places; empty where there is nothing to store. */
-  states: { batch: number; bodies: readonly Uint8Array[] };
+  /**
+   * One for each of those places; empty where there is nothing to store. `kept`: the digests of those that a majority of the
+   * sender's owners has on disk. They need not be offered back.
+   */
+  states: { batch: number; bodies: readonly Uint8Array[]; kept?: readonly bigint[] };
   /** One for each of those places; empty where all went well. */
   stored: { batch: number; problems: readonly string[] };
   /**
@@ -82,10 +85,18 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
     write: (writer, place) => writer.uvarint(place),
     read: (reader) => reader.uvarint(),
   }),
-  states: ofBatch<"bodies", Uint8Array>("bodies", {
-    write: (writer, body) => writer.blob(body),
-    read: (reader) => reader.blob(),
-  }),
+  states: {
+    write(writer, { batch, bodies, kept = [] }) {
+      writer.uvarint(batch);
+      writeList(writer, bodies, (body) => writer.blob(body));
+      writeList(writer, kept, (digest) => writer.u64(digest));
+    },
+    read: (reader) => ({
+      batch: reader.uvarint(),
+      bodies: readList(reader, () => reader.blob(), linkLimits.batchKeysMax),
+      kept: readList(reader, () => reader.u64(), linkLimits.batchKeysMax),
+    }),
+  },
   stored: ofBatch<"problems", string>("problems", {
     write: (writer, problem) => writer.string(plainText(problem)),
     read: (reader) => plainText(reader.string()),

@@ -57,7 +57,7 @@ export interface AskCopies extends OfLink {
   readonly kind: "link-copies";
   /** A state with the digest `unless` is not sent. */
   readonly keys: readonly { readonly id: Uint8Array; readonly epoch: number; readonly unless: bigint }[];
-  /** States beyond this are left out. With 0, the answer waits until all that it names is on disk. */
+  /** States beyond this are left out. The answer waits until all that it names is on disk. */
   readonly bytesMax: number;
 }
 

@@ -60,7 +60,7 @@ export class CopyService {
     };
     const finish = (copies: ShownCopy[]): void => {
       const said = { kind: "link-copies-said", copies } as const;
-      if (ask.bytesMax > 0 || copies.every(({ bytes }) => bytes === 0)) return answer(said);
+      if (copies.every(({ bytes }) => bytes === 0)) return answer(said);
       storage.apply({}, (error) =>
         answer(error === undefined && replica.writer.setbacks === setbacks ? said : DISK_FULL),
       );

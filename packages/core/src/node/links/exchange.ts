@@ -98,6 +98,7 @@ export class Exchange {
       case "wanted":
         return this.#sender.wanted(message);
       case "states":
+        this.#backlog.know(message.kept ?? []);
         return this.#receiver.states(message);
       case "stored":
         return this.#sender.stored(message);

@@ -39,7 +39,8 @@ interface Running {
   /** Since when it has known of no connection. */
   unheldSinceMs: number;
   dialAtMs: number;
-  dials: number;
+  /** Counts through the link's addresses. One that has worked is tried first. */
+  address: number;
   failures: number;
   /** When the saved times may be read next; Infinity once they are. */
   loadAtMs: number;
@@ -156,7 +157,7 @@ export class Links implements LinkApi {
   #runningOf(link: SiteLink): Running {
     const unheldSinceMs = this.#options.environment.clock.monotonicMs();
     const running = this.#running.get(link.id) ?? {
-      ...{ link, connections: new Set(), unheldSinceMs, dialAtMs: 0, dials: 0, failures: 0, loadAtMs: 0 },
+      ...{ link, connections: new Set(), unheldSinceMs, dialAtMs: 0, address: 0, failures: 0, loadAtMs: 0 },
       calls: new Allowance(linkLimits.callRate),
     };
     this.#running.set(link.id, running);
@@ -209,7 +210,7 @@ export class Links implements LinkApi {
 
     const [token, addresses] = [this.tokenOf(link), link.terms.to.split(",")];
     if (token === undefined) return this.#ended(running, link, NO_TOKEN);
-    const to = addresses[running.dials++ % addresses.length] as string;
+    const to = addresses[running.address % addresses.length] as string;
     const target = { to, token, ca: link.ca || undefined, insecure: link.terms.insecure };
     this.#connect(link, (listener) => dialer(target, listener));
   }
@@ -240,6 +241,7 @@ export class Links implements LinkApi {
     handshake.onGreeted = () => (counts = true);
     channel.onEnd = (halt) => {
       running.connections.delete(connection);
+      if (connection.exchange?.isFlowing !== true) running.address++;
       if (counts) this.#ended(running, link, halt);
     };
     channel.after(linkLimits.batchMs, () => connection.exchange?.isFlowing || channel.halt(NOT_READY));

@@ -31,8 +31,13 @@ export interface KeyToRead {
 }
 
 export type KeyRead =
-  /** `digests`: of the states in `body`, which is empty if the key is absent. `missed`: named copies that it may lack. */
-  | { readonly body: Uint8Array; readonly digests: readonly bigint[]; readonly missed: readonly string[] }
+  /** `digests`: of the states in `body`, which is empty if the key is absent. `missed`: named copies that it may lack. `kept`: the digest that a majority has. */
+  | {
+      readonly body: Uint8Array;
+      readonly digests: readonly bigint[];
+      readonly missed: readonly string[];
+      readonly kept: bigint | undefined;
+    }
   /** A state was left out. The key needs this much room, and `expected` 0. */
   | { readonly bytes: number }
   | { readonly problem: string };
@@ -59,8 +64,7 @@ export class Majorities {
 
   /** Tells for each key whether a majority has that very state on disk. */
   have(of: OfLink, keys: readonly Offered[], done: (have: boolean[]) => void): void {
-    const has = (poll: Poll<Offered, ShownCopy>): boolean =>
-      isOnMajority(poll, ({ status, digest }) => status === "state" && digest === poll.item.digest);
+    const has = (poll: Poll<Offered, ShownCopy>): boolean => isKept(poll, poll.item.digest);
     const round: Round<Offered, ShownCopy> = {
       whom: ({ item, placement }) => (item.digest === 0n ? [] : placement.all),
       request: (polls) => ({ kind: "link-copies", ...of, keys: polls.map((poll) => asked(poll, 0n)), bytesMax: 0 }),
@@ -120,7 +124,8 @@ export class Majorities {
       merged = merged === undefined ? copy : states.join(poll.key, merged, copy, buckets.modeOf(poll.key.id));
       digests.push(digest);
     }
-    return { body: merged?.body ?? NO_STATE, digests, missed: missedBy(poll) };
+    const kept = digests.find((each) => isKept(poll, each));
+    return { body: merged?.body ?? NO_STATE, digests, missed: missedBy(poll), kept };
   }
 
   /** Sends one message to each member. */
@@ -192,6 +197,10 @@ function isOnMajority<Answer>(
   counts: (answer: Answer) => boolean,
 ): boolean {
   return writes.length > 0 && writes.every((owners) => countOf(owners, answers, counts) >= majority(owners.length));
+}
+
+function isKept(poll: Poll<unknown, ShownCopy>, wanted: bigint): boolean {
+  return isOnMajority(poll, ({ status, digest }) => status === "state" && digest === wanted);
 }
 
 function isReadByMajority({ placement: { reads, readsRemoved }, answers }: Poll<unknown, ShownCopy>): boolean {

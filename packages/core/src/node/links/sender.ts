@@ -112,7 +112,8 @@ export class Sender {
         (reads) => {
           epochs.leave(epoch);
           batch.awaits = "stored";
-          channel.send({ kind: "states", batch: batch.number, bodies: this.#bodiesOf(batch, reads, room) });
+          const kept = reads.flatMap((read) => ("kept" in read && read.kept) || []);
+          channel.send({ kind: "states", batch: batch.number, kept, bodies: this.#bodiesOf(batch, reads, room) });
         },
       );
     });
