@@ -34,9 +34,11 @@ export function* goBack(world: LinkedWorld, site: Site, backup: Backup, how: "re
   site.chronicle.bit(how);
   world.disks.wentBack(site);
   for (const line of world.linesOf(site)) world.ledger.upset.add(line);
-  for (const write of world.ledger.writes)
-    if (write.site === site && write.outcome === "done" && write.endMs >= backup.atMs && !write.isSynced)
-      write.outcome = "unknown";
+  for (const write of world.ledger.writes) {
+    if (write.site !== site || write.outcome !== "done" || write.endMs < backup.atMs) continue;
+    write.isUndone = true;
+    if (!write.isSynced) write.outcome = "unknown";
+  }
   for (const [member, folder] of backup.folders) {
     site.member(member).disk.putBack(folder);
     if (how === "restore") while (!(yield* restore(site, member))) site.member(member).disk.putBack(folder);

@@ -11,11 +11,12 @@ export interface SiteWrite {
   readonly key: string;
   /** The values that its client had read. */
   readonly replaces: readonly string[];
-  /** It becomes unknown again if its site goes back to an earlier backup. */
   outcome: "done" | "not-done" | "unknown";
   endMs: number;
   /** A link's status has said that it is at another site too. */
   isSynced: boolean;
+  /** Its site has gone back to an earlier backup. Unless it was synced, its outcome is then unknown again. */
+  isUndone?: boolean;
 }
 
 export class Ledger extends Violations {

@@ -13,8 +13,8 @@ export function amountOf(tag: string): number {
   return Number(tag.slice(1));
 }
 
-export function editsIn({ sum: _, patches = [], ...fields }: Paper): string[] {
-  return [...patches, ...Object.keys(fields)];
+export function editsIn({ patches = [], ...fields }: Paper): string[] {
+  return [...patches, ...Object.keys(fields).filter((field) => field !== "sum")];
 }
 
 export function paperOf(ledger: Ledger, site: Site, key: string, versions: readonly Sibling[]): Paper {

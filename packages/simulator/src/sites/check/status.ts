@@ -28,7 +28,7 @@ export function* watchStatus(line: Line, ledger: Ledger, disks: DiskWatch): Erra
       if (outcome !== "done" || endMs < checkedMs || endMs >= syncedMs || (site !== caller && site !== host)) continue;
       write.isSynced = true;
       ledger.mark("syncedAt was checked");
-      if (!hasArrived(write, otherOf(site), disks))
+      if (write.isUndone !== true && !hasArrived(write, otherOf(site), disks))
         ledger.report(
           "synced-at-is-true",
           `at ${Math.round(site.nowMs)} ms, ${line.name} is synced until ${Math.round(syncedMs)} ms without ${described(write)}`,
