@@ -10,7 +10,6 @@ const TOKEN_BYTES = 26;
 
 export class LinkOperator {
   readonly #tokens = new Map<Line, string>();
-  #invitations = 0;
 
   constructor(
     readonly world: LinkedWorld,
@@ -94,11 +93,11 @@ export class LinkOperator {
 
   *#invite(line: Line): Errand {
     const { buckets, keepDeletesMs } = this;
-    const token = tokenText(new Uint8Array(TOKEN_BYTES).fill(++this.#invitations));
-    this.#tokens.set(line, token);
-    yield* line.host.insist((node, reply) =>
-      node.linkAdmin.invite(line.caller.name, { buckets, token, keepDeletesMs }, reply),
-    );
+    yield* line.host.insist((node, reply) => {
+      const token = tokenText(Uint8Array.from({ length: TOKEN_BYTES }, () => this.world.rng.below(256)));
+      this.#tokens.set(line, token);
+      node.linkAdmin.invite(line.caller.name, { buckets, token, keepDeletesMs }, reply);
+    });
   }
 
   #adding(line: Line, merge: boolean): (node: Node, reply: Reply<unknown>) => void {

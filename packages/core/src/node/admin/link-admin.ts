@@ -9,6 +9,7 @@ import { inSeries } from "../../base/repeat.js";
 import { linkLimits } from "../../links/limits.js";
 import { FIRST_MERGE, isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
 import type { Greeting } from "../../links/pairing.js";
+import { areRivals, successorOf } from "../../links/rivals.js";
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Invitation, LinkAdminApi, LinkChange, LinkOrder, LinkView, StandingOrder } from "../api/links.js";
@@ -227,9 +228,11 @@ export class LinkAdmin implements LinkAdminApi {
     if (this.#turns.push(turn) === 1) turn();
   }
 
-  /** There are several if a member has lost its majority while it made one. */
+  /** There are several if a member has lost its majority while it made one. The one that counts is first. */
   #named(name: string): SiteLink[] {
-    return this.options.linkFacts.all().filter(({ terms }) => terms.name === name);
+    const all = this.options.linkFacts.all().filter(({ terms }) => terms.name === name);
+    const rank = (link: SiteLink): number => Number(successorOf(link, all) !== undefined);
+    return all.toSorted((a, b) => rank(a) - rank(b));
   }
 
   #publish(id: string, terms: LinkTerms, done: Reply<true>): void {
@@ -246,11 +249,6 @@ export class LinkAdmin implements LinkAdminApi {
     writer.string(`${identity.instance} ${this.#stamp(undefined)} ${rng.float()}`);
     return primitives.hash64(writer.view()).toString(16);
   }
-}
-
-function areRivals(a: SiteLink, b: SiteLink): boolean {
-  const shareBucket = a.terms.buckets.some((bucket) => b.terms.buckets.includes(bucket));
-  return a.id !== b.id && (a.terms.name === b.terms.name || (shareBucket && isCalling(a) && isCalling(b)));
 }
 
 export function linkOrderProblem({ to, token, ca = "" }: LinkOrder): string | undefined {

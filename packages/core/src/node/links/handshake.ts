@@ -150,7 +150,9 @@ export class Handshake {
     if (pairing === link.pairing) return done();
     // This member may have judged by a pairing that is out of date.
     const make = (made: Reply<true>): void =>
-      linkFacts.get(link.id) === link ? linkFacts.publish(link.id, "pairing", pairing, made) : made(ok(true));
+      linkFacts.get(link.id) === link && linkFacts.successorOf(link) === undefined
+        ? linkFacts.publish(link.id, "pairing", pairing, made)
+        : made(ok(true));
     onQuorum(
       make,
       this.#then(() => {

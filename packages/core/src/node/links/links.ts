@@ -8,6 +8,7 @@ import { Allowance } from "../../links/allowance.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, type SiteLink } from "../../links/link.js";
 import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../links/pairing.js";
+import { isAbandoned } from "../../links/rivals.js";
 import { openToken, sealToken } from "../../links/sealed-token.js";
 import type { LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "../../ports/link-transport.js";
 import type { Reply } from "../api/api.js";
@@ -150,7 +151,10 @@ export class Links implements LinkApi {
       this.#report(running);
       if (!canServe()) continue;
       this.#loadTimes(running);
-      if (isCalling(link)) this.#call(running);
+      const successor = linkFacts.successorOf(link);
+      if (successor === undefined && isCalling(link)) this.#call(running);
+      // It would hold tombstones for ever.
+      if (successor && isAbandoned(link, successor)) linkFacts.publish(link.id, "removed", true, () => {});
     }
   }
 

@@ -4,6 +4,7 @@ import { fail, ok } from "../../base/failure.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
 import type { Primitives } from "../../base/primitives.js";
 import { EXAMPLE_PARTS, linkBucketsProblem, linkNameProblem, type LinkParts, type SiteLink } from "../../links/link.js";
+import { successorOf } from "../../links/rivals.js";
 import { parseLike, unlessMalformed } from "../../links/shapes.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "./fact-store.js";
@@ -17,6 +18,8 @@ export class LinkFacts {
   readonly #parts = new Map<string, Partial<SiteLink>>();
   readonly #links = new Map<string, SiteLink>();
   readonly #byBucket = new Map<string, readonly SiteLink[]>();
+  /** By id, until the next change. Each tick asks for every link. */
+  readonly #successors = new Map<string, SiteLink | undefined>();
   readonly listeners = new Set<() => void>();
 
   constructor(
@@ -43,6 +46,12 @@ export class LinkFacts {
 
   of(bucket: string): readonly SiteLink[] {
     return this.#byBucket.get(bucket) ?? NO_LINKS;
+  }
+
+  successorOf(link: SiteLink): SiteLink | undefined {
+    if (link.pairing !== undefined) return undefined;
+    if (!this.#successors.has(link.id)) this.#successors.set(link.id, successorOf(link, this.all()));
+    return this.#successors.get(link.id);
   }
 
   /** Answers when the part is on this member's disk. */
@@ -85,6 +94,7 @@ export class LinkFacts {
   }
 
   #apply(id: string, link: SiteLink | undefined): void {
+    this.#successors.clear();
     for (const bucket of this.#links.get(id)?.terms.buckets ?? [])
       this.#byBucket.set(
         bucket,

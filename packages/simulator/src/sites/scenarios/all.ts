@@ -2,6 +2,7 @@
 import { deletes } from "./deletes.js";
 import { losses } from "./losses.js";
 import { oldData } from "./old-data.js";
+import { operating } from "./operating.js";
 import type { LinkedScenario } from "./scene.js";
 
-export const linkedScenarios: readonly LinkedScenario[] = [...deletes, ...oldData, ...losses];
+export const linkedScenarios: readonly LinkedScenario[] = [...deletes, ...oldData, ...losses, ...operating];

@@ -25,11 +25,12 @@ export const deletes: readonly LinkedScenario[] = [
     finds: { "reaping-ignores-fetches": RETURNS },
     sites: [{}, { nodes: 2 }],
     *play(scene, a, b) {
-      const line = yield* scene.join(b, a);
-      // The echo of the value arrives after its delete, and is read before the tombstone is stored.
-      line.stallsAt = { site: b, kind: "offer" };
       yield* scene.at(a).put(KEY);
-      yield* scene.untilSent(line, b, "offer");
+      const line = yield* scene.join(b, a);
+      // The value is offered again after its delete, and is read before the tombstone is stored.
+      line.stallsAt = { site: b, kind: "offer" };
+      yield* scene.resync(line, b);
+      yield* sleep(1_500);
       yield* scene.at(a).delete(KEY);
       yield* scene.untilSent(line, b, "wanted");
       const read = b.network.hold({ kind: "link-copies-said" });

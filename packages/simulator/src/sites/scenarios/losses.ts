@@ -57,8 +57,8 @@ export const losses: readonly LinkedScenario[] = [
       yield* scene.join(b, a);
       for (const key of ["x", "y", "z"]) {
         a.slowDisk("n1", 100);
-        yield* scene.at(a).put(`carts/${key}`);
-        yield* sleep(700);
+        yield* scene.at(b).put(`carts/${key}`);
+        yield* sleep(1_500);
         a.slowDisk("n1", 1);
         yield* scene.restart(a);
         yield* sleep(2_000);

@@ -1,0 +1,34 @@
+/** Links that must come to rest without an operator's help (I666). */
+import { tokenText } from "@kvorum/core";
+import { until } from "../errands.js";
+import { KEY, type LinkedScenario } from "./scene.js";
+
+export const operating: readonly LinkedScenario[] = [
+  {
+    name: "a link that only a dead member had stored gives way to the repeated command",
+    finds: {},
+    sites: [{ nodes: 3 }, { nodes: 3 }],
+    *play(scene, a, b) {
+      const order = { buckets: ["carts"], token: tokenText(new Uint8Array(26)), to: "a" };
+      for (const site of [a, b]) {
+        const stop = site.on(({ kind }) => {
+          if (kind === "flushing" && site.member("n3").disk.visible.metaNames("").some(isOfLink))
+            site.partition(["n3"], ["n1", "n2"], "both");
+          if (kind !== "flushed" || !site.member("n3").disk.proven.metaNames("").some(isOfLink)) return;
+          stop();
+          site.crash("n3", "kill");
+        });
+      }
+      a.node("n3")?.linkAdmin.invite("b", order, () => {});
+      b.node("n3")?.linkAdmin.add("a", order, () => {});
+      yield* until(() => !a.isUp("n3") && !b.isUp("n3"));
+      yield* scene.join(b, a);
+      yield* scene.at(a).put(KEY);
+      yield* scene.at(a).delete(KEY);
+    },
+  },
+];
+
+function isOfLink(name: string): boolean {
+  return name.endsWith("/terms");
+}
