@@ -146,8 +146,13 @@ export class Backlog {
 
   /** A majority of the other site's owners has the states with these digests, or later ones. */
   know(digests: readonly bigint[]): void {
-    if (this.#known[0].size >= REMEMBERED_DIGESTS) this.#known = [new Set(), this.#known[0]];
+    if (this.#known[0].size >= REMEMBERED_DIGESTS) this.age();
     for (const digest of digests) this.#known[0].add(digest);
+  }
+
+  /** Forgets the older half of what the other site is known to have. */
+  age(): void {
+    this.#known = [new Set(), this.#known[0]];
   }
 
   crossed(key: WaitingKey, digests: readonly bigint[]): void {

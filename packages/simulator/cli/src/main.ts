@@ -8,6 +8,7 @@ import {
   drawScript,
   MUCH_CONTENTION,
   encodeRegression,
+  firstViolating,
   linkedScenarios,
   playLinked,
   playSeeds,
@@ -150,7 +151,11 @@ async function playScenarios(
   const story = trace && !json && { story: new Story((line) => console.log(line), { isDetailed: true }) };
   for (const each of linkedScenarios.filter(({ name }) => name.includes(scenario))) {
     if (plant !== undefined && aims !== undefined && !(plant in each.finds)) continue;
-    add(each.name, { seed: 1, violations: playLinked(each, 1, { primitives, plants: planted(plant), ...story }) });
+    const seeds = plant !== undefined && plant in each.finds ? SCENARIO_SEEDS : 1;
+    add(
+      each.name,
+      firstViolating(seeds, (seed) => playLinked(each, seed, { primitives, plants: planted(plant), ...story })),
+    );
   }
 }
 

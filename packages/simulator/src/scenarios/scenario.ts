@@ -34,8 +34,12 @@ export interface Played {
 
 /** Plays a scenario with the seeds from 1 to `seeds`, and stops at the first that violates an invariant. */
 export function playSeeds(scenario: Scenario, options: Omit<SceneOptions, "shape" | "seed">, seeds: number): Played {
+  return firstViolating(seeds, (seed) => play(scenario, { ...options, seed }));
+}
+
+export function firstViolating(seeds: number, playWith: (seed: number) => readonly Violation[]): Played {
   for (let seed = 1; ; seed++) {
-    const violations = play(scenario, { ...options, seed });
+    const violations = playWith(seed);
     if (violations.length > 0 || seed >= seeds) return { seed, violations };
   }
 }

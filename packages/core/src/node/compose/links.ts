@@ -54,7 +54,10 @@ export function composeLinks(
     feedService,
     copyService: new CopyService({ ...shared, fence, arrivalRules }),
   });
-  const [reports, positions] = [new LinkReports({ ...shared, facts }), new SavedPositions(environment, states, node)];
+  const [reports, positions] = [
+    new LinkReports({ ...shared, facts }),
+    new SavedPositions(environment, states, node, placements),
+  ];
   const half = environment.settings.linkBytesMax / 2;
   const [sendingRoom, receivingRoom] = [new Room(half), new Room(half)];
   const adoption = new LinkAdoption({ ...shared, bucketAdmin, overview, lister });

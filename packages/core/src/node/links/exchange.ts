@@ -29,6 +29,7 @@ export class Exchange {
   readonly #receiver: Receiver;
   readonly #checkpoints: Checkpoints;
   readonly #tellSites: () => void;
+  #agedAtMs = -Infinity;
   #isReady = false;
   #isOtherReady = false;
 
@@ -54,6 +55,7 @@ export class Exchange {
 
   /** Does what is due. It must also be called from time to time. */
   step(): void {
+    this.#ageIfDue();
     if (!this.#isReady && this.#feeds.isChecked) {
       this.#isReady = true;
       this.agreement.channel.send({ kind: "ready" });
@@ -85,6 +87,14 @@ export class Exchange {
       ...{ failedKeys, failedCount: failing.length, keysLeft: this.#feeds.keysLeft + otherKeysLeft },
       ...{ syncedAtMs, keysSent: this.#sender.keysSent, keysReceived: this.#receiver.keysReceived },
     };
+  }
+
+  /** After `keepDeletes`, the other site may have reaped a key. If a third one brings it back by `--merge`, it must cross again. */
+  #ageIfDue(): void {
+    const nowMs = this.options.environment.clock.monotonicMs();
+    if (nowMs - this.#agedAtMs < this.agreement.keepDeletesMs / 4) return;
+    this.#agedAtMs = nowMs;
+    this.#backlog.age();
   }
 
   #take(message: LinkMessage): void {

@@ -12,6 +12,7 @@ import { unlessMalformed } from "../../links/shapes.js";
 import { NO_CHANGES, type PutCommand } from "../../wire/put-messages.js";
 import type { NodeApi, Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
+import type { Placements } from "../membership/placements.js";
 import type { States } from "../replica/states.js";
 
 export interface SavedPosition {
@@ -29,13 +30,14 @@ export class SavedPositions {
     readonly environment: Environment,
     readonly states: States,
     readonly node: Pick<NodeApi, "request" | "get" | "put">,
+    readonly placements: Placements,
   ) {}
 
   read(link: SiteLink, reply: Reply<SavedPosition & { readonly context: Uint8Array }>): void {
     const id = this.#idOf(link);
     const command = { kind: "get", id, r: "quorum", sloppy: false, local: false, hops: 0 } as const;
     this.node.get(this.node.request(id, BY_NODE), command, (got) => {
-      if (!got.ok) return reply(got);
+      if (!got.ok) return this.#replaceIfDamaged(id, () => reply(got));
       const { body, context } = got.value;
       const { siblings } = this.states.stateOf(body.length === 0 ? undefined : { body });
       const all = siblings.flatMap(({ value }) => unlessMalformed(() => this.#decode(value)) ?? []);
@@ -51,14 +53,24 @@ export class SavedPositions {
   update(link: SiteLink, change: (saved: SavedPosition) => SavedPosition | undefined, reply: Reply<unknown>): void {
     this.read(link, (read) => {
       if (!read.ok) return reply(read);
-      const [id, changed] = [this.#idOf(link), change(read.value)];
-      const command: PutCommand = {
-        ...{ kind: "put", id, value: changed && this.#encode(changed), contentType: "application/octet-stream" },
-        ...{ context: read.value.context, w: "quorum", sloppy: false, ifAbsent: false, operation: undefined, hops: 0 },
-        ...(changed && { ttlSeconds: 0, changes: NO_CHANGES }),
-      };
-      this.node.put(this.node.request(id, BY_NODE), command, reply);
+      this.#write(this.#idOf(link), change(read.value), read.value.context, reply);
     });
+  }
+
+  /** A sole owner's damaged record stays unreadable until the next write. Beside an intact position, an empty one changes nothing. */
+  #replaceIfDamaged(id: Uint8Array, done: () => void): void {
+    const { placements } = this;
+    if (placements.of(placements.keyOf(id).partition).all.length > 1) return done();
+    this.#write(id, { cursors: [], syncedAtMs: 0, savedAtMs: 0 }, new Uint8Array(), done);
+  }
+
+  #write(id: Uint8Array, changed: SavedPosition | undefined, context: Uint8Array, reply: Reply<unknown>): void {
+    const command: PutCommand = {
+      ...{ kind: "put", id, value: changed && this.#encode(changed), contentType: "application/octet-stream" },
+      ...{ context, w: "quorum", sloppy: false, ifAbsent: false, operation: undefined, hops: 0 },
+      ...(changed && { ttlSeconds: 0, changes: NO_CHANGES }),
+    };
+    this.node.put(this.node.request(id, BY_NODE), command, reply);
   }
 
   /** A connection of an earlier pairing may still write, so each pairing has its own key. */

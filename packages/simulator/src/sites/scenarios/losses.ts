@@ -54,14 +54,14 @@ export const losses: readonly LinkedScenario[] = [
     finds: { "page-before-flush": "no-link-diverges-needlessly" },
     sites: [{ flushMs: 40 }, {}],
     *play(scene, a, b) {
-      yield* scene.join(b, a);
+      const line = yield* scene.join(b, a);
       for (const key of ["x", "y", "z"]) {
         a.slowDisk("n1", 100);
         yield* scene.at(b).put(`carts/${key}`);
         yield* sleep(1_500);
         a.slowDisk("n1", 1);
         yield* scene.restart(a);
-        yield* sleep(2_000);
+        yield* scene.wait(line, true);
       }
     },
   },

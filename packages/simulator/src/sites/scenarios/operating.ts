@@ -1,6 +1,7 @@
 /** Links that must come to rest without an operator's help (I666). */
 import { tokenText } from "@kvorum/core";
-import { until } from "../errands.js";
+import { nameOfId } from "../buckets.js";
+import { sleep, until, type Errand } from "../errands.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 export const operating: readonly LinkedScenario[] = [
@@ -25,6 +26,34 @@ export const operating: readonly LinkedScenario[] = [
       yield* scene.join(b, a);
       yield* scene.at(a).put(KEY);
       yield* scene.at(a).delete(KEY);
+    },
+  },
+  {
+    name: "a value that --merge brings back reaches the sites that had it before",
+    finds: {},
+    sites: [{}, {}, {}],
+    *play(scene, a, b, c) {
+      yield* scene.at(b).put(KEY);
+      yield* scene.join(a, b);
+      function* meanwhile(): Errand {
+        yield* scene.at(b).delete(KEY);
+        for (const site of [a, b]) yield* scene.untilReaped(site);
+      }
+      yield* scene.remake(yield* scene.join(c, b), b, meanwhile());
+    },
+  },
+  {
+    name: "a lone site whose position is damaged reads the other's feed again",
+    finds: {},
+    keepDeletesMs: 600_000,
+    *play(scene, a, b) {
+      yield* scene.at(a).put(KEY);
+      yield* scene.join(b, a);
+      yield* sleep(3_000);
+      for (const { key } of b.records("n1", (id) => nameOfId(b.primitives, id) === undefined))
+        b.damageRecord("n1", key);
+      yield* scene.restart(b);
+      yield* scene.at(a).update(KEY);
     },
   },
 ];
