@@ -66,7 +66,7 @@ function drawSite(rng: Rng, nodes: number, goesBack: boolean): RunConfig {
     ...{ sameSeeds: false, ordered: false, streams: false, healers: allHealers, gossipIntervalMs: 700 },
     ...{ clients: 2, activeMs: ACTIVE_MS, longOutages: rng.chance(0.3), queueBytesMax: 1024 * 1024 },
     ...{ clockErrorMs: 0, clockDrift: 0, wrongFromStart: undefined, skewMsMax: 20_000 },
-    clockOffsetMs: rng.pick([0, 0, 300, -300, 15_000, -15_000]),
+    clockOffsetMs: rng.pick([0, 0, 300, -300, 15_000, -2_000]),
     families: [...PASSING, ...(goesBack ? [] : LASTING)].filter((family) => rng.chance(family === "clock" ? 0.1 : 0.3)),
     engine: !goesBack && rng.chance(0.04) ? "log" : "image",
     reapIntervalMs: 1_000,

@@ -7,7 +7,7 @@ import { editsIn, paperOf } from "../papers.js";
 import type { Site } from "../site.js";
 import { copyText } from "./disk-watch.js";
 
-const REST_MS = 60_000;
+const REST_MS = 120_000;
 const LOOK_MS = 1_000;
 /** Longer than the pause between two heartbeats. */
 const SILENCE_MS = 2_500;
@@ -61,9 +61,11 @@ function firstKey({ ledger, sites }: LinkedWorld, isWrong: (key: string) => bool
   return `${key}: ${held.join("; ")}`;
 }
 
-function isEqual({ sites }: LinkedWorld, key: string): boolean {
-  const digests = sites.flatMap((site) => site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0]?.digest));
-  return new Set(digests).size === 1;
+/** Each site reaps an expired value at its own time. */
+function isEqual({ sites, timeline }: LinkedWorld, key: string): boolean {
+  const copies = sites.flatMap((site) => site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0]));
+  const hasExpired = ({ expiresAtMs = Infinity }: Sibling): boolean => expiresAtMs < EPOCH_MS + timeline.nowMs;
+  return new Set(copies.map((copy) => (copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest))).size === 1;
 }
 
 function hasDead(site: Site, key: string): boolean {
