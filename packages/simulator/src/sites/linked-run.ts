@@ -140,6 +140,11 @@ class LinkedRun {
 function injectorOf(site: Site, config: SiteConfig): Injector {
   const rng = site.rng("plan");
   const faults = drawPlan(rng, config).faults.filter(() => config.longOutages === true || rng.chance(SHARE_OF_FAULTS));
+  // Few of these small sites can spare a member, so chance alone would hardly ever remove one.
+  if (config.families.includes("ring") && rng.chance(0.7)) {
+    const when = { at: "time", ms: Math.round(rng.float() * config.activeMs) } as const;
+    faults.push({ id: 0, family: "ring", when, fault: { kind: "remove", target: "subject" } });
+  }
   const copies = majority(Math.min(config.replicas, config.nodes));
   return new Injector(site, { faults }, new Atlas(site, copies, (config.sloppyShare ?? 0) > 0));
 }
