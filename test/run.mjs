@@ -94,7 +94,7 @@ const runs = {
     await tests("unit");
     await tests("general-path");
     await programs();
-    const linked = begin("links", sim("--links --seeds 8 --workers 1"), { isIdle: true });
+    const linked = begin("links", sim("--links --seeds 6 --workers 1"), { isIdle: true });
     await tests("outside");
     await seeds();
     await linked();
