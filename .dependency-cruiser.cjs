@@ -116,7 +116,10 @@ module.exports = {
         "and each other, ballots, which the messages about registers name, and what the storage port's order consists of",
       severity: "error",
       from: { path: "^packages/core/src/(wire|ports)/" },
-      to: { pathNot: "^packages/core/src/((wire|ports|base)/|(consensus/ballot|links/(feed|limits)|ordering/(span|sorted-set))\\.ts$)" },
+      to: {
+        pathNot:
+          "^packages/core/src/((wire|ports|base)/|(consensus/ballot|links/(feed|limits)|ordering/(span|sorted-set))\\.ts$)",
+      },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({
       name: "node-imports-downwards",

@@ -14,7 +14,10 @@ export function collectLicences() {
         if (PACKAGE.test(path)) folders.add(PACKAGE.exec(path)[0]);
     });
   };
-  return { plugin: { name: "licences", setup }, comment: () => commentOf([...folders].sort()) };
+  return {
+    plugin: { name: "licences", setup },
+    comment: () => commentOf([...folders].sort((a, b) => a.localeCompare(b))),
+  };
 }
 
 function commentOf(folders) {

@@ -58,7 +58,7 @@ async function refresh() {
     cable.onclick = () => send("PUT", "cable", { isCut: !isCut });
     showSite("office", office);
     showSite("till", till);
-    setTimeout(refresh, 250);
+    setTimeout(() => void refresh(), 250);
   } catch {
     problem.textContent = "The example has ended. Start it again, and reload this page.";
   }

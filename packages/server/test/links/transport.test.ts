@@ -113,7 +113,10 @@ test("an open cluster still asks for the token, and each refusal is an audited p
     [{ ...upgrade, "sec-websocket-protocol": LINK_PROTOCOL }, "bad-parameter", "Sec-WebSocket-Key"],
   ]) {
     const answer = await site.ask("GET", "/v1/link", { headers });
-    expect(answer.json()).toMatchObject({ type: `urn:kvorum:${type}`, detail: expect.stringContaining(detail) });
+    expect(answer.json()).toMatchObject({
+      type: `urn:kvorum:${type as string}`,
+      detail: expect.stringContaining(detail),
+    });
     expect(site.denied.mock.calls.splice(0)).toMatchObject([[{ path: "/v1/link", why: type }]]);
   }
   expect((await site.ask("GET", "/v1/link?nonsense=1", { headers: upgrade })).json().detail).toContain("no parameters");
@@ -217,7 +220,7 @@ test("an exception of the listener is a fault, and ends only its connection", as
   far.receive = () => JSON.parse("{");
   near.send(MIB);
   await Promise.all([far.ends(/mistake.*fault-1/), near.ends(/^offline/)]);
-  site.node.links.admit = () => far.receive;
+  site.node.links.admit = () => (socket) => far.receive(socket);
   await dial(site.url).ends(/^offline/);
   expect(site.report).toHaveBeenCalledTimes(2);
 });

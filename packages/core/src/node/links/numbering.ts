@@ -8,7 +8,7 @@ import type { Buckets } from "../membership/buckets.js";
 import { YES } from "../membership/facts.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
-import { recordOf } from "../replica/held.js";
+import { recordOf, type Decided, type Held } from "../replica/held.js";
 import { PacedScan, type HashWalk } from "../replica/paced-scan.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
@@ -96,18 +96,21 @@ export class Numbering {
         const record = counted.has(buckets.nameOf(stored.key)) ? replica.decode(stored) : undefined;
         if (record && record.number === undefined) found.push({ partition, hash: stored.hash, id: stored.key.slice() });
       },
-      // A record that is kept as it is gets the number that it lacks.
       onStep: (goOn) =>
         together(
           found.splice(0),
-          (key, done) =>
-            replica.modify(
-              key,
-              (held) => recordOf(held) ?? void done(),
-              () => done(),
-            ),
+          (key, done) => this.#keep(key, done),
           () => goOn(),
         ),
     };
+  }
+
+  /** A record that is kept as it is gets the number that it lacks. */
+  #keep(key: KeyId, done: () => void): void {
+    const decide = (held: Held): Decided => {
+      if (recordOf(held) === undefined) done();
+      return recordOf(held);
+    };
+    this.#options.replica.modify(key, decide, done);
   }
 }

@@ -34,7 +34,6 @@ export class SyncProgress {
     // A copy goes on while a member is down, or single keys fail.
     if (reason !== null && (count === 0 || keysLeft <= link.failedCount)) return this.tell(stateText(link), "held up");
     if (keysLeft === 0 && (count === 0 || this.#crossed === 0)) return this.tell("comparing the sites");
-    // `keysLeft` itself would seem to stand still, because each copied key is offered back once.
     const text = `${plural(this.#crossed, "key")} copied${reason === null ? "" : `; ${reason}`}`;
     this.tell(text, "copying", Math.min(0.99, 1 - keysLeft / this.#mostLeft));
   }
