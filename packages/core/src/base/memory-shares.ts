@@ -29,8 +29,8 @@ interface Row {
 
 /** Each column adds up to its budget. That of 2 GiB has the fixed limits of 0.2.0; beyond it only caches grow. */
 const TABLE = {
-  storeCacheBytes: { share: "records", at: [14, 128, 192, 260, 5956] },
-  orderBytes: { share: "order", at: [4, 32, 48, 64, 512] },
+  storeCacheBytes: { share: "records", at: [12, 116, 176, 256, 5940] },
+  orderBytes: { share: "order", at: [4, 32, 48, 52, 512] },
   /** All connections of the HTTP doors, and all inbound ones of the peer port. */
   httpBytesMax: { share: "connections", at: [12, 48, 96, 160, 160] },
   peerBytesMax: { share: "connections", at: [4, 24, 64, 256, 256] },
@@ -50,7 +50,7 @@ const TABLE = {
   /** Answered writes that wait for further owners. Above it hints are stored at once. */
   hintWaitsBytesMax: { share: "writes", at: [1, 4, 8, 16, 16] },
   /** States on their way to and from other sites. A larger one crosses alone. */
-  linkBytesMax: { share: "writes", at: [2, 12, 16, 32, 32] },
+  linkBytesMax: { share: "writes", at: [2, 12, 16, 16, 16] },
   /** Changes on their way to one shard of a stream. Further ones wait in their outboxes. */
   streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
   /** The journal's index and cache, and idempotency keys. */
@@ -63,7 +63,7 @@ const TABLE = {
   watchMirrorBytes: { share: "watches", at: [1, 8, 24, 64, 64] },
   watchReadsBytesMax: { share: "watches", at: [1, 4, 8, 16, 16] },
   /** The heap of a worker process, and the values that wait for one. */
-  workerHeapBytes: { share: "workers", at: [4, 116, 240, 480, 480], least: 96 },
+  workerHeapBytes: { share: "workers", at: [6, 128, 256, 512, 512], least: 96 },
   workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 96, 96], least: 64 },
 } as const satisfies Record<string, Row>;
 
