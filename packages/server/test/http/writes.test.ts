@@ -240,6 +240,8 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   siblings: 409,
   unpatchable: 422,
   "kind-fixed": 409,
+  "bucket-linked": 409,
+  "link-refused": 409,
   "transaction-conflict": 409,
   "condition-failed": 412,
   "outcome-unknown": 409,

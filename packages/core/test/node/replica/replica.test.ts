@@ -42,6 +42,7 @@ function replicaOn(readDelayMs: number) {
   const actors = new Actors(INSTANCE, 1, { boot: 1, birth: 0 });
   const found: number[] = [];
   const replica = new Replica({
+    feedNumbers: { next: () => undefined },
     hasFastPath: true,
     journal: new Journal({
       ...{ primitives: testPrimitives, storage, clock: timeline, partitions: 16 },
