@@ -83,9 +83,8 @@ export class CopyService {
       let problem: string | undefined;
       const end = (status: StoredStatus): void =>
         done(fence.serves(key.partition, sent) ? (problem ? `says that ${problem}` : PROBLEMS[status]) : MOVED);
-      replica.merge(key, arrived, isComplete, end, undefined, (held, merged) => {
-        problem = arrivalRules.growthProblem(held, merged);
-        return problem === undefined;
+      replica.merge(key, arrived, isComplete, end, undefined, {
+        mayGrow: (held, merged) => (problem = arrivalRules.growthProblem(held, merged)) === undefined,
       });
     };
     together(ask.states, merge, (problems) => answer({ kind: "link-stored", problems }));

@@ -20,6 +20,7 @@ export type ExchangeOptions = SiteFeedsOptions &
 
 /** A link that is further behind is `syncing`. */
 const LIVE_LAG_MS = 30_000;
+const AGING_MS = 30_000;
 const NAME_CHARS = 100;
 
 export class Exchange {
@@ -92,7 +93,7 @@ export class Exchange {
   /** After `keepDeletes`, the other site may have reaped a key. If a third one brings it back by `--merge`, it must cross again. */
   #ageIfDue(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
-    if (nowMs - this.#agedAtMs < this.agreement.keepDeletesMs / 4) return;
+    if (nowMs - this.#agedAtMs < Math.min(AGING_MS, this.agreement.keepDeletesMs / 4)) return;
     this.#agedAtMs = nowMs;
     this.#backlog.age();
   }

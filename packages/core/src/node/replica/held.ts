@@ -26,6 +26,8 @@ export interface Change extends Omit<LocalRecord, "digest"> {
   readonly merged?: readonly { readonly body: Uint8Array; readonly state: KeyState }[] | undefined;
   /** For the same reason: a register's state that has arrived, and is no higher than the stored one. */
   readonly outranked?: Uint8Array | undefined;
+  /** The record goes to the end of the feed, although its state stays. */
+  readonly isOfferedAgain?: boolean;
   readonly meta?: readonly MetaWrite[];
 }
 

@@ -161,7 +161,9 @@ export class RecordWriter {
     const receipts = this.#leaving.of(key, before?.body, change);
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     const isLeftOut = change.lifetime === undefined && this.#options.injectedBugs.has("repairs-unnumbered");
-    const number = isLeftOut ? undefined : this.#numberOf(key, before, change.body, digest);
+    const number = isLeftOut
+      ? undefined
+      : this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
     if (sameBody && isSameBeside(before, change) && number === before.number) {
       // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
       storage.apply({ records: receipts.map(({ write }) => write), meta }, (error) => {

@@ -176,7 +176,7 @@ export class Replica {
   /**
    * Merges a state that another member has sent. `complete`: it includes the states of all other owners, so that a
    * damaged record on this node is complete again. `meta` returns facts to write in the same batch, or undefined if the
-   * state must not be stored. `mayGrow` is asked if the merge is neither of the two states.
+   * state must not be stored. `link` is for a state from another site: `mayGrow` is asked if the merge is neither of the two.
    */
   merge(
     key: KeyId,
@@ -184,7 +184,7 @@ export class Replica {
     complete: boolean,
     done: (status: StoredStatus, kept: Kept) => void,
     meta: (body: Uint8Array) => readonly MetaWrite[] | undefined = NO_FACTS,
-    mayGrow?: (held: Uint8Array, merged: Uint8Array) => boolean,
+    link?: { mayGrow(held: Uint8Array, merged: Uint8Array): boolean },
   ): void {
     const isOfRegister = isRegisterBody(arrived.body);
     if (isOfRegister !== isRegister(key.id)) return done("refused", { body: arrived.body, changed: false });
@@ -203,8 +203,9 @@ export class Replica {
         const facts = isOfRegister ? this.#options.raiseWith(key.partition, ballotIn(merged.body)) : meta(merged.body);
         const before = recordOf(held)?.body;
         kept = { body: merged.body, changed: before !== merged.body };
+        if (link && !kept.changed && this.#isMissed(merged.body, arrived)) return { ...merged, isOfferedAgain: true };
         const isGrown = before !== undefined && kept.changed && merged.body !== arrived.body;
-        if (facts !== undefined && (!isGrown || mayGrow?.(before, merged.body) !== false)) {
+        if (facts !== undefined && (!isGrown || link?.mayGrow(before, merged.body) !== false)) {
           const { body, state, outranked, incomplete, lifetime, reaped, voted } = merged;
           return { body, state, merged: merged.merged, outranked, incomplete, lifetime, reaped, voted, meta: facts };
         }
@@ -213,6 +214,11 @@ export class Replica {
       },
       end,
     );
+  }
+
+  /** A site that sends an older state may have reaped this one, and then got the older one back by `--merge`. */
+  #isMissed(held: Uint8Array, arrived: Parsed): boolean {
+    return !equalBytes(held, arrived.body) && this.#options.states.reapableFromMs(held) !== Infinity;
   }
 
   /** The fast path of a merge (fast-merge.ts): false where the general one must be taken. */

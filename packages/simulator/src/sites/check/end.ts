@@ -68,8 +68,9 @@ function isEqual({ sites, timeline }: LinkedWorld, key: string): boolean {
   return new Set(copies.map((copy) => (copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest))).size === 1;
 }
 
+/** After its time has leapt, a site keeps expired values for a day (decision 29). Tombstones of unnamed writes are due from 0. */
 function hasDead(site: Site, key: string): boolean {
-  const dueMs = EPOCH_MS + site.nowMs - limits.clockSkewMaxMs / 2;
+  const dueMs = site.chronicle.hasBegun("skew") ? 1 : EPOCH_MS + site.nowMs - limits.clockSkewMaxMs / 2;
   return site.copiesOf(key).some(({ body }) => (site.nodes[0]?.states.reapableFromMs(body) ?? 0) < dueMs);
 }
 

@@ -43,6 +43,24 @@ export const operating: readonly LinkedScenario[] = [
     },
   },
   {
+    name: "a site that still has the tombstone of a value that --merge brings back sends it again",
+    finds: {},
+    sites: [{ nodes: 3 }, {}, {}],
+    *play(scene, a, b, c) {
+      yield* scene.at(b).put(KEY);
+      const line = yield* scene.join(b, a);
+      function* meanwhile(): Errand {
+        // This keeps its site from reaping.
+        a.crash("n3", "kill");
+        yield* scene.at(b).delete(KEY);
+        yield* scene.untilReaped(b);
+      }
+      const remade = yield* scene.join(c, b);
+      yield* scene.remake(remade, b, meanwhile());
+      for (const each of [remade, line]) yield* scene.wait(each);
+    },
+  },
+  {
     name: "a lone site whose position is damaged reads the other's feed again",
     finds: {},
     keepDeletesMs: 600_000,
