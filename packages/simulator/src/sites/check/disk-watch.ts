@@ -55,7 +55,9 @@ export class DiskWatch {
 
   #judge(site: Site, where: string, before: Copy | undefined, { key, state, digest, number, reaped }: Copy): void {
     const { ledger } = this;
-    if (before?.digest === digest && (before.number ?? number) !== number)
+    // Such a record is offered again to a site that has sent an older state. The end of a run checks that this stops.
+    const mayBeMissed = reaped !== true && valued(state).every(({ expiresAtMs }) => expiresAtMs !== undefined);
+    if (!mayBeMissed && before?.digest === digest && (before.number ?? number) !== number)
       ledger.report("links-fall-silent", `${where} will offer ${key} again, which has not changed`);
     for (const version of state.siblings) this.#note(where, key, version);
     // An expired value is reaped itself, and may come back as an echo.

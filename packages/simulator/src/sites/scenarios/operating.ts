@@ -46,13 +46,15 @@ export const operating: readonly LinkedScenario[] = [
     name: "a site that still has the tombstone of a value that --merge brings back sends it again",
     finds: {},
     sites: [{ nodes: 3 }, {}, {}],
+    keepDeletesMs: 4_000,
     *play(scene, a, b, c) {
-      yield* scene.at(b).put(KEY);
+      yield* scene.at(a).put(KEY);
       const line = yield* scene.join(b, a);
       function* meanwhile(): Errand {
+        yield* scene.at(b).delete(KEY);
+        yield* sleep(3_000);
         // This keeps its site from reaping.
         a.crash("n3", "kill");
-        yield* scene.at(b).delete(KEY);
         yield* scene.untilReaped(b);
       }
       const remade = yield* scene.join(c, b);
