@@ -55,13 +55,15 @@ test("promtool finds nothing but three names of prom-client", async (context) =>
   expect(promtool(["check", "rules", alerts])).toMatchObject({ status: 0, stderr: "" });
 });
 
-test("a linter finds nothing in the OpenAPI document", async () => {
+test("a linter finds no mistake in the OpenAPI document", async () => {
   const path = join(cluster().folder, "openapi.json");
   writeFileSync(path, (await cluster().node(0).http.get("/v1/openapi.json")).body);
   const env = { ...process.env, REDOCLY_TELEMETRY: "off", REDOCLY_SUPPRESS_UPDATE_NOTICE: "true" };
   const linter = fileURLToPath(new URL("../node_modules/.bin/redocly", import.meta.url));
   const { stdout } = spawnSync(linter, ["lint", "--format", "json", path], { env, encoding: "utf8" });
-  expect(JSON.parse(stdout)).toMatchObject({ totals: { errors: 0, warnings: 0 } });
+  // The linter does not know that a WebSocket succeeds with 101.
+  const upgrade = { ruleId: "operation-2xx-response", location: [{ pointer: "#/paths/~1v1~1link/get/responses" }] };
+  expect(JSON.parse(stdout)).toMatchObject({ totals: { errors: 0, warnings: 1 }, problems: [upgrade] });
 });
 
 test("a request is found in the log by the id that its client gave", async () => {
