@@ -139,6 +139,8 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   reply(requestId: number, message: Message): void {
     const result = this.#send(requestId, message);
     if (result !== "full" && result !== "too-large") return;
+    // This side answers only gossip, and the other would close the connection over a failure from it.
+    if (this.side === "opener") return;
     // Send a failure instead. Otherwise the other side would wait until its deadline and consider this node
     // unreachable.
     const { failure } =

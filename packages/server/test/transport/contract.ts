@@ -162,6 +162,18 @@ export function networkContract(
       expect(b.received.map(({ envelope }) => envelope.requestId)).toEqual([1, 3]);
     });
 
+    test("the connection lives on if its opener can't send an answer to gossip", async () => {
+      const [a, b] = await pair();
+      b.onReceive = ({ requestId }, link) => requestId === 1 && link.reply(0, { kind: "gossip", payload: bytesOf("") });
+      a.onReceive = (_, link) => {
+        link.reply(0, { kind: "gossip", payload: new Uint8Array(FRAME) });
+        a.network.send(b.address, ask(2));
+      };
+      a.network.send(b.address, ask(1));
+      await world.until(() => b.received.length + a.losses.length >= 2);
+      expect(b.received.map(({ envelope }) => envelope.requestId)).toEqual([1, 2]);
+    });
+
     test("a refused greeting: the sender gets the reason, and nothing is delivered", async () => {
       const [a, b] = await pair();
       b.admits = (hello) => `instance ${hello.instance} was removed`;
