@@ -59,12 +59,20 @@ const circles = [
 /** Documents with one mistake of each kind. */
 const documents: Readonly<Record<string, string>> = {
   "SECURITY.md": "| an attack | its result | `packages/core/test/gone.test.ts`: holds |\n",
-  "SPEC.md": `| I1 | a | \`core/src/base/a.ts\` |
-| I1 | b | \`core/src/base/gone.ts\` |
-| I2 | c | by hope |
-
-## Assertions
-| where | what must be true | watches |
+  "SPEC.md": `- **I1** A. \`core/src/base/a.ts\`
+- **I4, I1** B, unlike I9. \`core/src/base/a.ts\`, \`core/src/base/gone.ts\`
+- **I2** C holds for \`core/src/base/a.ts\`, by hope.
+`,
+  "deploy/README.md": `# The \`--tls\` flag
+## Twice
+## Twice
+\`\`\`sh
+# comment
+\`\`\`
+[a](#the---tls-flag), [b](#twice-1), [c](#comment), [d](../SPEC.md#gone). See (I4) and decision 7.
+`,
+  "docs/decisions/README.md": "- [1. Do it](0001-first.md) (also 7, 1)\n",
+  "docs/assertions.md": `| where | what must be true | watches |
 | \`core/src/quorum\` | two is one | I1 |
 `,
   [`${core}/quorum/asserting.ts`]: `// See (I3), decision 4 and known disaster 5.\nassert(false, "one is two");\n`,
@@ -128,8 +136,12 @@ describe("npm run structure", () => {
     ["SPEC.md: I1 is there twice"],
     ["SPEC.md: I1 names packages/core/src/base/gone.ts, which does not exist"],
     ["SPEC.md: I2 names no file that enforces it"],
-    ['SPEC.md does not list the assertion "one is two"'],
-    ['SPEC.md lists an assertion that is gone: "two is one"'],
+    ['assertions.md does not list the assertion "one is two"'],
+    ['assertions.md lists an assertion that is gone: "two is one"'],
+    ["SPEC.md mentions I9, which is no invariant"],
+    ["README.md: two decisions answer for the number 1"],
+    ["README.md links to #comment, but that page has no such heading"],
+    ["README.md links to ../SPEC.md#gone, but that page has no such heading"],
     ["0001-second.md: another decision has the number 1"],
     ['0001-second.md must begin with "# 1. "'],
     ['0001-second.md has no section "Decision"'],
@@ -140,5 +152,9 @@ describe("npm run structure", () => {
     ["asserting.ts refers to the known disaster 5, which does not exist"],
   ])("reports: %s", (problem) => {
     expect(report).toContain(problem);
+  });
+
+  it.each(["#the---tls-flag", "#twice-1", "row of SPEC.md I4", "decision 7"])("accepts: %s", (reference) => {
+    expect(report).not.toContain(reference);
   });
 });
