@@ -80,38 +80,58 @@ const variables: Readonly<Record<string, string>> = {
   KVORUM_DATA: "without a URL or a token: the folder in which that node keeps the administrator's token",
 };
 
+/** What every command takes that asks a node. */
+const CLIENT_FLAGS = ["url", "token", "tls", "json"];
+/** A flag that means the same in so many commands is explained once. */
+const SHARED_BY_MIN = 3;
+
 async function commandLine(): Promise<string[]> {
   demandAll(/env\["(KVORUM_\w+)"\]/g, [...Object.keys(variables), ...settingNames.map(environmentName)]);
   const services = { startCommand: ["kvorum"], untilServing: unused, runNode: unused, runBench: unused } as const;
   const program = await buildProgram(new Cli(processIo(), services));
   const help = program.createHelp();
   const rowOf = (option: Option): string[] => [code(option.flags), help.optionDescription(option)];
-  const isSame = (a: Option, b: Option): boolean => a.flags === b.flags && a.description === b.description;
-  const get = program.commands.find((command) => command.name() === "get");
-  const common = get?.options.filter((option) => ["url", "token", "tls", "json"].includes(option.name())) ?? [];
   const isSetting = (option: Option): boolean =>
     settingNames.some((name) => option.long === `--${name}` && option.description.startsWith(settingOf(name).help));
+  const optionsOf = (command: Command): Option[] =>
+    help.visibleOptions(command).filter((option) => !["help", "version"].includes(option.name()));
+  const isSame = (a: Option, b: Option): boolean => a.flags === b.flags && a.description === b.description;
+  const uses = program.commands.flatMap(optionsOf);
+  // Other commands give some of these names another meaning, and explain that themselves.
+  const common = program.commands
+    .filter((command) => ["put", "get"].includes(command.name()))
+    .flatMap(optionsOf)
+    .filter((option, at, all) => all.findIndex((each) => isSame(each, option)) === at)
+    .filter((option) => uses.filter((each) => isSame(each, option)).length >= SHARED_BY_MIN);
+  const isCommon = (option: Option): boolean => common.some((each) => isSame(each, option));
+  const isOfClients = (option: Option): boolean => isCommon(option) && CLIENT_FLAGS.includes(option.name());
 
   function* sections(command: Command, name: string): Generator<string> {
-    const all = help.visibleOptions(command).filter((option) => !["help", "version"].includes(option.name()));
-    const shared = all.filter((option) => common.some((each) => isSame(each, option)));
+    const all = optionsOf(command);
     const settings = all.filter(isSetting);
-    const own = all.filter((option) => !shared.includes(option) && !settings.includes(option));
     const rows = [
       ...help.visibleArguments(command).map((each) => [code(each.name()), help.argumentDescription(each)]),
-      ...own.map(rowOf),
+      ...all.filter((option) => !isCommon(option) && !isSetting(option)).map(rowOf),
+    ].filter(([, meaning]) => meaning !== "");
+    const isClient = all.filter(isOfClients).length === CLIENT_FLAGS.length;
+    const further = [
+      ...all
+        .filter((option) => isCommon(option) && !(isClient && isOfClients(option)))
+        .map(({ long = "" }) => code(long)),
+      ...(isClient ? ["[client flags](#client-flags)"] : []),
+      ...(settings.length > 0
+        ? [`${settings.length === settingNames.length ? "all" : "most"} [settings](configuration.md)`]
+        : []),
     ];
-    if (settings.length > 0) {
-      const which = settings.length === settingNames.length ? "all" : "most";
-      rows.push(["settings", `${which} of [a node's settings](configuration.md)`]);
-    }
-    if (shared.length > 0)
-      rows.push([shared.map((each) => code(each.long ?? "")).join(" "), "[as above](#common-flags)"]);
+    const usage = `kvorum ${name} ${command.usage()}`.replace(" [options]", "");
     yield `### ${name}`;
-    yield `${code(`kvorum ${name} ${command.usage()}`)}: ${escaped(command.description())}`;
-    if (rows.length > 0) yield table(["argument or flag", "meaning"], rows);
-    const lines = examples[name];
-    if (lines !== undefined) yield ["```sh", ...lines, "```"].join("\n");
+    yield `${code(usage)}: ${escaped(command.description())}`;
+    if (rows.length > 0) yield table(["option", "meaning"], rows);
+    if (further.length > 0)
+      yield `It ${rows.length > 0 ? "also " : ""}takes ${new Intl.ListFormat("en-GB").format(further)}.`;
+    // An example without arguments would only repeat the line above.
+    const lines = examples[name]?.filter((line) => line !== `kvorum ${name}`) ?? [];
+    if (lines.length > 0) yield ["```sh", ...lines, "```"].join("\n");
     for (const inner of command.commands) yield* sections(inner, `${name} ${inner.name()}`);
   }
 
@@ -126,8 +146,10 @@ async function commandLine(): Promise<string[]> {
       ["topic", "commands"],
       groups.map(({ heading, commands }) => [heading, commands.map((c) => `[${c.name()}](#${c.name()})`).join(", ")]),
     ),
-    "## Common flags",
-    table(["flag", "meaning"], common.map(rowOf)),
+    "## Client flags",
+    table(["flag", "meaning"], common.filter(isOfClients).map(rowOf)),
+    "## Flags of several commands",
+    table(["flag", "meaning"], common.filter((option) => !isOfClients(option)).map(rowOf)),
     "## Environment",
     table(
       ["variable", "meaning"],
@@ -183,33 +205,74 @@ function configuration(): string[] {
 
 type Limit = keyof typeof limits;
 
-/** A row that has one of these limits stands in the first table. */
-const limitsOfUsers: readonly Limit[] = [
-  "bucketBytesMax",
-  "keyBytesMax",
-  "valueBytesMax",
-  "valueBytesCeiling",
-  "contentTypeBytesMax",
-  "writerCharsMax",
-  "ttlSecondsMax",
-  "idempotencyKeyBytesMax",
-  "contextCharsMax",
-  "requestTimeoutMs",
-  "listLimitMax",
-  "jsonDepthMax",
-  "lwwHistoryMs",
-  "siblingsMax",
-  "siblingsBytesMax",
-  "stateBytesMax",
-  "operationMemoryMs",
-  "clockSkewMaxMs",
-  "hintsMax",
-  "backupPauseMs",
-  "bucketsConfiguredMax",
-  "tokensMax",
-  "httpHeaderBytesMax",
-  "httpConnectionsMax",
-];
+/** The page's tables, with a limit from each of their rows. The other limits concern only those who read the code. */
+const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
+  "What programs meet": [
+    "bucketBytesMax",
+    "keyBytesMax",
+    "sortKeyBytesMax",
+    "valueBytesMax",
+    "valueBytesCeiling",
+    "contentTypeBytesMax",
+    "writerCharsMax",
+    "ttlSecondsMax",
+    "expiresAtMsMin",
+    "jsonDepthMax",
+  ],
+  Requests: [
+    "requestTimeoutMs",
+    "operationMemoryMs",
+    "idempotencyKeyBytesMax",
+    "contextCharsMax",
+    "listLimitMax",
+    "pageBytesMax",
+    "segmentsMax",
+    "batchOperationsMax",
+    "batchBytesMax",
+    "transactionKeysMax",
+    "clientTransactionTimeoutMs",
+    "lockTtlSecondsMax",
+    "conditionVersionsMax",
+    "patchResultBytesMax",
+    "watchKeptMs",
+    "streamRetentionMs",
+    "streamPageChangesMax",
+  ],
+  "Siblings and merges": [
+    "siblingsMax",
+    "siblingsBytesMax",
+    "stateBytesMax",
+    "mergeRulesBytesMax",
+    "workerTimeoutMs",
+    "conflictVerdictsMax",
+    "lwwHistoryMs",
+  ],
+  "The typed client": [
+    "clientCallsInFlightMax",
+    "clientBatchInFlightMax",
+    "clientSessionKeysMax",
+    "clientOwnWritesMax",
+    "clientRecentReadsBytes",
+  ],
+  "Nodes and clusters": [
+    "bucketsConfiguredMax",
+    "tokensMax",
+    "requestsInFlightMax",
+    "peerConnectionsMax",
+    "httpConnectionsMax",
+    "httpHeaderBytesMax",
+    "httpHeadTimeoutMs",
+    "httpIdleTimeoutMs",
+    "httpWatchersMax",
+    "watchersMax",
+    "httpEventStreamsMax",
+    "hintsMax",
+    "suspectAfterMs",
+    "diskStallMs",
+    "clockSkewMaxMs",
+    "backupCutKeptMs",
+  ],
+};
 
 function amountOf(name: Limit): string {
   const value = limits[name];
@@ -253,22 +316,19 @@ function limitsPage(): string[] {
   const described = new Set<string>(groups.flatMap(({ names }) => names));
   const bare = Object.keys(limits).filter((name) => !described.has(name));
   if (bare.length > 0) throw new Error(`limits.ts has no comment above ${bare.join(", ")}`);
-  const tableOf = (isForUsers: boolean): string =>
-    table(
-      ["limit", "value", "meaning"],
-      groups
-        .filter(({ names }) => names.some((name) => limitsOfUsers.includes(name)) === isForUsers)
-        .map(({ names, meaning }) => [names.map(code).join("\n"), names.map(amountOf).join("\n"), meaning]),
-    );
+  const rowOf = (limit: Limit): string[] => {
+    const { names = [], meaning = "" } = groups.find((group) => group.names.includes(limit)) ?? {};
+    return [names.map(code).join("\n"), names.map(amountOf).join("\n"), meaning];
+  };
   return [
     "# Limits",
     "These are the defaults; [settings](configuration.md) change some. A limit refuses requests of clients only: repair and transfers never drop data because of one.\n" +
-      "[Sizing](../guide/sizing.md) says how much memory and disk a node needs.",
-    "## What programs meet",
-    tableOf(true),
+      "[Sizing](../guide/sizing.md) says how much memory and disk a node needs. [limits.ts](../../packages/core/src/base/limits.ts) also explains the limits inside nodes, such as the pace of repair.",
+    ...Object.entries(shownLimits).flatMap(([heading, shown]) => [
+      `## ${heading}`,
+      table(["limit", "value", "meaning"], shown.map(rowOf)),
+    ]),
     ...memorySection(),
-    "## Inside nodes and clients",
-    tableOf(false),
   ];
 }
 
