@@ -174,10 +174,24 @@ module.exports = {
       },
     },
     {
+      name: "playground-runs-in-a-browser",
+      comment: "so it takes nothing that needs Node.js",
+      severity: "error",
+      from: { path: "^packages/playground/src" },
+      to: { path: "^packages/", pathNot: "^packages/((playground|core|console)/|simulator/src/browser\\.ts$)" },
+    },
+    {
+      name: "playground-model-knows-no-page",
+      comment: "so that tests can play the same chapters in Node.js",
+      severity: "error",
+      from: { path: "^packages/playground/src/(cluster|chapters)/" },
+      to: { path: "^packages/playground/src/(page|figures)/|node_modules/@?preact" },
+    },
+    {
       name: "server-imports-no-simulator",
       severity: "error",
       from: { path: "^packages/server/src" },
-      to: { path: "^(bench|packages/(simulator|console))/" },
+      to: { path: "^(bench|packages/(simulator|console|playground))/" },
     },
     {
       name: "only-composition-imports-doors",
@@ -244,6 +258,7 @@ module.exports = {
           "^packages/[^/]+/src/index\\.ts$",
           "^packages/(client|server)/src/(internal|testing|tls|keyv|unstorage|express-session)\\.ts$",
           "^packages/core/src/(checks|client)\\.ts$",
+          "^packages/simulator/src/browser\\.ts$",
           "^$1/",
         ],
       },

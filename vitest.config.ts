@@ -48,6 +48,7 @@ const sources = {
       "kvorum/testing": source("packages/server/src/testing.ts"),
       kvorum: source("packages/server/src/index.ts"),
       "@kvorum/store": source("packages/store/src/index.ts"),
+      "@kvorum/simulator/browser": source("packages/simulator/src/browser.ts"),
       "@kvorum/simulator": source("packages/simulator/src/index.ts"),
     },
   },
@@ -60,7 +61,7 @@ const builtForSources = {
       name: "built-for-sources",
       enforce: "pre" as const,
       resolveId: (id: string, importer = "") =>
-        /^\.\..*\/src\//.test(id) && !importer.includes("/packages/console/")
+        /^\.\..*\/src\//.test(id) && !/\/packages\/(console|playground)\/(src|test)\//.test(importer)
           ? join(importer, "..", id.replace("/src/", "/dist/"))
           : undefined,
     },

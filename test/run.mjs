@@ -70,6 +70,7 @@ const beginSeeds = (flags) => begin("sim", sim(flags), { isIdle: true });
 async function checks() {
   const begun = [
     begin("types", "tsc -p tsconfig.types.json"),
+    begin("playground", "tsc -p packages/playground"),
     begin("lint", "oxlint --type-aware --deny-warnings"),
     begin("structure", "node test/structure.mjs"),
     begin("format", "oxfmt --check ."),

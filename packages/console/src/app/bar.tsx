@@ -2,6 +2,7 @@
 import { cluster, isStale } from "../data/live.js";
 import { pages, type Page } from "../pages/index.js";
 import { Icon } from "../parts/icon.js";
+import { Mark } from "../parts/mark.js";
 import { names } from "../parts/text.js";
 import { FindKey } from "./find-key.js";
 import { link } from "./router.js";
@@ -69,15 +70,5 @@ function Whereabouts() {
     <span class="where" title={`Cluster ${view.cluster}. This page comes from ${view.node}.`}>
       {view.node}
     </span>
-  );
-}
-
-function Mark() {
-  return (
-    <svg class="mark" viewBox="0 0 16 16" aria-hidden="true">
-      <circle cx="8" cy="4" r="2.7" />
-      <circle cx="3.6" cy="11.6" r="2.7" />
-      <circle cx="12.4" cy="11.6" r="2.4" fill="none" />
-    </svg>
   );
 }

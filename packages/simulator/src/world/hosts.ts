@@ -22,12 +22,16 @@ export interface NetworkOptions {
   readonly onMalformed: (path: Path, reason: string) => void;
 }
 
+/** Is told of each frame that sets out. It only looks, so a run is the same with and without it. */
+export type Tap = (path: Path, frame: Uint8Array, arrivesAtMs: number) => void;
+
 export interface Wires {
   readonly timeline: Timeline;
   readonly digest: RunDigest;
   readonly options: NetworkOptions;
   readonly writer: Writer;
   readonly alter: ((path: Path, frame: Uint8Array) => Uint8Array | undefined) | undefined;
+  readonly tap: Tap | undefined;
   /** Whether a scenario keeps this frame back. It calls `send` if it lets the frame go later. */
   keepsBack(path: Path, kind: MessageKind, send: () => void): boolean;
   isReached(address: string): boolean;

@@ -2,7 +2,7 @@
 import { Writer, type MessageKind, type Rng } from "@kvorum/core";
 import type { RunDigest } from "../digest.js";
 import { Hold, type Frames } from "./hold.js";
-import type { Host, NetworkOptions, Wires } from "./hosts.js";
+import type { Host, NetworkOptions, Tap, Wires } from "./hosts.js";
 import { FAIR, Path, type Weather } from "./path.js";
 import type { SimPipe } from "./pipe.js";
 import type { Timeline } from "./timeline.js";
@@ -24,6 +24,7 @@ export class SimNetwork implements Wires {
   readonly peaks = { queueBytes: 0, frameBytes: 0 };
   /** Returns what a member that errs sends on this path in place of a frame; undefined if it sends the right one. */
   alter: ((path: Path, frame: Uint8Array) => Uint8Array | undefined) | undefined;
+  tap: Tap | undefined;
 
   constructor(
     readonly timeline: Timeline,

@@ -189,6 +189,7 @@ export class SimPipe implements Pipe {
       return;
     }
     this.#arriveAfter(this.path.travelMs(), () => this.#arrive(parcel));
+    this.from.network.tap?.(this.path, parcel.bytes, this.#lastArrivalMs);
   }
 
   /** Delivers in the order of sending. */
@@ -204,7 +205,9 @@ export class SimPipe implements Pipe {
     const { timeline } = this.from.network;
     const earliestMs = Math.max(0, this.#lastArrivalMs - timeline.nowMs);
     const delayMs = this.path.travelMs() * (1 + 4 * this.path.rng.float());
-    timeline.after(this.other?.handshaken === true ? delayMs : earliestMs + delayMs, () => this.#arrive(parcel));
+    const afterMs = this.other?.handshaken === true ? delayMs : earliestMs + delayMs;
+    timeline.after(afterMs, () => this.#arrive(parcel));
+    this.from.network.tap?.(this.path, parcel.bytes, timeline.nowMs + afterMs);
   }
 
   #arrive(parcel: Parcel): void {

@@ -1,0 +1,45 @@
+/** What has just happened in a chapter, and what the reader can do next. */
+import { Icon } from "@kvorum/console";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { chapters, type ChapterId } from "../chapters/all.js";
+import { ControlView } from "./controls.js";
+import type { Player } from "./player.js";
+
+export function TaskView({ player, next }: { readonly player: Player; readonly next: ChapterId | undefined }) {
+  const { chapter, isPaused } = player;
+  const { isBusy } = chapter.cluster;
+  // The next question waits until the last message of this one has arrived.
+  const shown = useRef({ task: chapter.task(), isDone: false });
+  if (!isBusy) shown.current = { task: chapter.task(), isDone: chapter.isDone };
+  const { task, isDone } = shown.current;
+  const box = useRef<HTMLElement>(null);
+  // If the control that had the focus is gone, the keyboard goes on at the next one.
+  const hadFocus = box.current?.contains(document.activeElement) === true;
+  useLayoutEffect(() => {
+    if (hadFocus && document.activeElement === document.body) box.current?.querySelector<HTMLElement>(".btn")?.focus();
+  });
+  return (
+    <section class="task" aria-label="Your task" ref={box}>
+      <div role="status">
+        {chapter.told !== "" && (
+          <p class="told">
+            <Icon shape={isBusy ? "moving" : "fine"} />
+            <span>{chapter.told}</span>
+          </p>
+        )}
+        {task.ask !== "" && <p class="ask">{task.ask}</p>}
+      </div>
+      <div class="controls">
+        {task.controls.map((control, at) => (
+          <ControlView key={at} of={control} isLocked={isBusy} />
+        ))}
+        {isDone && next !== undefined && (
+          <a class="btn main next" href={`#${next}`}>
+            Next: {chapters[next].name}
+          </a>
+        )}
+        {isBusy && isPaused && <span class="dim">Paused. Go on with the buttons under the ring.</span>}
+      </div>
+    </section>
+  );
+}
