@@ -8,7 +8,6 @@ const long = [
   "packages/store/test/crash/crash",
   "packages/server/test/storage/",
   "/test/packages/packages.",
-  "/test/examples.",
   "/test/simulation.",
   "/test/bench.",
   "/test/cluster-backup.",

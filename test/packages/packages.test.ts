@@ -1,7 +1,7 @@
 // tier: more
 /**
  * Kvorum as a user gets it: installed from a git URL and from the tarballs into empty projects. It needs the npm registry, or what `npm ci` has left in npm's
- * cache. The short form installs the tarballs. The long form (`npm run packages`) adds git, `-g`, `npx`, other versions of npm, Node.js and TypeScript, publint and attw.
+ * cache. The short form installs the tarballs, and follows the manual with them. The long form (`npm run packages`) adds git, `-g`, `npx`, other versions of npm, Node.js and TypeScript, publint and attw.
  */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -23,6 +23,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
+import { describeManual } from "./manual/manual.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
@@ -155,10 +156,18 @@ async function packQuickly(): Promise<void> {
 describe("from a tarball", { timeout }, () => {
   const kvorum = join(work, `kvorum-${version}.tgz`);
   const client = join(work, `kvorum-client-${version}.tgz`);
-  beforeAll(() => (isLong ? run(root, "npm", "run", "pack", "--", work) : packQuickly()), timeout);
+  let withKvorum: string;
+  let withClient: string;
+  beforeAll(async () => {
+    await (isLong ? run(root, "npm", "run", "pack", "--", work) : packQuickly());
+    [withKvorum, withClient] = [await projectWith(kvorum, ...LIBRARIES), await projectWith(client)];
+  }, timeout);
+
+  // Before the next test adds the client to its project.
+  describeManual(kvorum, () => ({ withKvorum, withClient }));
 
   it("kvorum works alone, and shares its classes and types with a client beside it", async () => {
-    const project = await projectWith(kvorum, ...LIBRARIES);
+    const project = withKvorum;
     await expectWorking(project, "kvorum", count(1, 2));
     await expectAdapters(project, "kvorum");
     await compile(project, copyProgram(project, "with-keyv.ts", "kvorum"), "node");
@@ -180,7 +189,7 @@ describe("from a tarball", { timeout }, () => {
   });
 
   it("the client works alone", async () => {
-    const project = await projectWith(client);
+    const project = withClient;
     await compile(project, copyProgram(project, "client-only.ts", "@kvorum/client"), "");
     const program = `import { json } from "@kvorum/client"; import { openFake } from "@kvorum/client/testing";
       const bucket = (await openFake()).bucket("b", { codec: json() });

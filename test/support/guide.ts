@@ -19,7 +19,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { cleanEnvironment, SHORT_LIVED } from "./program.js";
+import { cleanEnvironment, SHORT_LIVED, type ProgramOptions } from "./program.js";
 
 const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
 /** Go compiles its libraries at the first use. */
@@ -38,8 +38,16 @@ export interface Told {
   readonly announced: readonly string[];
 }
 
+/** By default, the commands are those of the checkout, and run in a folder that is deleted afterwards. */
+export type Following = Pick<ProgramOptions, "program" | "env" | "cwd">;
+
 /** `address` gives the address that stands for one of port 74xx in the page. `token`: the reader's, if the cluster asks for one. */
-export async function follow(page: string, address: (port: string) => string, token?: string): Promise<Told> {
+export async function follow(
+  page: string,
+  address: (port: string) => string,
+  token?: string,
+  following: Following = {},
+): Promise<Told> {
   const blocks = blocksOf(page);
   const run = blocks.map(({ code }) => code).join("");
   const folder = mkdtempSync(join(tmpdir(), "kvorum-guide-"));
@@ -50,7 +58,7 @@ export async function follow(page: string, address: (port: string) => string, to
   program(
     file("bin/kvorum"),
     `[ "$1" != start ] || flags="${SHORT_LIVED.join(" ")}"
-    [ "$1" = dev ] || [ "$*" = resolve ] || exec setpriv --pdeathsig KILL ${process.execPath} $flags ${bin} "$@"`,
+    [ "$1" = dev ] || [ "$*" = resolve ] || exec setpriv --pdeathsig KILL ${process.execPath} $flags ${following.program ?? bin} "$@"`,
   );
   program(file("bin/npx"), 'exec "$@"');
   writeFileSync(file("script"), scriptOf(blocks, file("output"), file("failed"), address));
@@ -69,8 +77,13 @@ export async function follow(page: string, address: (port: string) => string, to
     CGO_ENABLED: "0",
     GOGC: "800",
     GOFLAGS: "'-gcflags=all=-l -dwarf=false' -ldflags=-w",
+    ...following.env,
   };
-  const shell = spawn("bash", [file("script")], { cwd: file("here"), env, stdio: ["ignore", output, output] });
+  const shell = spawn("bash", [file("script")], {
+    cwd: following.cwd ?? file("here"),
+    env,
+    stdio: ["ignore", output, output],
+  });
   const timer = setTimeout(() => shell.kill("SIGKILL"), DEADLINE_MS);
   await once(shell, "exit");
   clearTimeout(timer);
@@ -110,6 +123,7 @@ interface Block {
 /** The page's blocks, without those in a language that can't run here. */
 function blocksOf(page: string): readonly Block[] {
   const missing = Object.entries(languages)
+    .filter(([language]) => page.includes(`\`\`\`${language}\n`))
     .filter(([, [command, ...args]]) => spawnSync(command, args).status !== 0)
     .map(([language]) => language);
   return [...page.matchAll(/^```(sh|python|go)\n([\s\S]*?)^```$/gm)]

@@ -1,0 +1,84 @@
+/** The pages whose code must run, and the programs in them. A page is found in its folder, so a new one runs unless it is listed here as another test's. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const root = fileURLToPath(new URL("../../..", import.meta.url));
+
+/** Operators' pages that start nodes, containers or proxies of their own, with the test that follows each. */
+export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
+  "access.md": "test/guide-operators.test.ts",
+  "links.md": "test/guide-operators.test.ts",
+  "members.md": "test/guide-operators.test.ts",
+  "operating.md": "test/guide-operators.test.ts",
+  "kubernetes.md": "test/guide-kubernetes.test.ts",
+  "containers.md": "test/manifests.test.ts",
+  "proxies.md": "test/link-proxy.test.ts",
+};
+
+const DATA = ["text", "json"];
+/** The shell of test/support/guide.ts runs these. */
+const IN_SHELL = ["sh", "python", "go"];
+/** Only the ports 74xx of 127.0.0.1 are replaced by the test's. A page's own origin is only named, and never called. */
+const FOREIGN = /(?<!--cors-origin )https?:\/\/(?!127\.0\.0\.1:74)|\b(?!127\.0\.0\.1)(\d+\.){3}\d+\b|localhost:74/;
+const BLOCK = /^ *```(.*)\n([\s\S]*?)^ *```$/gm;
+
+/** What must change in a page before it can run. */
+const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
+  // test/cluster-backup.test.ts tries S3 and intervals.
+  "docs/guide/backups.md": (text) =>
+    text.replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./").replaceAll(/^.*(?: --every |s3:|AWS_).*$/gm, ""),
+  // test/telemetry.test.ts loads the file for nodes. The short program for operators has no types.
+  "docs/guide/observability.md": (text) => text.replace("```cjs", "```text").replace("```js\n", "$&// @ts-nocheck\n"),
+};
+
+export interface Program {
+  /** The name of its files, without an extension. */
+  readonly name: string;
+  readonly language: "js" | "ts";
+  readonly code: string;
+}
+
+export interface Page {
+  readonly path: string;
+  readonly programs: readonly Program[];
+  /** The page, with a shell block `program NAME` where each program begins. */
+  readonly steps: string;
+}
+
+export function pagePaths(): string[] {
+  const guides = readdirSync(join(root, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
+  const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
+  return paths.filter((path) => readFileSync(join(root, path), "utf8").includes("```"));
+}
+
+export function readPage(path: string): Page {
+  const text = readFileSync(join(root, path), "utf8");
+  return parsePage(path, ADAPTED[path]?.(text) ?? text);
+}
+
+/** A block that imports the client begins a program, and each other one continues the last. Throws for a block that no test would run. */
+export function parsePage(path: string, text: string): Page {
+  const programs: (Program & { code: string })[] = [];
+  const steps = text.replaceAll(BLOCK, (block, language: string, code: string) => {
+    if (block.startsWith(" ")) throw new Error(`${path} has an indented block, which would not run:\n${block}`);
+    if (DATA.includes(language)) return block;
+    if (FOREIGN.test(code)) throw new Error(`${path} has a block that would leave the test's cluster:\n${block}`);
+    if (IN_SHELL.includes(language)) return block;
+    if (language !== "ts" && language !== "js") throw new Error(`${path} has a block that no test runs:\n${block}`);
+    const last = programs.at(-1);
+    if (last !== undefined && !/ from "(kvorum|@kvorum\/client)";/.test(code)) {
+      last.code += code;
+      return "";
+    }
+    const name = `${path.replaceAll(/\W/g, "-")}-${programs.length + 1}`;
+    programs.push({ name, language, code });
+    return `\`\`\`sh\nprogram ${name}\n\`\`\``;
+  });
+  return { path, programs, steps };
+}
+
+/** The lines that a program's comments `// →` promise. */
+export function promisedBy({ code }: Program): string[] {
+  return [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, line = ""]) => line);
+}
