@@ -323,7 +323,7 @@ function limitsPage(): string[] {
   return [
     "# Limits",
     "These are the defaults; [settings](configuration.md) change some. A limit refuses requests of clients only: repair and transfers never drop data because of one.\n" +
-      "[Sizing](../guide/sizing.md) says how much memory and disk a node needs. [limits.ts](../../packages/core/src/base/limits.ts) also explains the limits inside nodes, such as the pace of repair.",
+      "[Sizing](../guide/sizing.md) says how much memory and disk a node needs. [limits.ts](../../packages/core/src/base/limits.ts) also explains the limits inside nodes, such as the pace of repair, and [limits of features](feature-limits.md) has the rare cases.",
     ...Object.entries(shownLimits).flatMap(([heading, shown]) => [
       `## ${heading}`,
       table(["limit", "value", "meaning"], shown.map(rowOf)),

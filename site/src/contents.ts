@@ -1,0 +1,58 @@
+/** Reads the manual's contents, so that the site has no list of pages of its own. */
+import { readdirSync } from "node:fs";
+import { join, posix } from "node:path";
+import { isFolder, root, targetOf, textOf, titleOf } from "./repository.js";
+
+export const CONTENTS = "docs/README.md";
+
+/** A heading has no path. */
+export interface Entry {
+  readonly text: string;
+  readonly path?: string;
+  readonly below: Entry[];
+}
+
+/** The files and folders that a page links to, without the pictures that it shows. */
+export function linkedFrom(page: string): string[] {
+  const prose = textOf(page).replaceAll(/^```[^]*?^```/gm, "");
+  return [...prose.matchAll(/(?<!!)\[[^\]]*\]\(([^)\s]+)\)/g)].flatMap(
+    ([, href = ""]) => targetOf(page, href)?.path ?? [],
+  );
+}
+
+/** One entry for each `##` of the contents. Below it are its lines and its `###`. */
+export function sections(): Entry[] {
+  const all: Entry[] = [];
+  let heading: Entry | undefined;
+  for (const [, level, title = "", text = "", href = ""] of textOf(CONTENTS).matchAll(
+    /^(###?) (.*)|^- \[(.*?)\]\((.*?)\)/gm,
+  )) {
+    if (level === undefined) heading?.below.push(entryOf(text, href));
+    else {
+      heading = { text: title, below: [] };
+      (level === "##" ? all : all.at(-1)?.below)?.push(heading);
+    }
+  }
+  return all;
+}
+
+/** A line that links to a folder stands for all pages in it. */
+function entryOf(text: string, href: string): Entry {
+  const path = targetOf(CONTENTS, href)?.path;
+  if (path === undefined) throw new Error(`${CONTENTS} lists ${href}, which is not in the repository`);
+  const named = posix.join(posix.dirname(CONTENTS), href);
+  if (!isFolder(named)) return { text, path, below: [] };
+  const inFolder = readdirSync(join(root, named))
+    .filter((name) => name.endsWith(".md") && name !== "README.md")
+    .map((name) => posix.join(named, name))
+    .toSorted();
+  // The folder's README knows a better order than the alphabet.
+  const listed = isFolder(path) ? [] : linkedFrom(path);
+  const pages = new Set([...listed.filter((page) => inFolder.includes(page)), ...inFolder]);
+  return { text, path, below: [...pages].map((page) => ({ text: titleOf(page), path: page, below: [] })) };
+}
+
+/** The paths of these entries and of all below them, in the manual's order. */
+export function pathsOf(entries: readonly Entry[]): string[] {
+  return entries.flatMap(({ path, below }) => [...(path === undefined ? [] : [path]), ...pathsOf(below)]);
+}

@@ -1,0 +1,103 @@
+// tier: more
+/** `npm run site` builds the manual, and a reader finds everything in it: by links, by the navigation, and by search. */
+import { execFile } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { chromium } from "playwright-core";
+import { preview } from "vite";
+import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { BROWSER, looks } from "./support/browser.js";
+
+const run = promisify(execFile);
+const root = fileURLToPath(new URL("..", import.meta.url));
+const built = join(root, "site/dist");
+/** Stands for the host that serves the site. */
+const ORIGIN = "https://site.invalid";
+
+let files: ReadonlySet<string>;
+/** The HTML of each page, by its path. */
+let pages: ReadonlyMap<string, string>;
+
+beforeAll(async () => {
+  // Vitest sets NODE_ENV, with which Vite would build for development.
+  await run("npm", ["run", "site"], { cwd: root, env: { ...process.env, NODE_ENV: undefined } });
+  files = new Set(readdirSync(built, { recursive: true, encoding: "utf8" }).map((file) => `/${file}`));
+  const html = [...files].filter((file) => file.endsWith(".html"));
+  pages = new Map(html.map((file) => [file, readFileSync(join(built, file), "utf8")]));
+}, 900_000);
+
+/** Where the links, pictures, scripts and styles in this part of a page lead. */
+function targetsIn(page: string, html: string): { tag: string; url: URL; file: string }[] {
+  return [...html.matchAll(/<(\w+) (?:[^>]* )?(?:href|src)="([^"]*)"/g)].map(([, tag = "", target = ""]) => {
+    const url = new URL(target, ORIGIN + page);
+    return { tag, url, file: decodeURIComponent(url.pathname).replace(/\/$/, "/index.html") };
+  });
+}
+
+it("each link leads to a file and a heading that exist, and nothing is loaded from another host", () => {
+  const broken = new Set<string>();
+  let anchors = 0;
+  for (const [page, html] of pages) {
+    for (const { tag, url, file } of targetsIn(page, html)) {
+      if (url.origin !== ORIGIN) {
+        if (tag !== "a" && url.protocol !== "data:") broken.add(`${page} loads ${url.href}`);
+        continue;
+      }
+      const id = decodeURIComponent(url.hash.slice(1));
+      if (id !== "" && file !== page) anchors += 1;
+      if (!files.has(file) || (id !== "" && pages.get(file)?.includes(` id="${id}"`) !== true))
+        broken.add(`${page} links to ${file}${url.hash}`);
+    }
+  }
+  expect([...broken]).toEqual([]);
+  expect(anchors).toBeGreaterThan(100);
+});
+
+it("the navigation has the manual's parts in their order, and every page of the repository", async () => {
+  const [navigation = ""] = /<header class="VPNav".*?<\/aside>/s.exec(pages.get("/index.html") ?? "") ?? [];
+  const parts = [...navigation.matchAll(/<h2 class="text"[^>]*>(.*?)</g)].map(([, text]) => text);
+  expect(parts).toEqual(["Start", "Build an application", "Operate", "Look up", "Understand"]);
+  const listed = new Set(targetsIn("/", navigation).map(({ file }) => file));
+  const { stdout } = await run("git", ["ls-files", "*.md", ":!site"], { cwd: root });
+  const unlisted = stdout
+    .trim()
+    .split("\n")
+    .filter((page) => !listed.has(`/${page.replace("README.md", "index.md").replace(/md$/, "html")}`));
+  expect(unlisted, "add these to docs/README.md").toEqual([]);
+});
+
+it("a reader searches, follows a link into the source, and opens the playground", async () => {
+  const server = await preview({
+    configFile: false,
+    root,
+    build: { outDir: built },
+    preview: { host: "127.0.0.1", port: 0 },
+  });
+  onTestFinished(() => server.close());
+  const [home = ""] = server.resolvedUrls?.local ?? [];
+  const browser = await chromium.launch({ executablePath: BROWSER });
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage(looks.light);
+  page.setDefaultTimeout(120_000);
+  const mistakes: string[] = [];
+  page.on("pageerror", (error) => mistakes.push(String(error)));
+  page.on("console", (message) => message.type() === "error" && mistakes.push(message.text()));
+  page.on("request", (request) => request.url().startsWith(home) || mistakes.push(`a request for ${request.url()}`));
+
+  await page.goto(home);
+  // The button does nothing until Vue has taken the page over.
+  await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
+  await page.getByRole("button", { name: "Search" }).click();
+  await page.getByRole("searchbox").fill("systemd");
+  await page.locator('a.result[href*="guide/containers.html#"]').first().click();
+  await page.getByRole("link", { name: "kvorum.service" }).click();
+  await page.getByText("ExecStart=").first().waitFor();
+
+  await page.getByRole("banner").getByRole("link", { name: "Playground" }).click();
+  await page.waitForURL(`${home}playground/**`);
+  await page.getByRole("main").getByRole("button").first().waitFor();
+  expect(await page.title()).toMatch(/playground/i);
+  expect(mistakes).toEqual([]);
+});
