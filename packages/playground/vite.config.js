@@ -37,6 +37,8 @@ export default {
       "@kvorum/core": inPackages("core/src/index.ts"),
       "@kvorum/store": inPackages("store/src/index.ts"),
       "@kvorum/simulator/browser": inPackages("simulator/src/browser.ts"),
+      "./log-disk.js": inPackages("playground/src/cluster/no-log-engine.ts"),
+      "./log-disk-storage.js": inPackages("playground/src/cluster/no-log-engine.ts"),
     },
   },
   build: { target: "es2022", assetsInlineLimit: 0, modulePreload: false, chunkSizeWarningLimit: 1_500 },

@@ -37,9 +37,14 @@ export interface ConsolePage {
 }
 
 /** Opens a page of the node's console; `at` is its address after the `#`, as `/cluster`. Call it in a test file with {@link useBrowser}. */
-export async function openConsole(node: KvorumNode, at = "/", look: Look = "light"): Promise<ConsolePage> {
+export function openConsole(node: KvorumNode, at = "/", look: Look = "light"): Promise<ConsolePage> {
+  return openPage(`${node.http.url}/#${at}`, looks[look]);
+}
+
+/** Opens any page. A request to another origin is one of its mistakes. */
+export async function openPage(url: string, look: BrowserContextOptions): Promise<ConsolePage> {
   browser ??= chromium.launch({ executablePath: BROWSER, args: FLAGS });
-  const context = await (await browser).newContext({ ...looks[look], locale: "en-GB" });
+  const context = await (await browser).newContext({ ...look, locale: "en-GB" });
   context.setDefaultTimeout(PATIENCE_MS);
   const page = await context.newPage();
   const mistakes: string[] = [];
@@ -51,9 +56,10 @@ export async function openConsole(node: KvorumNode, at = "/", look: Look = "ligh
   });
   page.on("request", (request) => {
     const { origin, protocol } = new URL(request.url());
-    if (origin !== node.http.url && !["data:", "blob:"].includes(protocol)) mistakes.push(`a request to ${origin}`);
+    if (origin !== new URL(url).origin && !["data:", "blob:"].includes(protocol))
+      mistakes.push(`a request to ${origin}`);
   });
-  await page.goto(`${node.http.url}/#${at}`);
+  await page.goto(url);
   return {
     page,
     mistakes,

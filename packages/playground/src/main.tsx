@@ -5,7 +5,9 @@ import { App } from "./page/app.js";
 
 const root = document.getElementById("app") as HTMLElement;
 try {
-  render(<App primitives={await browserPrimitives()} />, root);
+  const primitives = await browserPrimitives();
+  root.replaceChildren();
+  render(<App primitives={primitives} />, root);
 } catch (error) {
   root.textContent = `The playground cannot start. It needs a browser with WebAssembly. ${String(error)}`;
   throw error;

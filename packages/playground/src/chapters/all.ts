@@ -29,20 +29,20 @@ export const chapters: Readonly<Record<ChapterId, Entry>> = {
   },
   "preference-list": {
     name: "Preference list",
-    question: "Where does a write go when an owner is down?",
+    question: "Where does a write go if a node is down?",
     idea: "Every node can work out the same list for a key: first its three owners, then the other nodes in a fixed order. A write, or PUT, goes to the first three on this preference list that are alive.",
     Chapter: PreferenceList,
   },
   quorums: {
     name: "R + W > N",
     question: "Does a read see the latest write?",
-    idea: "A key has N = 3 copies, but waiting for all of them is slow. So a write is answered when W copies are on disk, and a read when R copies have replied. Such a group is a quorum. Smaller quorums are faster, and have a price.",
+    idea: "A key has N = 3 copies, but waiting for all of them is slow. So a write is answered when W copies are on disk, and a read when R copies have replied. Such a group of copies is a quorum. Smaller quorums are faster, and have a price.",
     Chapter: Quorums,
   },
   "vector-clocks": {
     name: "Vector clocks",
     question: "What if two people write at once?",
-    idea: "Dynamo takes both writes. Each version carries a vector clock, which counts the writes that it builds on by the node that took them. A version replaces another only if its clock includes the other's. Otherwise both stay, until a reader resolves them.",
+    idea: "Dynamo takes both writes. Each version carries a vector clock: for each node, how many of the writes in its history went through that node. A version replaces another only if none of its counts is lower. Otherwise both stay, until a reader resolves them.",
     Chapter: VectorClocks,
   },
   gossip: {

@@ -1,5 +1,5 @@
 /** What all chapters have in common: a cluster, something for the reader to do, and a sentence about what has happened. */
-import { count } from "@kvorum/console";
+import { names } from "@kvorum/console";
 import type { Cluster, Script } from "../cluster/cluster.js";
 import type { Shopper } from "../cluster/shopper.js";
 import { versionsText } from "../cluster/words.js";
@@ -68,12 +68,10 @@ export abstract class Chapter {
 
   /** By default, what the node's disk holds of the cart. */
   noteOn(name: string): Note | undefined {
-    const [hint, ...more] = this.cluster.hintsOn(name);
-    if (hint !== undefined)
-      return { text: more.length > 0 ? count(more.length + 1, "hint") : `hint for ${hint}`, tone: "open" };
-    const versions = this.cluster.versionsOn(name);
+    const [versions, hints] = [this.cluster.versionsOn(name), this.cluster.hintsOn(name)];
     if (versions.length === 0) return undefined;
-    return { text: versionsText(versions), tone: versions.length > 1 ? "open" : undefined };
+    const text = `${versionsText(versions)}${hints.length > 0 ? `, for ${names(hints)}` : ""}`;
+    return { text, tone: versions.length > 1 || hints.length > 0 ? "open" : undefined };
   }
 
   /** A button that begins a script, which ends when its last message has arrived. */
@@ -91,12 +89,12 @@ export abstract class Chapter {
   }
 
   /** Waits until these nodes hold the same versions of the cart. */
-  protected *untilEqual(names: readonly string[]): Script {
+  protected *untilEqual(nodes: readonly string[]): Script {
     const heldBy = (name: string): string =>
       this.cluster
         .versionsOn(name)
         .map(({ stamp }) => stamp)
         .join();
-    yield () => new Set(names.map(heldBy)).size === 1;
+    yield () => new Set(nodes.map(heldBy)).size === 1;
   }
 }

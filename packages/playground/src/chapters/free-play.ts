@@ -111,7 +111,9 @@ export class FreePlay extends Chapter {
     try {
       const read = yield* shopper.get();
       const { length } = read.versions;
-      screen.cart = length === 0 ? {} : (shopper.merge(read, SUMS).draft as Cart);
+      const sums = length === 0 ? {} : (shopper.merge(read, SUMS).draft as Cart);
+      // If both have taken the same things out, a sum is below zero.
+      screen.cart = ITEMS.reduce((cart, item) => withQuantity(cart, item, sums[item] ?? 0), sums);
       const merged = length > 1 ? `Merged ${length} versions. ` : "";
       if (change !== undefined) {
         const cart = change(screen.cart);
@@ -123,7 +125,7 @@ export class FreePlay extends Chapter {
       screen.status = { text, tone: length > 1 ? "open" : undefined };
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
-      screen.status = { text: `Failed: ${error.message}.`, tone: "bad" };
+      screen.status = { text: `Failed: ${error.message}`, tone: "bad" };
     }
     screen.isWaiting = false;
   }

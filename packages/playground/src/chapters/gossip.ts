@@ -1,7 +1,7 @@
 /** Chapter 5: a node dies and returns, and each other node's opinion of it is recorded over time. */
 import { milliseconds } from "@kvorum/console";
 import { decodeGossip, Reader, type MemberStatus, type Primitives } from "@kvorum/core";
-import { Cluster, NODES_MAX, type Script } from "../cluster/cluster.js";
+import { Cluster, NODES_MAX, WITHOUT_TREES, type Script } from "../cluster/cluster.js";
 import type { Flight } from "../cluster/traffic.js";
 import { Chapter, type Note, type Task } from "./chapter.js";
 
@@ -21,7 +21,7 @@ export interface Opinion {
 }
 
 export class Gossip extends Chapter {
-  override readonly slowness = 20;
+  override readonly slowness = 48;
   readonly opinions = new Map<string, Opinion>();
   #diedAtMs: number | undefined;
   #isDown = false;
@@ -31,9 +31,7 @@ export class Gossip extends Chapter {
   #reached = new Set<string>();
 
   constructor(primitives: Primitives) {
-    super(
-      new Cluster(primitives, { nodes: NODES_MAX, healers: { hints: true, readRepair: true, antiEntropy: false } }),
-    );
+    super(new Cluster(primitives, { nodes: NODES_MAX, healers: WITHOUT_TREES }));
     const { cluster } = this;
     this.marked = [];
     this.#instance = cluster.node(VICTIM).membership.memberTable.instanceOf(VICTIM);
@@ -62,6 +60,8 @@ export class Gossip extends Chapter {
   override noteOn(name: string): Note | undefined {
     if (name === VICTIM) return undefined;
     const status = this.#statusAt(name);
+    const hasLast = this.opinions.get(name)?.heardAtMs !== undefined && !this.#isDown;
+    if (status === "up" && hasLast) return { text: `has beat ${this.#latest.heartbeat}`, tone: "moving" };
     if (status === "up") return { text: `${VICTIM} is up` };
     return status === "down"
       ? { text: `${VICTIM} is down`, tone: "bad" }

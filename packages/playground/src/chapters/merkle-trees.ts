@@ -1,6 +1,6 @@
 /** Chapter 6: a node misses three writes, and a comparison of hash trees finds them. The descent is read from its messages. */
 import { bytes, count, names, number } from "@kvorum/console";
-import { equalBytes, type Primitives } from "@kvorum/core";
+import { equalBytes, Sum, type Primitives } from "@kvorum/core";
 import { BUCKET } from "../cluster/cart.js";
 import { Cluster, type Script } from "../cluster/cluster.js";
 import { cartKeys, Shopper } from "../cluster/shopper.js";
@@ -25,7 +25,7 @@ export interface Branch {
 
 export class MerkleTrees extends Chapter {
   override readonly shoppers: readonly [Shopper];
-  override readonly slowness = 48;
+  override readonly slowness = 60;
   readonly branches: Branch[] = [];
   /** The keys that the descent has found to differ, by their hashes. */
   found: readonly bigint[] = [];
@@ -59,14 +59,17 @@ export class MerkleTrees extends Chapter {
         };
   }
 
-  /** A fingerprint of the hashes that the node's tree has for its partitions. */
   override noteOn(name: string): Note {
-    const { primitives } = this.cluster.world;
-    const rootOf = (node: string): string => {
-      const sums = Object.values(this.cluster.node(node).digests().partitions);
-      return shortHash(primitives.hash64(new TextEncoder().encode(sums.join())));
-    };
-    return { text: `hash ${rootOf(name)}`, tone: rootOf(name) === rootOf("n1") ? undefined : "open" };
+    const root = this.#rootOf(name);
+    return { text: `root ${shortHash(root)}`, tone: root === this.#rootOf("n1") ? undefined : "open" };
+  }
+
+  /** Each of the three nodes owns every partition, so its root is the sum over all of them. */
+  #rootOf(name: string): bigint {
+    const root = new Sum();
+    for (const hex of Object.values(this.cluster.node(name).digests().partitions))
+      root.addLanes(Number.parseInt(hex.slice(0, 8), 16), Number.parseInt(hex.slice(8), 16));
+    return root.value;
   }
 
   *#change(): Script {
@@ -94,7 +97,7 @@ export class MerkleTrees extends Chapter {
     cluster.traffic.follow = (flight) => this.#overhear(flight);
     cluster.world.member("n1").process?.run(() => cluster.node("n1").repair(() => {}));
     this.told = "The nodes compare their root hashes in pairs. Where they differ, one asks for the level below.";
-    yield () => this.#hasEnded && this.#stale().length === 0;
+    yield () => this.#hasEnded && new Set(cluster.world.names.map((name) => this.#rootOf(name))).size === 1;
     const keys = this.branches.flatMap((branch) => branch.keys ?? []);
     const hashes = this.branches.flatMap((branch) => branch.children ?? []).length + keys.length;
     const found = keys.filter(({ hash }) => this.found.includes(hash)).map(({ name }) => name);

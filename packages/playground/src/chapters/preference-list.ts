@@ -1,7 +1,7 @@
 /** Chapter 2: a write goes to its key's owners, to a fallback while one of them is dead, and from there to the owner. */
 import { names } from "@kvorum/console";
 import type { PlaceView, Primitives } from "@kvorum/core";
-import { Cluster, type Script } from "../cluster/cluster.js";
+import { Cluster, WITHOUT_TREES, type Script } from "../cluster/cluster.js";
 import { NOTHING_READ, Shopper } from "../cluster/shopper.js";
 import { ofRequests } from "../cluster/words.js";
 import { Chapter, type Task } from "./chapter.js";
@@ -14,9 +14,7 @@ export class PreferenceList extends Chapter {
   #dead = "";
 
   constructor(primitives: Primitives) {
-    // Without anti-entropy, only the hint can bring the write to the owner.
-    const healers = { hints: true, readRepair: true, antiEntropy: false };
-    super(new Cluster(primitives, { nodes: 6, healers }));
+    super(new Cluster(primitives, { nodes: 6, healers: WITHOUT_TREES }));
     const { cluster } = this;
     this.place = cluster.node("n1").place(cluster.cartKey.id);
     this.marked = [this.place.partition];

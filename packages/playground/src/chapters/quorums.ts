@@ -1,13 +1,16 @@
 /** Chapter 3: Alice writes and Bob reads right after, with quorums that the reader chooses, over a network that is always the same. */
+import { names } from "@kvorum/console";
 import type { Primitives } from "@kvorum/core";
 import { cartOfBytes, cartText } from "../cluster/cart.js";
-import { Cluster, REPLICAS, type Script } from "../cluster/cluster.js";
+import { Cluster, REPLICAS, WITHOUT_TREES, type Script } from "../cluster/cluster.js";
 import { NOTHING_READ, Shopper } from "../cluster/shopper.js";
 import { ofRequests } from "../cluster/words.js";
 import { Chapter, type Note, type Slider, type Task } from "./chapter.js";
 
 /** How many times as long n1's messages take. Each is late enough for Bob to overtake it, if his quorum lets him. */
 export const SLOW_LINKS = { n2: 8, n3: 20 } as const;
+
+const REPLIES = { "put-done": "stored", got: "digested" } as const;
 
 export interface Trial {
   readonly r: number;
@@ -19,22 +22,22 @@ export interface Trial {
 
 /** The sliders for the quorums of these clients. */
 export function quorumSliders(shoppers: readonly [Shopper, ...Shopper[]]): Slider[] {
-  const names = { w: "W: copies that a write waits for", r: "R: copies that a read waits for" };
+  const titles = { w: "Write quorum W", r: "Read quorum R" };
   return (["w", "r"] as const).map((quorum) => ({
-    ...{ kind: "slider", name: names[quorum], value: shoppers[0][quorum], min: 1, max: REPLICAS },
+    ...{ kind: "slider", name: titles[quorum], value: shoppers[0][quorum], min: 1, max: REPLICAS },
     set: (value) => shoppers.forEach((shopper) => (shopper[quorum] = value)),
   }));
 }
 
 export class Quorums extends Chapter {
-  override readonly slowness = 14;
   override readonly shoppers: readonly [Shopper, Shopper];
   readonly trials: Trial[] = [];
   #written = NOTHING_READ;
   #milk = 1;
 
   constructor(primitives: Primitives) {
-    super(new Cluster(primitives, { nodes: 3, healers: { hints: true, readRepair: true, antiEntropy: false } }));
+    // The general path reads as the paper does. The fast one would first wait for two equal hashes, and then begin again.
+    super(new Cluster(primitives, { nodes: 3, fastPath: false, healers: WITHOUT_TREES }));
     const { cluster } = this;
     this.marked = [cluster.cartKey.partition];
     this.shoppers = [new Shopper(cluster, "Alice", "n1"), new Shopper(cluster, "Bob", "n3")];
@@ -81,11 +84,24 @@ export class Quorums extends Chapter {
     const seen = cartOfBytes((yield* bob.get()).versions[0]?.value as Uint8Array);
     const isStale = seen.milk !== milk;
     this.trials.push({ r, w, isStale, writeMs: writtenMs - startMs, readMs: world.nowMs - writtenMs });
+    const [wrote, asked] = [this.#heardBy(alice, "put-done"), this.#heardBy(bob, "got")];
+    const both = wrote.filter((name) => asked.includes(name));
+    const quorums = `Her write waited for ${names(wrote)}, and his read for ${names(asked)}.`;
     this.told = isStale
-      ? `A stale read: Alice was told that "${milk} milk" is stored, and then Bob got "${cartText(seen)}". R + W = ${r + w} is not more than N = 3, so his read could miss every copy that her write had reached.`
-      : `Bob got "${cartText(seen)}", the new cart. ${r + w > REPLICAS ? `R + W = ${r + w} is more than N = 3, so at least one node was in both quorums, however slow the network.` : "That was luck."}`;
+      ? `A stale read: Alice was told that "${milk} milk" is stored, and then Bob got "${cartText(seen)}". ${quorums} With R + W = ${r + w}, the two quorums need not meet.`
+      : `Bob got the new cart. ${quorums} ${r + w > REPLICAS ? `They meet in ${names(both)}: with R + W = ${r + w} and only 3 copies, they always meet, however slow the network.` : "That was luck."}`;
     yield* this.untilEqual(world.names);
     yield () => traffic.flying.length === 0;
     this.isDone ||= !isStale && this.trials.some((trial) => trial.isStale);
+  }
+
+  /** The coordinator of a client's latest request, and the nodes whose replies it had when it answered. */
+  #heardBy({ via }: Shopper, answer: "put-done" | "got"): string[] {
+    const flights = this.cluster.traffic.followed.filter(({ id }) => id > this.trailAfter);
+    const answeredAtMs = flights.find(({ message }) => message.kind === answer)?.leavesAtMs ?? 0;
+    const replies = flights.filter(
+      ({ to, message, arrivesAtMs }) => to === via && message.kind === REPLIES[answer] && arrivesAtMs <= answeredAtMs,
+    );
+    return [...new Set([via, ...replies.map(({ from }) => from)])].sort();
   }
 }

@@ -86,7 +86,7 @@ export class VectorClocks extends Chapter {
     yield () => cluster.traffic.flying.length === 0;
     this.told = "Both writes have succeeded. Alice reads the cart again.";
     this.conflict = yield* alice.get();
-    this.told = `The read returned ${this.conflict.versions.length} versions. Each clock has a count that the other lacks, so neither write came after the other, and the nodes keep both.`;
+    this.told = `The read returned ${this.conflict.versions.length} versions. Each clock is ahead of the other in one count, so neither write came after the other, and the nodes keep both.`;
   }
 
   #choose(way: Way, conflict: Read): void {
@@ -118,7 +118,7 @@ export class VectorClocks extends Chapter {
     yield* this.untilEqual(this.cluster.world.names);
     this.resolved = yield* bob.get();
     const carts = this.resolved.versions.map(({ value }) => `"${cartText(cartOfBytes(value))}"`);
-    this.told = `Bob reads one cart again: ${carts.join()}. Its clock includes both earlier clocks, so every node knows that it replaces both versions.`;
+    this.told = `Bob reads one cart again: ${carts.join()}. No count in its clock is lower than in the two before, so every node knows that it replaces both versions.`;
     this.isDone = true;
   }
 }

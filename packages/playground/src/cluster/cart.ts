@@ -26,6 +26,8 @@ export function cartOfBytes(bytes: Uint8Array): Cart {
 
 /** `2 milk, 6 eggs`. */
 export function cartText(cart: Cart): string {
-  const lines = ITEMS.filter((item) => (cart[item] ?? 0) > 0).map((item) => `${cart[item]} ${item}`);
+  const lines = ITEMS.filter((item) => (cart[item] ?? 0) > 0).map(
+    (item) => `${cart[item]} ${item === "eggs" && cart[item] === 1 ? "egg" : item}`,
+  );
   return lines.join(", ") || "empty";
 }

@@ -12,6 +12,10 @@ export const NODES_MAX = 9;
 export const REPLICAS = 3;
 /** The fewest that a ring can have, so that each one can be drawn. */
 export const PARTITIONS = 64;
+export const DELAY_MS_MAX = 28;
+
+/** For chapters in which a comparison of hash trees must not repair a key first. */
+export const WITHOUT_TREES = { hints: true, readRepair: true, antiEntropy: false };
 
 /** Something that takes virtual time. It yields each condition that it waits for. */
 export type Script<Result = void> = Generator<() => boolean, Result, void>;
@@ -19,12 +23,14 @@ export type Script<Result = void> = Generator<() => boolean, Result, void>;
 /** Nothing that a chapter waits for takes so long. */
 const PATIENCE_MS = 120_000;
 const STEP_MS_MAX = 5_000;
+/** Enough for a node to flush its disk and to send what follows. */
+const REACTION_MS = 4;
 
 const shape: WorldShape = {
   ...calmShape,
   ...{ replicas: REPLICAS, partitions: PARTITIONS, gossipIntervalMs: 1_000 },
   // As between cities. In a data centre, flushes and timers would take longer than the messages, which are the subject.
-  ...{ delayMinMs: 22, delayMaxMs: 28 },
+  ...{ delayMinMs: 22, delayMaxMs: DELAY_MS_MAX },
 };
 
 export class Cluster {
@@ -81,10 +87,12 @@ export class Cluster {
     }
   }
 
-  /** Lets time pass until the next followed message has arrived, or until `shouldStop` holds. */
+  /** Lets time pass until the next followed message has arrived and its receiver has reacted, or until `shouldStop` holds. */
   step(shouldStop: () => boolean): void {
     const { arrivals } = this.traffic;
     this.advance(STEP_MS_MAX, () => this.traffic.arrivals > arrivals || shouldStop());
+    const untilNext = this.traffic.flying.map(({ arrivesAtMs }) => arrivesAtMs - this.world.nowMs);
+    this.advance(Math.min(REACTION_MS, Math.min(...untilNext) / 2), shouldStop);
   }
 
   /** Lets time pass until all scripts have ended. */

@@ -79,7 +79,9 @@ export class Shopper {
     yield () => replies.length > 0;
     const [reply] = replies;
     if (reply?.kind === kind) return reply as Extract<Message, { kind: Kind }>;
-    throw new RequestFailed(reply?.kind === "failed" ? reply.failure.detail : `${via} did not answer`);
+    const failure = reply?.kind === "failed" ? reply.failure : { detail: `${via} did not answer`, effect: "unknown" };
+    const doubt = command.kind === "put" && failure.effect === "unknown" ? " The write may still take effect." : "";
+    throw new RequestFailed(`${failure.detail}.${doubt}`);
   }
 }
 

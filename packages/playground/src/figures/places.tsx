@@ -27,7 +27,7 @@ export function Places({ of: { cluster, place } }: { readonly of: PreferenceList
                 </th>
                 <td>
                   {role}
-                  {!cluster.world.isUp(name) && <span class="is-down">, dead</span>}
+                  {!cluster.world.isUp(name) && <span class="is-down"> (dead)</span>}
                 </td>
                 <td>
                   {versions.length > 0 ? versionsText(versions) : "–"}

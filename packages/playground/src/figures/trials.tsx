@@ -50,7 +50,8 @@ export function Trials({ of: { trials, shoppers } }: { readonly of: Quorums }) {
       </table>
       <p class="dim">
         In every try, n1's messages take {SLOW_LINKS.n2} times as long to n2, and {SLOW_LINKS.n3} times as long to n3.
-        Only owners count here. If fallbacks stand in, as in chapter 2, a read can be stale even with R + W &gt; N.
+        Only owners count here. If fallbacks stand in, as in chapter 2, a read can be stale even with
+        R&nbsp;+&nbsp;W&nbsp;&gt;&nbsp;N.
       </p>
     </>
   );

@@ -41,6 +41,7 @@ export function App({ primitives }: { readonly primitives: Primitives }) {
             </a>
           ))}
         </nav>
+        <p class="right">Real nodes, running in this page</p>
       </header>
       <main>
         <Lesson key={current} id={current} primitives={primitives} />

@@ -68,7 +68,7 @@ export function Parcels({ chapter, places }: Props) {
       {traffic.flying.map((flight) => {
         const share = (world.nowMs - flight.leavesAtMs) / (flight.arrivesAtMs - flight.leavesAtMs);
         // Clear of both ends, so that the label covers no name.
-        const at = arrowOf(flight, places)?.at(isStill ? 0.5 : 0.2 + share * 0.65);
+        const at = arrowOf(flight, places)?.at(isStill ? 0.5 : 0.3 + share * 0.55);
         if (at === undefined) return null;
         const label = traffic.flying.length > LABELLED_MAX ? "" : labelOf(flight);
         const [width, height] = label === "" ? [14, 14] : [label.length * 8 + 18, 24];

@@ -88,7 +88,7 @@ export function Lesson({ id, primitives }: { readonly id: ChapterId; readonly pr
           <Ring chapter={chapter} selected={selected} />
           <Transport player={player} />
         </section>
-        <Messages cluster={cluster} selected={selected} onSelect={select} />
+        <Messages chapter={chapter} selected={selected} onSelect={select} />
       </div>
     </Act.Provider>
   );

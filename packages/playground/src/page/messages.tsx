@@ -1,7 +1,7 @@
 /** The list of followed messages. Choosing one shows its way on the ring, and its fields as they were on the wire. */
 import { bytes, count, milliseconds } from "@kvorum/console";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { Cluster } from "../cluster/cluster.js";
+import type { Chapter } from "../chapters/chapter.js";
 import type { Followed } from "../cluster/traffic.js";
 import { secondsText } from "./transport.js";
 import { Who } from "./who.js";
@@ -10,12 +10,12 @@ const FIELDS_MAX = 600;
 const ARROWS: Readonly<Record<string, number>> = { ArrowUp: -1, ArrowDown: 1 };
 
 interface Props {
-  readonly cluster: Cluster;
+  readonly chapter: Chapter;
   readonly selected: Followed | undefined;
   readonly onSelect: (flight: Followed | undefined) => void;
 }
 
-export function Messages({ cluster, selected, onSelect }: Props) {
+export function Messages({ chapter: { cluster, trailAfter }, selected, onSelect }: Props) {
   const { followed } = cluster.traffic;
   const list = useRef<HTMLOListElement>(null);
   useLayoutEffect(() => {
@@ -39,7 +39,7 @@ export function Messages({ cluster, selected, onSelect }: Props) {
       {followed.length === 0 && <p class="dim">None yet. What the nodes say to each other will appear here.</p>}
       <ol ref={list}>
         {followed.map((flight, at) => (
-          <li key={flight.id} class={flight.state}>
+          <li key={flight.id} class={`${flight.state} ${flight.id <= trailAfter ? "earlier" : ""}`}>
             <button
               type="button"
               tabIndex={flight === stop ? 0 : -1}

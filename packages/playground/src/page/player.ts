@@ -1,5 +1,6 @@
 /** Turns real time into virtual time: slowly while a followed message flies, and quickly in between. */
 import type { Chapter } from "../chapters/chapter.js";
+import { DELAY_MS_MAX } from "../cluster/cluster.js";
 
 /** How much faster than real time a chapter waits. Free play waits in real time. */
 const WAITING_RATE = 2;
@@ -23,8 +24,13 @@ export class Player {
 
   /** Virtual milliseconds for each real one. */
   get rate(): number {
-    const { slowness, isEndless } = this.chapter;
-    return this.speed * (this.isSlow ? 1 / slowness : isEndless ? 1 : WAITING_RATE);
+    const { slowness, isEndless, cluster } = this.chapter;
+    if (!this.isSlow) return this.speed * (isEndless ? 1 : WAITING_RATE);
+    // A message on a slow link still takes longer on the screen, but not twenty times as long.
+    const shortestMs = Math.min(
+      ...cluster.traffic.flying.map(({ leavesAtMs, arrivesAtMs }) => arrivesAtMs - leavesAtMs),
+    );
+    return (this.speed / slowness) * Math.sqrt(Math.max(1, shortestMs / DELAY_MS_MAX));
   }
 
   play(realMs: number): void {

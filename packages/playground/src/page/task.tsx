@@ -5,6 +5,9 @@ import { chapters, type ChapterId } from "../chapters/all.js";
 import { ControlView } from "./controls.js";
 import type { Player } from "./player.js";
 
+/** As in page.css. */
+const ONE_COLUMN = "(max-width: 1020px)";
+
 export function TaskView({ player, next }: { readonly player: Player; readonly next: ChapterId | undefined }) {
   const { chapter, isPaused } = player;
   const { isBusy } = chapter.cluster;
@@ -18,6 +21,10 @@ export function TaskView({ player, next }: { readonly player: Player; readonly n
   useLayoutEffect(() => {
     if (hadFocus && document.activeElement === document.body) box.current?.querySelector<HTMLElement>(".btn")?.focus();
   });
+  // In one column, the ring is below the task. Both should be on the screen when something begins.
+  useLayoutEffect(() => {
+    if (isBusy && matchMedia(ONE_COLUMN).matches) box.current?.scrollIntoView();
+  }, [isBusy]);
   return (
     <section class="task" aria-label="Your task" ref={box}>
       <div role="status">
@@ -27,7 +34,7 @@ export function TaskView({ player, next }: { readonly player: Player; readonly n
             <span>{chapter.told}</span>
           </p>
         )}
-        {task.ask !== "" && <p class="ask">{task.ask}</p>}
+        {task.ask !== "" && !isBusy && <p class="ask">{task.ask}</p>}
       </div>
       <div class="controls">
         {task.controls.map((control, at) => (

@@ -37,5 +37,5 @@ function paceOf({ isPaused, hasWork, rate }: Player): string {
   if (isPaused) return "paused";
   if (!hasWork) return "waits for you";
   if (rate === 1) return "real time";
-  return rate < 1 ? `${Number((1 / rate).toPrecision(2))}× slower` : `${rate}× faster`;
+  return rate < 1 ? `${Number((1 / rate).toPrecision(2))}× slower` : `${Number(rate.toPrecision(2))}× faster`;
 }

@@ -13,10 +13,11 @@ export const RECEIPTS_MAX = 12;
 
 export function settingsOf(shape: WorldShape, zone: string, seeds: readonly string[]): NodeSettings {
   const { gossipIntervalMs, siblingsMax, requestsInFlightMax } = shape;
-  const { handoffIntervalMs, hintRedirectAfterMs } = { ...defaultSettings, ...shape };
+  const { handoffIntervalMs, hintRedirectAfterMs, fastPath } = { ...defaultSettings, ...shape };
   return {
     ...defaultSettings,
     ...{ zone, seeds, gossipIntervalMs, siblingsMax, requestsInFlightMax, handoffIntervalMs, hintRedirectAfterMs },
+    fastPath,
     antiEntropyIntervalMs: ANTI_ENTROPY_INTERVAL_MS,
     reapIntervalMs: shape.reapIntervalMs ?? REAP_INTERVAL_MS,
     journalBytesMax: shape.journalBytesMax ?? defaultSettings.journalBytesMax,

@@ -21,6 +21,8 @@ export interface WorldShape {
   readonly reapIntervalMs?: number;
   /** Default: the product's own, which no run fills. */
   readonly journalBytesMax?: number;
+  /** False: every request takes the general path (decision 36). */
+  readonly fastPath?: boolean;
   readonly siblingsMax: number;
   /** How many client requests a member works on at once. */
   readonly requestsInFlightMax: number;
