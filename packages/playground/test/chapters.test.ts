@@ -130,6 +130,8 @@ describe("free play", () => {
     play(chapter, `Start ${alice.via}`);
     cluster.advance(60_000, () => cluster.versionsOn(alice.via).length > 0);
     expect(versionsText(cluster.versionsOn(alice.via))).toBe("1 milk");
+    // It has asked to join many times, until its earlier self counted as down.
+    expect(cluster.traffic.followed.filter(({ message }) => message.kind === "join")).toHaveLength(1);
   });
 
   it.each([3, 5, 9])("survives random buttons with %i nodes", (nodes) => {

@@ -48,7 +48,7 @@ export abstract class Chapter {
   /** Whether time also passes while nothing waits. If not, the same choices always give the same states. */
   readonly isEndless: boolean = false;
   /** How many times slower than real time the followed messages fly. */
-  readonly slowness: number = 36;
+  slowness = 36;
   readonly shoppers: readonly Shopper[] = [];
   /** The partitions that the ring emphasises; undefined for all. */
   marked: readonly number[] | undefined;

@@ -17,7 +17,7 @@ export interface Screen {
 
 export class FreePlay extends Chapter {
   override readonly isEndless = true;
-  override readonly slowness = 24;
+  override slowness = 24;
   override readonly shoppers: readonly [Shopper, Shopper];
   readonly screens: ReadonlyMap<Shopper, Screen>;
   /** Also follow gossip and whatever else the nodes say in the background. */
@@ -92,10 +92,14 @@ export class FreePlay extends Chapter {
   }
 
   #wordsFor(flight: Flight): string | undefined {
+    const { world, traffic } = this.cluster;
+    const words = ofRequests(this.cluster, flight) ?? ofRepair(flight) ?? ofTransfers(flight);
     // A node that is not admitted asks again and again, which would keep the page in slow motion.
-    const isRepeated = flight.message.kind === "join";
-    const words =
-      ofRequests(this.cluster, flight) ?? ofRepair(flight) ?? (isRepeated ? undefined : ofTransfers(flight));
+    const joiner = [flight.from, flight.to].find((name) => world.names.includes(name) && !world.isUp(name));
+    const isRepeated =
+      joiner !== undefined &&
+      traffic.followed.some(({ text, leavesAtMs }) => text === words && leavesAtMs >= world.member(joiner).startedAtMs);
+    if (isRepeated && !this.followsAll) return undefined;
     return words ?? (this.followsAll ? "" : undefined);
   }
 

@@ -21,7 +21,7 @@ export interface Opinion {
 }
 
 export class Gossip extends Chapter {
-  override readonly slowness = 48;
+  override slowness = 48;
   readonly opinions = new Map<string, Opinion>();
   #diedAtMs: number | undefined;
   #isDown = false;
@@ -60,7 +60,7 @@ export class Gossip extends Chapter {
   override noteOn(name: string): Note | undefined {
     if (name === VICTIM) return undefined;
     const status = this.#statusAt(name);
-    const hasLast = this.opinions.get(name)?.heardAtMs !== undefined && !this.#isDown;
+    const hasLast = this.#heardAtMs(name) > 0 && !this.#isDown;
     if (status === "up" && hasLast) return { text: `has beat ${this.#latest.heartbeat}`, tone: "moving" };
     if (status === "up") return { text: `${VICTIM} is up` };
     return status === "down"
@@ -112,13 +112,17 @@ export class Gossip extends Chapter {
       for (const [name, opinion] of this.opinions) {
         const status = this.#statusAt(name);
         if (opinion.changes.at(-1)?.status !== status) opinion.changes.push({ atMs: this.sinceDeathMs, status });
-        const heardAtMs =
-          this.sinceDeathMs - (this.cluster.node(name).membership.health(VICTIM).heardMsAgo ?? Infinity);
+        const heardAtMs = this.#heardAtMs(name);
         if (heardAtMs > 0 && !this.#isDown) opinion.heardAtMs = heardAtMs;
       }
       if (condition()) return;
       yield* this.cluster.sleep(LOOK_MS);
     }
+  }
+
+  /** When the victim's latest heartbeat got to a node; negative if that was before the death. */
+  #heardAtMs(name: string): number {
+    return this.sinceDeathMs - (this.cluster.node(name).membership.health(VICTIM).heardMsAgo ?? Infinity);
   }
 
   #statusAt(name: string): MemberStatus {

@@ -25,7 +25,7 @@ export interface Branch {
 
 export class MerkleTrees extends Chapter {
   override readonly shoppers: readonly [Shopper];
-  override readonly slowness = 60;
+  override slowness = 60;
   readonly branches: Branch[] = [];
   /** The keys that the descent has found to differ, by their hashes. */
   found: readonly bigint[] = [];

@@ -11,7 +11,7 @@ const KEYS = 1_000;
 export const COPIES = KEYS * REPLICAS;
 
 export class Partition extends Chapter {
-  override readonly slowness = 12;
+  override slowness = 12;
   /** How many keys each node had before the latest one joined. */
   before = new Map<string, number>();
   /** The copies that moved then, and those that would have if `hash mod nodes` chose the owners. */

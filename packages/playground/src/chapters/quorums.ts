@@ -90,8 +90,12 @@ export class Quorums extends Chapter {
     this.told = isStale
       ? `A stale read: Alice was told that "${milk} milk" is stored, and then Bob got "${cartText(seen)}". ${quorums} With R + W = ${r + w}, the two quorums need not meet.`
       : `Bob got the new cart. ${quorums} ${r + w > REPLICAS ? `They meet in ${names(both)}: with R + W = ${r + w} and only 3 copies, they always meet, however slow the network.` : "That was luck."}`;
+    // The result is known. What is still on the slow links need not hold the reader up.
+    const { slowness } = this;
+    this.slowness /= 4;
     yield* this.untilEqual(world.names);
     yield () => traffic.flying.length === 0;
+    this.slowness = slowness;
     this.isDone ||= !isStale && this.trials.some((trial) => trial.isStale);
   }
 
