@@ -5,10 +5,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { chromium } from "playwright-core";
 import { preview } from "vite";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { BROWSER, looks } from "./support/browser.js";
+import { looks, openPage, useBrowser } from "./support/browser.js";
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -19,6 +18,8 @@ const ORIGIN = "https://site.invalid";
 let files: ReadonlySet<string>;
 /** The HTML of each page, by its path. */
 let pages: ReadonlyMap<string, string>;
+
+useBrowser();
 
 beforeAll(async () => {
   // Vitest sets NODE_ENV, with which Vite would build for development.
@@ -77,16 +78,9 @@ it("a reader searches, follows a link into the source, and opens the playground"
   });
   onTestFinished(() => server.close());
   const [home = ""] = server.resolvedUrls?.local ?? [];
-  const browser = await chromium.launch({ executablePath: BROWSER });
-  onTestFinished(() => browser.close());
-  const page = await browser.newPage(looks.light);
+  const { page, mistakes } = await openPage(home, looks.light);
   page.setDefaultTimeout(120_000);
-  const mistakes: string[] = [];
-  page.on("pageerror", (error) => mistakes.push(String(error)));
-  page.on("console", (message) => message.type() === "error" && mistakes.push(message.text()));
-  page.on("request", (request) => request.url().startsWith(home) || mistakes.push(`a request for ${request.url()}`));
 
-  await page.goto(home);
   // The button does nothing until Vue has taken the page over.
   await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
   await page.getByRole("button", { name: "Search" }).click();
