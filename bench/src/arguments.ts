@@ -15,7 +15,7 @@ const MEMBERS_MAX = 50;
 const matrix = rowNames.filter((name) => name !== "mostly-read" && name !== "modify");
 
 export interface BenchArguments {
-  /** The measured seconds of each round, and the seconds of load before them. */
+  /** The measured seconds of each round, and the seconds of load before the first round of a row. */
   readonly seconds: number;
   readonly warmupSeconds: number;
   /** In each round every system runs once; the result is the median of the rounds. */
@@ -30,6 +30,8 @@ export interface BenchArguments {
   readonly systems: readonly OwnSystem[];
   /** Whether to run the other stores; "ready": those whose server and client are both installed. */
   readonly peers: boolean | "ready";
+  /** Another built checkout, which runs beside this one. */
+  readonly before: string | undefined;
   /** Exit with 1 when a goal is missed. */
   readonly check: boolean;
   /** The file for the results as JSON; default bench/results/<date>.json. */
@@ -49,8 +51,9 @@ const usage = `usage: npm run bench -- [flags], or npm run bench -- SUBCOMMAND (
   --concurrency 64            requests in flight; with a list, a line for each
   --rates 500,2000            the row half again, so many requests a second also while
                               answers are slow; latency counts from when each was due
-  --rounds 3                  the median is shown
-  --seconds 3 --warmup 1      counted seconds a round, and full load before them
+  --before CHECKOUT           another built checkout takes turns with this one
+  --rounds 7                  the median is shown
+  --seconds 1 --warmup 15     counted seconds a round, and full load before a row
   --records 100000 --value-size 1024
   --quick                     one round of 2 seconds with 10,000 records
   --check                     exit 1 when a goal is missed
@@ -76,9 +79,9 @@ export function parseArguments(args: string[]): BenchArguments {
   if (values.peers && members !== 3) refuse("--peers: the other stores run only beside 3 members");
   const isWhole = chosen.length === 0 && values.systems === undefined && !quick && members === 3;
   return {
-    seconds: positive("--seconds", values.seconds ?? (quick ? "2" : "3")),
-    warmupSeconds: positive("--warmup", values.warmup ?? "1"),
-    rounds: whole("--rounds", values.rounds ?? (quick ? "1" : "3")),
+    seconds: positive("--seconds", values.seconds ?? (quick ? "2" : "1")),
+    warmupSeconds: positive("--warmup", values.warmup ?? (quick ? "1" : "15")),
+    rounds: whole("--rounds", values.rounds ?? (quick ? "1" : "7")),
     concurrencies: wholes("--concurrency", values.concurrency ?? "64"),
     rates: wholes("--rates", values.rates),
     rows: chosen.length === 0 ? matrix : [...new Set(chosen)],
@@ -86,7 +89,7 @@ export function parseArguments(args: string[]): BenchArguments {
     valueBytes: whole("--value-size", values["value-size"] ?? "1024"),
     systems: list(values.systems ?? systems.join()).map((name) => oneOf("--systems", name, ownSystems)),
     peers: !values["no-peers"] && (values.peers ?? (isWhole && "ready")),
-    ...{ members, check: values.check ?? false, out: values.out },
+    ...{ members, check: values.check ?? false, out: values.out, before: values.before },
   };
 }
 
@@ -94,7 +97,7 @@ function flagsOf(args: string[]) {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
   const options = {
     ...{ seconds: text, warmup: text, rounds: text, concurrency: text, rates: text, rows: text, workloads: text },
-    ...{ records: text, "value-size": text, members: text, systems: text, out: text },
+    ...{ records: text, "value-size": text, members: text, systems: text, out: text, before: text },
     ...{ peers: flag, "no-peers": flag, quick: flag, check: flag, help: flag },
   };
   try {

@@ -1,7 +1,7 @@
 /** The Markdown tables that the benchmarks print. */
 import { cpus } from "node:os";
 import type { BenchArguments } from "./arguments.js";
-import { isLastWriteWins, rows } from "./rows.js";
+import { rows, stages } from "./rows.js";
 import type { Goal, Line } from "./summary.js";
 import type { SystemName } from "./systems/system.js";
 
@@ -18,6 +18,7 @@ export const machine = {
 const titles: Readonly<Record<SystemName, string>> = {
   ...{ null: "durable null Dynamo", "null-memory": "null Dynamo in memory", "bare-http": "bare `node:http`" },
   ...{ kvorum: "Kvorum", "kvorum-http": "Kvorum over HTTP" },
+  ...{ before: "the other checkout", "before-http": "the other checkout over HTTP" },
   ...{ redis: "Redis Cluster with `WAIT 1`", nats: "NATS KV", etcd: "etcd" },
 };
 
@@ -45,8 +46,9 @@ export function matrixText(lines: readonly Line[], args: BenchArguments, date: s
       ...(hasLoads && { load: loadText(line) }),
       "a second": line.opsPerSecond,
       "share of the null": line.ofNull?.toFixed(2) ?? "–",
+      ...(args.before !== undefined && { "multiple of the other checkout": line.ofBefore?.toFixed(2) ?? "–" }),
       "servers' µs": line.serverMicrosPerOp ?? "–",
-      "median, ms": line.p50Ms.toFixed(1),
+      "median, ms": line.p50Ms.toFixed(2),
       "p99, ms": line.p99Ms.toFixed(1),
       ...(hasErrors && { failed: line.errors }),
     }));
@@ -54,9 +56,10 @@ export function matrixText(lines: readonly Line[], args: BenchArguments, date: s
     `${args.members} members, ${args.records.toLocaleString("en")} keys of ${args.valueBytes.toLocaleString("en")} bytes, zipfian`,
     ...(hasLoads ? [] : [`${args.concurrencies.join()} in flight`]),
     args.rounds === 1 ? `one round of ${args.seconds} s` : `medians of ${args.rounds} rounds of ${args.seconds} s`,
+    `after ${args.warmupSeconds} s of warm-up`,
   ];
   const where = `${machine.model ?? "An unknown processor"}, ${machine.cpus} cores, Node ${machine.node}, ${date.slice(0, 10)}`;
-  return `${method.join(", ")}. ${where}.\nEach share is of the null's rate in the rounds beside that row.\n\n${markdown(cells)}`;
+  return `${method.join(", ")}. ${where}.\nShares and multiples compare the rounds that ran next to each other.\n\n${markdown(cells)}`;
 }
 
 export function loadText({ rate, concurrency }: Pick<Line, "rate" | "concurrency">): string {
@@ -68,7 +71,6 @@ export function goalText({ what, wanted, reached, met }: Goal): string {
 }
 
 function requestText({ row, system, workload }: Line): string {
-  const bucket = isLastWriteWins(row) ? "last-write-wins" : "default bucket";
-  if (system.startsWith("kvorum")) return `${rows[row].title}, ${bucket}`;
+  if (/^(kvorum|before)/.test(system)) return `${rows[row].title}, ${stages[rows[row].stage]}`;
   return Object.values(rows).find((each) => each.isPlain && each.workload === workload)?.title ?? workload;
 }

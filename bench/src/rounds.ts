@@ -24,6 +24,8 @@ export interface Round extends Measured {
 
 /** In an open loop, at most this many operations are pending. Further ones start later, but their latency counts from when they were due. */
 const OPEN_IN_FLIGHT_MAX = 1_024;
+/** Load before each round, in which the system before it comes to rest. */
+const LEAD_IN_MS = 200;
 
 export function pointsOf(args: BenchArguments): readonly Point[] {
   const at = (row: RowName, concurrency: number): Point => ({ row, workload: rows[row].workload, concurrency });
@@ -34,20 +36,25 @@ export function pointsOf(args: BenchArguments): readonly Point[] {
 }
 
 export async function* runRounds(systems: readonly System[], args: BenchArguments): AsyncGenerator<Round> {
-  const stageOf = ({ row }: Point): number => stages.indexOf(rows[row].stage);
+  const stageOf = ({ row }: Point): number => Object.keys(stages).indexOf(rows[row].stage);
+  const warm = new Set<string>();
   for (const point of pointsOf(args).toSorted((a, b) => stageOf(a) - stageOf(b))) {
-    // All systems use the round's number as their seed, so that they get the same keys in the same order.
-    for (let seed = 1; seed <= args.rounds; seed++) {
-      for (const system of systems) {
+    // All systems use the round's number as their seed, so that they get the same keys in the same order. Round 0 is the warm-up.
+    for (let seed = 0; seed <= args.rounds; seed++) {
+      for (const system of seed % 2 === 0 ? systems.toReversed() : systems) {
         const target = await system.prepare(point.row);
-        if (target === undefined) continue;
+        // The null does the same beside many rows.
+        const work = `${system.name} ${system.name.startsWith("null") ? point.workload : point.row}`;
+        if (target === undefined || (seed === 0 && warm.has(work))) continue;
+        warm.add(work);
+        const warmupMs = args.warmupSeconds * 1000;
         const measured = await measureLoad(system.servers.pids, {
           ...{ target, concurrency: point.concurrency, rate: point.rate },
           workload: new Workload(point.workload, args.records, seed),
           values: new ValueSource(args.valueBytes, seed),
-          ...{ warmupMs: args.warmupSeconds * 1000, durationMs: args.seconds * 1000 },
+          ...{ warmupMs: Math.min(warmupMs, LEAD_IN_MS), durationMs: seed === 0 ? warmupMs : args.seconds * 1000 },
         });
-        yield { ...measured, system: system.name, point };
+        if (seed > 0) yield { ...measured, system: system.name, point };
       }
     }
   }

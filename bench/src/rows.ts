@@ -2,32 +2,47 @@
 import type { WorkloadName } from "../../packages/server/dist/cli/bench/workloads.js";
 
 /**
- * The states of Kvorum's cluster that rows need, in the order in which they run. So the keys in the nodes' caches are those of the row, a second
+ * The states of Kvorum's cluster that rows need, with the name of their bucket, in the order in which they run. So the keys in the nodes' caches are those of the row, a second
  * writer's siblings are in no other row, and the member that is stopped need not return.
  */
-export const stages = ["default", "siblings", "expiry", "lww", "down"] as const;
+export const stages = {
+  default: "default bucket",
+  siblings: "default bucket",
+  documents: "documents",
+  consistent: "consistent bucket",
+  table: "table",
+  expiry: "last-write-wins",
+  lww: "last-write-wins",
+  down: "last-write-wins",
+} as const;
+export type Stage = keyof typeof stages;
 
 export interface Row {
   readonly title: string;
   /** The mix of reads and writes, and so what the null does beside this row. */
   readonly workload: WorkloadName;
-  readonly stage: (typeof stages)[number];
+  readonly stage: Stage;
   /** One of YCSB's workloads as it is, which every system runs. Only Kvorum's client and the null run the other rows. */
   readonly isPlain?: true;
+  /** Each write is an `update`, which changes the value that the key has. */
+  readonly isUpdate?: true;
   /** The goal: a share of the null's rate, and the largest multiple of its 99th percentile. */
   readonly share?: number;
   readonly p99?: number;
 }
 
 const all = {
-  read: { title: "read", workload: "c", stage: "lww", isPlain: true, share: 0.65, p99: 2 },
+  read: { title: "read", workload: "c", stage: "lww", isPlain: true, share: 0.75, p99: 2 },
   "mostly-read": { title: "95 % reads", workload: "b", stage: "lww", isPlain: true },
   half: { title: "half reads, half puts", workload: "a", stage: "lww", isPlain: true, share: 0.55, p99: 2 },
-  put: { title: "put", workload: "w", stage: "lww", isPlain: true, share: 0.55, p99: 2 },
+  put: { title: "put", workload: "w", stage: "lww", isPlain: true, share: 0.6, p99: 2 },
   modify: { title: "half reads, half read and write back", workload: "f", stage: "default", isPlain: true },
-  "default-put": { title: "put by one writer", workload: "w", stage: "default", share: 0.55 },
+  "default-put": { title: "put by one writer", workload: "w", stage: "default", share: 0.6 },
   "sibling-put": { title: "put beside another writer's version", workload: "w", stage: "siblings", share: 0.4 },
-  update: { title: "`update`", workload: "w", stage: "default", share: 0.35, p99: 4 },
+  update: { title: "`update`", workload: "w", stage: "default", isUpdate: true, share: 0.45, p99: 4 },
+  "document-update": { title: "`update`", workload: "w", stage: "documents", isUpdate: true },
+  "consistent-put": { title: "put", workload: "w", stage: "consistent" },
+  "put-item": { title: "`PutItem`", workload: "w", stage: "table" },
   "expiry-read": { title: "read of a value that expires", workload: "c", stage: "expiry", share: 0.6 },
   "expiry-put": { title: "put with an expiry", workload: "w", stage: "expiry", share: 0.5 },
   delete: { title: "delete", workload: "w", stage: "lww" },
@@ -37,7 +52,3 @@ const all = {
 export type RowName = keyof typeof all;
 export const rows: Readonly<Record<RowName, Row>> = all;
 export const rowNames = Object.keys(all) as RowName[];
-
-export function isLastWriteWins(name: RowName): boolean {
-  return rows[name].stage !== "default" && rows[name].stage !== "siblings";
-}

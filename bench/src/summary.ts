@@ -1,6 +1,6 @@
 /** Evaluates the rounds: medians, each system's share of the null Dynamo's speed, and the goals. */
 import type { BenchArguments } from "./arguments.js";
-import { failuresOf, IN_FLIGHT, slowest } from "./measure.js";
+import { failuresOf, IN_FLIGHT, shareOf, slowest } from "./measure.js";
 import { median } from "./median.js";
 import { pointsOf, type Point, type Round } from "./rounds.js";
 import { rows } from "./rows.js";
@@ -19,6 +19,8 @@ export interface Line extends Point {
   readonly errors: number;
   /** The rate as a share of the durable null's at the same point. Null if that was not run, and in an open loop. */
   readonly ofNull: number | null;
+  /** The same for the checkout of `--before`. */
+  readonly ofBefore: number | null;
 }
 
 export interface Goal {
@@ -31,15 +33,13 @@ export interface Goal {
 export function linesOf(rounds: readonly Round[], args: BenchArguments): readonly Line[] {
   return pointsOf(args).flatMap((point) => {
     const here = rounds.filter((round) => isSame(round.point, point));
-    const ofNull = here.filter(({ system }) => system === "null").map(({ opsPerSecond }) => opsPerSecond);
-    return [...new Set(here.map(({ system }) => system))].map((system) =>
-      lineOf(
-        point,
-        system,
-        here.filter((round) => round.system === system),
-        point.rate === undefined && ofNull.length > 0 ? median(ofNull) : undefined,
-      ),
-    );
+    const roundsOf = (system: string): readonly Round[] => here.filter((round) => round.system === system);
+    return [...new Set(here.map(({ system }) => system))].map((system) => {
+      const beside = (other: string): number | null =>
+        point.rate === undefined && roundsOf(other).length > 0 ? shareOf(roundsOf(system), roundsOf(other)) : null;
+      const ofBefore = system.startsWith("kvorum") ? beside(system.replace("kvorum", "before")) : null;
+      return { ...lineOf(point, system, roundsOf(system)), ofNull: beside("null"), ofBefore };
+    });
   });
 }
 
@@ -49,7 +49,7 @@ export function goalsOf(lines: readonly Line[]): readonly Goal[] {
     const theNull = lines.find((other) => other.system === "null" && isSame(other, line));
     if (line.system !== "kvorum" || line.concurrency !== IN_FLIGHT || theNull === undefined) return [];
     const { share, p99 } = rows[line.row];
-    const [speed, slowness] = [line.opsPerSecond / theNull.opsPerSecond, line.p99Ms / theNull.p99Ms];
+    const [speed, slowness] = [line.ofNull ?? 0, line.p99Ms / theNull.p99Ms];
     const goals: Goal[] = [];
     if (share !== undefined) {
       // A cluster that fails requests does not meet a speed goal.
@@ -72,12 +72,7 @@ function isSame(a: Point, b: Point): boolean {
   return a.row === b.row && a.concurrency === b.concurrency && a.rate === b.rate;
 }
 
-function lineOf(
-  point: Point,
-  system: SystemName,
-  rounds: readonly Round[],
-  nullOpsPerSecond: number | undefined,
-): Line {
+function lineOf(point: Point, system: SystemName, rounds: readonly Round[]): Omit<Line, "ofNull" | "ofBefore"> {
   const opsPerSecond = median(rounds.map((round) => round.opsPerSecond));
   const known = (values: readonly (number | null)[]): number | null => {
     const told = values.filter((value) => value !== null);
@@ -91,7 +86,6 @@ function lineOf(
     serverMicrosPerOp: known(rounds.map((round) => round.serverMicrosPerOp)),
     clientMicrosPerOp: known(rounds.map((round) => round.clientMicrosPerOp)),
     errors: rounds.reduce((sum, round) => sum + failuresOf(round), 0),
-    ofNull: nullOpsPerSecond === undefined ? null : opsPerSecond / nullOpsPerSecond,
   };
 }
 

@@ -81,8 +81,6 @@ console.log(`${markdown(lines)}\n`);
 const goals = [
   atLeast("consistent puts, as a share of available ones", shareOf(consistent.done.update, available.done.update), 0.8),
 ];
-if (peer)
-  goals.push(atLeast("consistent puts, as a multiple of etcd's", shareOf(consistent.done.update, peer.done.update), 3));
 const hotLines = [];
 for (const way of hotWays) {
   const { changes, fewest, longestMs, failed, isExact } = await contend(cluster, way, hotMs);

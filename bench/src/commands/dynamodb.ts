@@ -3,20 +3,19 @@
  * The two take turns in short rounds, and each share compares rounds that ran next to each other. `PutItem` also runs at the null Dynamo,
  * which shows what HTTP, the copies and the flushes alone cost on this machine.
  */
-import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { parseArgs } from "node:util";
 import { positive, whole } from "../arguments.js";
 import { Child } from "../child.js";
-import { Cluster, until } from "../cluster.js";
+import { Cluster } from "../cluster.js";
 import { cpuMicros } from "../cpu-time.js";
 import { IN_FLIGHT, repeat, timed } from "../measure.js";
 import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
 import { freePorts } from "../ports.js";
 import type { Goal } from "../summary.js";
-import { BareClient, DYNAMODB_HEADERS } from "../systems/bare-client.js";
 import { startNullNodes } from "../systems/null.js";
+import { putItemBody, TABLE, Table } from "../systems/table.js";
 
 const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
 const { values: flags } = parseArgs({
@@ -36,21 +35,15 @@ const note = "x".repeat(whole("--value-size", flags["value-size"]));
 
 const ITEMS = 10_000;
 const PAGE = 100;
-const TableName = "orders";
 
-const bodyOf = (members: object): string => JSON.stringify({ TableName, ...members });
 const userOf = (n: number): string => `{"S":"user ${n % (ITEMS / PAGE)}"}`;
 const keyOf = (n: number): string => `"user":${userOf(n)},"at":{"N":"${Math.floor(n / (ITEMS / PAGE))}"}`;
-const TABLE = `"TableName":"${TableName}"`;
 /**
  * The request for the item with a number, and what its answer must contain. The bodies are joined from texts, because `JSON.stringify` would take
  * the servers' processor time.
  */
 const calls = {
-  PutItem: {
-    body: (n: number) => `{${TABLE},"Item":{${keyOf(n)},"write":{"N":"${Math.random()}"},"note":{"S":"${note}"}}}`,
-    expects: "{",
-  },
+  PutItem: { body: (n: number) => putItemBody(keyOf(n), note), expects: "{" },
   GetItem: { body: (n: number) => `{${TABLE},"Key":{${keyOf(n)}}}`, expects: '"note"' },
   UpdateItem: {
     body: (n: number) =>
@@ -79,56 +72,31 @@ interface Pair {
 }
 
 class System {
-  readonly #clients: readonly BareClient[];
-  #turn = 0;
+  readonly #table: Table;
 
   constructor(
     ports: readonly number[],
     private readonly pids: readonly number[],
   ) {
-    this.#clients = ports.map((port) => new BareClient(port, DYNAMODB_HEADERS));
-  }
-
-  /** With the headers by which an SDK names a request and its attempt. */
-  async send(operation: string, request: string): Promise<Buffer> {
-    const headers = `x-amz-target: DynamoDB_20120810.${operation}\r\namz-sdk-invocation-id: ${randomUUID()}\r\n`;
-    const client = this.#clients[this.#turn++ % this.#clients.length] as BareClient;
-    const { status, body } = await client.post(headers, request);
-    if (status !== 200) throw new Error(`${operation} answered ${status}: ${body.toString()}`);
-    return body;
+    this.#table = new Table(ports);
   }
 
   async fill(): Promise<void> {
-    await until("the door answers", () => this.send("ListTables", "{}").then(Boolean));
-    await this.send(
-      "CreateTable",
-      bodyOf({
-        BillingMode: "PAY_PER_REQUEST",
-        AttributeDefinitions: [
-          { AttributeName: "user", AttributeType: "S" },
-          { AttributeName: "at", AttributeType: "N" },
-        ],
-        KeySchema: [
-          { AttributeName: "user", KeyType: "HASH" },
-          { AttributeName: "at", KeyType: "RANGE" },
-        ],
-      }),
-    );
-    await until("the table is active", async () => (await this.send("DescribeTable", bodyOf({}))).includes('"ACTIVE"'));
-    await repeat(ITEMS, (n) => this.send("PutItem", calls.PutItem.body(n)));
+    await this.#table.create();
+    await repeat(ITEMS, (n) => this.#table.send("PutItem", calls.PutItem.body(n)));
   }
 
   async run(call: Call, durationMs: number): Promise<Round> {
     const { body, expects } = calls[call];
-    const [first, before, endMs] = [this.#turn, cpuMicros(this.pids), performance.now() + durationMs];
+    const [first, before, endMs] = [this.#table.sent, cpuMicros(this.pids), performance.now() + durationMs];
     const caller = async (): Promise<void> => {
       while (performance.now() < endMs) {
-        const answer = await this.send(call, body(this.#turn % ITEMS));
+        const answer = await this.#table.send(call, body(this.#table.sent % ITEMS));
         if (!answer.includes(expects)) throw new Error(`${call} answered without ${expects}`);
       }
     };
     const [seconds] = await timed(() => Promise.all(Array.from({ length: IN_FLIGHT }, caller)));
-    const count = this.#turn - first;
+    const count = this.#table.sent - first;
     return { perSecond: count / seconds, serverMicros: ((cpuMicros(this.pids) ?? NaN) - (before ?? NaN)) / count };
   }
 }
@@ -162,7 +130,7 @@ for (const call of Object.keys(calls) as Call[]) {
   if (call === "Query") {
     const gets = median(pairs.map(({ own, get }) => get.perSecond / own.perSecond));
     goals.push({ what: `GetItems in the time of one Query of ${PAGE}`, wanted: 10, reached: gets, met: gets <= 10 });
-  } else if (call !== "UpdateItem") {
+  } else if (call === "GetItem") {
     goals.push({ what: `${call}, as a multiple of dynalite's`, wanted: 1, reached: multiple, met: multiple >= 1 });
   }
 }

@@ -1,41 +1,75 @@
 /** Kvorum as users start it, in two ways on the same processes: through its client and over HTTP. */
-import { bytes } from "@kvorum/client";
-import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
+import { resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import type * as Client from "@kvorum/client";
+import type * as Targets from "../../../packages/server/dist/cli/bench/client-target.js";
 import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
 import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 import { recordKey, ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
 import { Cluster, until } from "../cluster.js";
 import { repeat } from "../measure.js";
-import { isLastWriteWins, rows, type RowName } from "../rows.js";
+import { rows, type RowName, type Stage } from "../rows.js";
 import { httpTarget } from "./http-target.js";
 import { filledOnce, type System, type SystemOptions } from "./system.js";
+import { putItemBody, Table } from "./table.js";
 
 const DEFAULT_BUCKET = "bench-default";
 const EXPIRY_BUCKET = "bench-expiry";
 /** In seconds; longer than any run. */
 const EXPIRY = { ttl: 86_400 };
 
-/** Uses the engine of `KVORUM_ENGINE`, or the default one. */
-export async function startKvorum(options: SystemOptions): Promise<readonly [client: System, http: System]> {
+/** Uses the engine of `KVORUM_ENGINE`, or the default one. `before`: another built checkout, whose nodes and client run in place of these. */
+export async function startKvorum(
+  options: SystemOptions,
+  before?: string,
+): Promise<readonly [client: System, http: System]> {
   const { valueBytes, records, members } = options;
-  const cluster = await Cluster.start(members);
-  const client = await cluster.connect();
+  const name = before === undefined ? "kvorum" : "before";
+  const fileOf = (path: string): string =>
+    resolve(before ?? fileURLToPath(new URL("../../..", import.meta.url)), "packages", path);
+  const load = (path: string): Promise<unknown> => import(pathToFileURL(fileOf(path)).href);
+  const { bytes, connect } = (await load("client/dist/index.js")) as typeof Client;
+  const { clientTarget } = (await load("server/dist/cli/bench/client-target.js")) as typeof Targets;
+  const cluster = await Cluster.start(members, { program: fileOf("server/bin/kvorum.js"), hasDynamodb: true });
+  const client = await connect(cluster.seeds, { name: "bench" });
   await client.configure(EXPIRY_BUCKET, { conflicts: "lww" });
-  for (const name of cluster.names) {
-    const settings = (): Promise<{ conflicts: string }> => cluster.json(name, `/v1/buckets/${EXPIRY_BUCKET}`);
-    await until(`${name} knows ${EXPIRY_BUCKET}`, async () => (await settings()).conflicts === "lww");
+  for (const member of cluster.names) {
+    const settings = (): Promise<{ conflicts: string }> => cluster.json(member, `/v1/buckets/${EXPIRY_BUCKET}`);
+    await until(`${member} knows ${EXPIRY_BUCKET}`, async () => (await settings()).conflicts === "lww");
   }
+
+  const filled = (stage: Stage, target: Target): (() => Promise<Target>) =>
+    filledOnce(`${name}, ${stage}`, target, options);
   const expiring = client.bucket(EXPIRY_BUCKET, { codec: bytes() });
-  const putExpiring = async (key: string, value: Uint8Array): Promise<void> =>
-    void (await expiring.put(key, value, EXPIRY));
   const overwriting = clientTarget(client, BENCH_BUCKET, valueBytes);
-  const lww = filledOnce("kvorum, last-write-wins", overwriting, options);
-  const byDefault = filledOnce("kvorum, default bucket", clientTarget(client, DEFAULT_BUCKET, valueBytes), options);
-  const expiry = filledOnce(
-    "kvorum, with an expiry",
-    { ...clientTarget(client, EXPIRY_BUCKET, valueBytes), update: putExpiring },
-    options,
-  );
+  const lww = filled("lww", overwriting);
+  const byDefault = filled("default", clientTarget(client, DEFAULT_BUCKET, valueBytes));
+  const table = new Table(cluster.dynamodbPorts);
+  const items = filled("table", itemTarget(table, valueBytes));
+  let created: Promise<void> | undefined;
+  let secondWriter: Target | undefined;
+  const stages: Readonly<Record<Stage, (() => Promise<Target>) | undefined>> = {
+    default: byDefault,
+    siblings: async () => {
+      await byDefault();
+      return (secondWriter ??= clientTarget(await connect(cluster.seeds), DEFAULT_BUCKET, valueBytes));
+    },
+    // Release 0.2 has no documents.
+    documents: "documents" in client ? filled("documents", documentTarget(client, valueBytes)) : undefined,
+    consistent: filled("consistent", clientTarget(client, "bench-consistent", valueBytes, true)),
+    table: () => (created ??= table.create()).then(items),
+    expiry: filled("expiry", {
+      ...clientTarget(client, EXPIRY_BUCKET, valueBytes),
+      update: async (key, value) => void (await expiring.put(key, value, EXPIRY)),
+    }),
+    lww,
+    down: async () => {
+      await lww();
+      await cluster.stop([`n${members}`]);
+      await cluster.seenDown(`n${members}`);
+      return overwriting;
+    },
+  };
 
   // Each delete removes a value that exists, so the deletes go through the keys in order, and the next round begins by writing those keys again.
   const deleting = client.bucket(BENCH_BUCKET, { codec: bytes() });
@@ -47,23 +81,13 @@ export async function startKvorum(options: SystemOptions): Promise<readonly [cli
     if (deleted++ >= records) await overwriting.update(key, values.next());
     await deleting.delete(key);
   };
-  const restore = async (): Promise<void> => {
+
+  const prepare = async (row: RowName): Promise<Target | undefined> => {
     await repeat(Math.min(deleted, records), (number) => overwriting.update(recordKey(number), values.next()));
     deleted = 0;
-  };
-
-  let secondWriter: Target | undefined;
-  const prepare = async (row: RowName): Promise<Target> => {
-    await restore();
-    const { stage } = rows[row];
-    const target = await (stage === "expiry" ? expiry() : isLastWriteWins(row) ? lww() : byDefault());
-    if (stage === "siblings")
-      return (secondWriter ??= clientTarget(await cluster.connect(), DEFAULT_BUCKET, valueBytes));
-    if (stage === "down") {
-      await cluster.stop([`n${members}`]);
-      await cluster.seenDown(`n${members}`);
-    }
-    if (row === "update") return { ...target, update: (key, value) => target.modify(key, value) };
+    const target = await stages[rows[row].stage]?.();
+    if (target === undefined) return undefined;
+    if (rows[row].isUpdate) return { ...target, update: (key, value) => target.modify(key, value) };
     return row === "delete" ? { ...target, update: deleteNext } : target;
   };
 
@@ -72,13 +96,39 @@ export async function startKvorum(options: SystemOptions): Promise<readonly [cli
     default: httpTarget(cluster.urls, DEFAULT_BUCKET, valueBytes),
   };
   const prepareHttp = async (row: RowName): Promise<Target | undefined> => {
-    if (!rows[row].isPlain) return undefined;
+    const { isPlain, stage } = rows[row];
+    if (stage === "table") return prepare(row);
+    if (!isPlain) return undefined;
     await prepare(row);
-    return isLastWriteWins(row) ? overHttp.lww : overHttp.default;
+    return stage === "lww" ? overHttp.lww : overHttp.default;
   };
-  const durable = "a write is flushed on 2 disks";
+  const prepareClient = async (row: RowName): Promise<Target | undefined> =>
+    rows[row].stage === "table" ? undefined : prepare(row);
+  const about = (how: string): string => `${how}; a write is flushed on 2 disks`;
   return [
-    { name: "kvorum", about: `through @kvorum/client; ${durable}`, servers: cluster, prepare },
-    { name: "kvorum-http", about: `over HTTP; ${durable}`, servers: cluster, prepare: prepareHttp },
+    { name, about: about("through @kvorum/client"), servers: cluster, prepare: prepareClient },
+    { name: `${name}-http`, about: about("over HTTP"), servers: cluster, prepare: prepareHttp },
   ];
+}
+
+/** An update counts a visit in a document of about `valueBytes`. */
+function documentTarget(client: Client.Kvorum, valueBytes: number): Target {
+  const documents = client.documents<typeof first>("bench-documents");
+  const lines = Array.from({ length: Math.floor(valueBytes / 80) }, (_, n) => ({
+    ...{ sku: `article-${n}`, title: `The article with number ${n}`, qty: 1, cents: 995 },
+  }));
+  const first = { status: "new", visits: 0, lines };
+  return {
+    read: async (key) => void (await documents.get(key)),
+    update: async (key) => void (await documents.put(key, first)),
+    modify: async (key) => void (await documents.update(key, (old = first) => ({ ...old, visits: old.visits + 1 }))),
+  };
+}
+
+function itemTarget(table: Table, valueBytes: number): Target {
+  const note = "x".repeat(valueBytes);
+  const update = async (key: string): Promise<void> =>
+    void (await table.send("PutItem", putItemBody(`"user":{"S":"${key}"},"at":{"N":"0"}`, note)));
+  const refuse = (): Promise<void> => Promise.reject(new Error("the table's only row is PutItem"));
+  return { update, read: refuse, modify: refuse };
 }
