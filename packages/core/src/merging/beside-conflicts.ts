@@ -37,8 +37,10 @@ export function besideConflicts(
   const versions = read.filter(({ deleted }) => deleted !== true);
   const { draft, node } = (versions.length > 1 ? mergeForWrite(versions, "json", rules, options) : undefined) ?? {};
   const after = node && contentOf(written, text);
-  if (node === undefined || after?.kind !== "json")
-    return [{ ...written, changes: recordChanges(versions, written, rules, options) }];
+  if (node === undefined || after?.kind !== "json") {
+    const { value, contentType } = written;
+    return [{ value, contentType, changes: recordChanges(versions, written, rules, options) }];
+  }
 
   const trail = Trail.root(RulesAt.root(rules), options);
   const isRecorded = options.changes !== "off";

@@ -241,9 +241,19 @@ class Editor {
     const { receipt, isSettled } = countingOf(this.input);
     // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
     const isLatest = seen === undefined || versions === standing;
-    const how = { ...this.#options, receipt, isSettled: isLatest ? isSettled : undefined, ...options };
-    const made = besideConflicts(versions, written, rules, how);
-    return made.map((each) => ({ writer: argument.writer, ...each, ttlSeconds, expiresAtMs, replaces }));
+    // Field by field: a spread that adds fields gives each object a layout of its own, for which V8 has no fast code.
+    const { text, keyedHash, mergeText, changes } = this.#options;
+    const how = { text, keyedHash, mergeText, changes, receipt, isSettled: isLatest ? isSettled : undefined };
+    return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({
+      value: each.value,
+      contentType: each.contentType,
+      changes: each.changes,
+      writer: "writer" in each ? each.writer : argument.writer,
+      ttlSeconds,
+      expiresAtMs,
+      replaces,
+      operation: undefined,
+    }));
   }
 }
 

@@ -22,6 +22,19 @@ export interface Actor extends Lifetime {
   readonly chain: number;
 }
 
+/**
+ * A class for speed. V8 lays out an object literal for small integers. After one such literal has held a larger number, it
+ * converts each new one at its first use, and drops the code that it has optimized for them. Fields of a class take any number.
+ */
+export class ChainActor implements Actor {
+  constructor(
+    readonly instance: number,
+    readonly boot: number,
+    readonly birth: number,
+    readonly chain: number,
+  ) {}
+}
+
 /** Event number `n` (from 1) of an actor. A dot names one write and is never used again (I5). */
 export interface Dot {
   readonly actor: Actor;

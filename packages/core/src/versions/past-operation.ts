@@ -6,7 +6,7 @@ import { MalformedError, Reader, Writer } from "../base/bytes.js";
 import { readStamp, type Stamp } from "../base/hlc.js";
 import { sharedLimits } from "../base/limits.js";
 import { noText } from "../base/no-text.js";
-import { COUNTER_MAX, type Dot } from "./actor.js";
+import { ChainActor, COUNTER_MAX, type Dot } from "./actor.js";
 import { OPERATION_ID_BYTES } from "./operation.js";
 import type { Operation } from "./operation.js";
 
@@ -60,7 +60,7 @@ function decodeOne(reader: Reader): PastOperation {
   const operation = { id: reader.raw(OPERATION_ID_BYTES), check: reader.u64() };
   const stamp = readStamp(reader);
   const instance = reader.u48();
-  const actor = { instance, boot: reader.uvarint(), birth: reader.uvarint(), chain: reader.uvarint() };
+  const actor = new ChainActor(instance, reader.uvarint(), reader.uvarint(), reader.uvarint());
   const n = reader.uvarint();
   const isInRange = actor.boot <= COUNTER_MAX && actor.birth <= COUNTER_MAX && n > 0 && n <= COUNTER_MAX;
   if (!isInRange || actor.chain >= sharedLimits.chainsMax)

@@ -75,7 +75,9 @@ export function operationsMissing(
 
 /** The operations that `states` name and `merged`, a later state, does not, each once. */
 export function operationsLeaving(states: readonly KeyState[], merged: KeyState): readonly PastOperation[] {
-  const gone = states.flatMap(({ siblings }) => siblings.filter(({ dot }) => !holdsDot(merged.siblings, dot)));
+  const gone: Sibling[] = [];
+  for (const { siblings } of states)
+    for (const each of siblings) if (!holdsDot(merged.siblings, each.dot)) gone.push(each);
   const leaving = operationsOf({ siblings: gone });
   if (leaving.length === 0) return NONE;
   // A round of patches names hundreds, which must not all be compared with each other.

@@ -43,14 +43,14 @@ export interface Sibling {
    * are hashed, merged and repaired, so that repair can't bring an expired value back (known disaster 20). Tombstones
    * have none.
    */
-  readonly expiresAtMs?: number;
+  readonly expiresAtMs?: number | undefined;
   readonly contentType: string;
   /** The client's bytes, never decoded here. Often a slice of a received frame: copy it if it is kept longer than the message. */
   readonly value: Uint8Array;
   readonly origin: Origin;
-  readonly operation?: Operation;
+  readonly operation?: Operation | undefined;
   /** The operations of the versions that this one replaced, encoded by past-operation.ts, to recognise retries. */
-  readonly replaced?: Uint8Array;
+  readonly replaced?: Uint8Array | undefined;
   /** The change record: which write last changed each path of the value. Only merging/ reads it. Never empty. */
   readonly changes?: Uint8Array | undefined;
   readonly touch?: Touch | undefined;

@@ -2,7 +2,7 @@
 import { MalformedError } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { readStamp } from "../base/hlc.js";
-import type { Dot } from "./actor.js";
+import { ChainActor, type Dot } from "./actor.js";
 import { counterAt } from "./chain-runs.js";
 import { valued } from "./key-state.js";
 import type { KeyState } from "./key-state.js";
@@ -189,11 +189,21 @@ function decodeSibling(reader: Reader, vector: VersionVector): Writable<Sibling>
   const origin = decodeOrigin(reader, flags);
   const contentType = decodeText(reader);
   const value = reader.blob();
-  const sibling: Writable<Sibling> = { dot, clock, stamp, deleted: isDeleted, contentType, value, origin };
-  if (expiresAtMs !== undefined) sibling.expiresAtMs = expiresAtMs;
-  if (operation !== undefined) sibling.operation = operation;
-  if (replaced !== undefined) sibling.replaced = replaced;
-  return sibling;
+  // All siblings have the same fields, so that code which V8 has optimized for one kind serves the others too.
+  return {
+    dot,
+    clock,
+    stamp,
+    deleted: isDeleted,
+    contentType,
+    value,
+    origin,
+    expiresAtMs,
+    operation,
+    replaced,
+    changes: undefined,
+    touch: undefined,
+  };
 }
 
 function encodeExtension(writer: Writer, { changes, touch }: Extension): void {
@@ -238,7 +248,7 @@ function decodeCoveredDot(reader: Reader, vector: VersionVector): Dot {
   const events = vector.lifetimes[reader.uvarint()];
   if (events === undefined) throw new MalformedError("a dot of a lifetime that the vector does not have");
   const { instance, boot, birth } = events;
-  const dot = { actor: { instance, boot, birth, chain: reader.uvarint() }, n: reader.uvarint() };
+  const dot = { actor: new ChainActor(instance, boot, birth, reader.uvarint()), n: reader.uvarint() };
   if (dot.n === 0 || counterAt(events.runs, dot.actor.chain) < dot.n)
     throw new MalformedError("a dot that the vector does not cover");
   return dot;

@@ -4,8 +4,7 @@ import type { Reader, Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import { COUNTER_MAX } from "./actor.js";
 import type { ChainRuns } from "./chain-runs.js";
-import { VersionVector } from "./version-vector.js";
-import type { LifetimeEvents } from "./version-vector.js";
+import { LifetimeEvents, VersionVector } from "./version-vector.js";
 
 const INSTANCE_BYTES = 6;
 
@@ -85,7 +84,7 @@ function decodeInstance(reader: Reader, instance: number, into: LifetimeEvents[]
     }
     previousBoot = boot;
     previousBirth = birth;
-    into[start + i] = { instance, boot, birth, runs: decodeRuns(reader) };
+    into[start + i] = new LifetimeEvents(instance, boot, birth, decodeRuns(reader));
   }
   return start + count;
 }

@@ -19,10 +19,14 @@ import {
 import type { ChainRuns } from "./chain-runs.js";
 import { compareNumbers } from "./order.js";
 
-/** The events of one lifetime. */
-export interface LifetimeEvents extends Lifetime {
-  readonly instance: number;
-  readonly runs: ChainRuns;
+/** The events of one lifetime. A class for the same reason as `ChainActor`. */
+export class LifetimeEvents implements Lifetime {
+  constructor(
+    readonly instance: number,
+    readonly boot: number,
+    readonly birth: number,
+    readonly runs: ChainRuns,
+  ) {}
 }
 
 /** How two vectors relate. `before`: the other one contains all of this one's events, and more. */
@@ -46,7 +50,7 @@ export class VersionVector {
   /** Contains the dot and all earlier ones of its actor. */
   static of(dot: Dot): VersionVector {
     const { instance, boot, birth, chain } = dot.actor;
-    return new VersionVector([{ instance, boot, birth, runs: singleChain(chain, dot.n) }]);
+    return new VersionVector([new LifetimeEvents(instance, boot, birth, singleChain(chain, dot.n))]);
   }
 
   get isEmpty(): boolean {
@@ -192,9 +196,8 @@ function unionEvents(a: LifetimeEvents, b: LifetimeEvents): LifetimeEvents {
   return runs === a.runs ? a : runs === b.runs ? b : withRuns(a, runs);
 }
 
-/** Lists the fields instead of using a spread, which would be slower: every write calls this for each vector involved. */
 function withRuns({ instance, boot, birth }: LifetimeEvents, runs: ChainRuns): LifetimeEvents {
-  return { instance, boot, birth, runs };
+  return new LifetimeEvents(instance, boot, birth, runs);
 }
 
 /** A total order for canonical sorting, unrelated to causality. */

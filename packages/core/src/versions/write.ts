@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.js";
 import { STAMP_MAX, type Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
-import { lifetimeKey, type Actor, type Dot, type Lifetime } from "./actor.js";
+import { ChainActor, lifetimeKey, type Dot, type Lifetime } from "./actor.js";
 import { NO_CHAINS, lowestCoveredChain, runsDominate } from "./chain-runs.js";
 import type { CausalContext } from "./context.js";
 import { boundContextVector } from "./context.js";
@@ -101,7 +101,7 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   const yields = touch !== undefined && state.siblings.some((sibling) => valueStamp(sibling) > touch.stamp);
   const seen = isLww && !yields ? state.vector.union(context.vector) : context.vector;
   const lifetime = lifetimeToMint(state, request, seen);
-  const minting = { boot: lifetime.boot, birth: lifetime.birth, instance };
+  const minting = new ChainActor(instance, lifetime.boot, lifetime.birth, 0);
   const dot = nextDot(state, minting, seen);
   const clock = seen.with(dot);
   const kept = state.siblings.filter((sibling) => !seen.covers(sibling.dot));
@@ -167,14 +167,15 @@ function lifetimeToMint(state: KeyState, request: WriteRequest, seen: VersionVec
 function nextDot(state: KeyState, minting: Lifetime & { readonly instance: number }, seen: VersionVector): Dot {
   const { instance, boot, birth } = minting;
   const chain = lowestCoveredChain(state.vector.runsOf(instance, minting), seen.runsOf(instance, minting));
-  const actor: Actor = { instance, boot, birth, chain };
+  const actor = new ChainActor(instance, boot, birth, chain);
   return { actor, n: state.vector.get(actor) + 1 };
 }
 
 function siblingOf(request: WriteRequest, dot: Dot, clock: VersionVector, replaced: readonly PastOperation[]): Sibling {
   const { stamp, deleted, expiresAtMs, contentType, value, origin, operation, changes, touch } = request;
   assert(expiresAtMs === undefined || (!deleted && expiresAtMs > 0), "a value may expire, a tombstone does not");
-  const sibling: { -readonly [Field in keyof Sibling]: Sibling[Field] } = {
+  const past = replaced.length === 0 ? undefined : encodePast(replaced);
+  return {
     dot,
     clock,
     stamp,
@@ -182,11 +183,10 @@ function siblingOf(request: WriteRequest, dot: Dot, clock: VersionVector, replac
     contentType,
     value,
     origin,
+    expiresAtMs,
+    operation,
+    replaced: past,
+    changes,
+    touch,
   };
-  if (expiresAtMs !== undefined) sibling.expiresAtMs = expiresAtMs;
-  if (operation !== undefined) sibling.operation = operation;
-  if (replaced.length > 0) sibling.replaced = encodePast(replaced);
-  if (changes !== undefined) sibling.changes = changes;
-  if (touch !== undefined) sibling.touch = touch;
-  return sibling;
 }

@@ -1,7 +1,7 @@
 /** Reads the nodes and entries of a change record, and fills in the dot and the stamp of its version. */
 import { MalformedError, type Reader } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
-import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
+import { ChainActor, compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { decimalIn, type Decimal } from "../decimal.js";
 import type { Shape } from "../shapes.js";
 import type { MergeVersion } from "../types.js";
@@ -114,7 +114,7 @@ export class Decoder {
     if (known === 0) {
       const instance = this.#instances[(reader.uvarint() || this.#instances.push(reader.u48())) - 1];
       check(instance !== undefined);
-      known = this.#actors.push({ instance, boot: reader.uvarint(), birth: reader.uvarint(), chain: reader.uvarint() });
+      known = this.#actors.push(new ChainActor(instance, reader.uvarint(), reader.uvarint(), reader.uvarint()));
     }
     const actor = this.#actors[known - 1];
     check(actor !== undefined && (previous === undefined || compareActors(previous.actor, actor) < 0));

@@ -36,6 +36,8 @@ import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsLeaving } from "../../versions/retries.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
+import { decodeVector } from "../../versions/vector-codec.js";
+import type { VersionVector } from "../../versions/version-vector.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
 import { SealedContexts } from "./sealed-contexts.js";
 
@@ -68,9 +70,15 @@ class EncodedState implements Parsed {
 /** What is counted of a state with one value that stays. */
 export const ONE_VALUE: StateSummary = { valued: 1, expiries: [], mayConflict: false, versions: NO_VERSIONS };
 
+/** A larger state is not kept beyond its use. */
+const REMEMBERED_BYTES_MAX = 64 * 1024;
+
 export class States {
   readonly #plain = new PlainState();
   readonly #copies = new CopyPool();
+  /** The two states that were decoded last. The steps of a write each ask for the old one and the new one. */
+  #last: Parsed | undefined;
+  #beforeLast: Parsed | undefined;
   readonly #sealed = new SealedContexts();
   /** Merges that found two different values with the same dot (I5): a sign of damage, or of an encoder with a bug. */
   divergent = 0;
@@ -94,9 +102,12 @@ export class States {
   /** A register is decoded to one sibling, which may be shown and counted, but not stored. @throws MalformedError */
   decode(body: Uint8Array): KeyState {
     if (isRegisterBody(body)) return asKeyState(decodeRegister(this.primitives.text, body));
+    if (body === this.#last?.body) return this.#last.state;
+    if (body === this.#beforeLast?.body) return this.#beforeLast.state;
     const reader = new Reader(this.primitives.text, body);
     const state = decodeState(reader);
     reader.finish();
+    if (body.length <= REMEMBERED_BYTES_MAX) [this.#beforeLast, this.#last] = [this.#last, { body, state }];
     return state;
   }
 
@@ -126,7 +137,10 @@ export class States {
     // the first to see both, and the last:
     // replicas with equal states do not merge again.
     const gone = merged.siblings.length < 2 ? [] : operationsLeaving([a.state, b.state], merged);
-    const state = normalize(merged, mode, ({ id }) => gone.concat(this.receiptsOf(key, id)));
+    const state = normalize(merged, mode, ({ id }) => {
+      const journaled = this.receiptsOf(key, id);
+      return journaled.length === 0 ? gone : gone.concat(journaled);
+    });
     const { vector } = state;
     assert(vector.dominates(a.state.vector) && vector.dominates(b.state.vector), "a merge forgets no version");
     if (state === a.state) return a;
@@ -148,6 +162,13 @@ export class States {
   /** Returns the empty state for undefined, which stands for a key that was never written. */
   stateOf(held: { readonly body: Uint8Array } | undefined): KeyState {
     return held === undefined ? EMPTY_STATE : this.decode(held.body);
+  }
+
+  /** Of a state that is no register. @throws MalformedError */
+  vectorOf(body: Uint8Array): VersionVector {
+    const reader = new Reader(this.primitives.text, body);
+    peekLive(reader);
+    return decodeVector(reader);
   }
 
   /** The number of values that are not expired at `nowMs` (milliseconds since the epoch). */
@@ -185,8 +206,9 @@ export class States {
     const outline = this.outline(body);
     if (!outline.mayConflict) return outline;
     const state = decoded ?? this.decode(body);
-    const { bucket } = namesOf(this.primitives, id);
-    const shown = valued(state).concat(racedDeletes(bucket, state));
+    // Only deletes depend on the bucket.
+    const bucket = outline.valued === state.siblings.length ? "" : namesOf(this.primitives, id).bucket;
+    const shown = [...valued(state), ...racedDeletes(bucket, state)];
     if (shown.length < 2) return outline;
     const versions = shown
       .sort((a, b) => a.stamp - b.stamp)

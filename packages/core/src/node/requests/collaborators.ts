@@ -96,7 +96,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly stateFormat: StateFormat;
   readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly dotSearch: DotSearch;
-  readonly replica: Pick<Replica, "lifetimeAfter" | "recent" | "read">;
+  readonly replica: Pick<Replica, "lifetimeAfter" | "recent" | "read" | "glance">;
   readonly states: States;
   readonly actors: Actors;
 }

@@ -9,6 +9,7 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { expiryAt, STAYS } from "../../base/ttl.js";
 import type { EarlierAttempt } from "../../receipts/earlier-attempt.js";
+import { bodyIn } from "../../replication/record.js";
 import { contextOf, contextOfAdopted, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, live, type KeyState } from "../../versions/key-state.js";
 import { isEarlierOfClient } from "../../versions/operation.js";
@@ -208,8 +209,11 @@ export class Writes {
 
   /** A fallback does not ask: it coordinates because the owners are silent. Last-write-wins has no use for the answer. */
   #mayReplaceUnheld({ found, context, plan, request }: WriteOrder): boolean {
+    const { injectedBugs, placements, replica, states } = this.node;
     if (found !== undefined || context.vector.isEmpty || plan.mode === "lww") return false;
-    return this.node.placements.isOwner(request.key.partition) && !this.node.injectedBugs.has("unheld-not-named");
+    if (!placements.isOwner(request.key.partition) || injectedBugs.has("unheld-not-named")) return false;
+    const record = replica.glance(request.key);
+    return record === undefined || record === "absent" || !states.vectorOf(bodyIn(record)).dominates(context.vector);
   }
 
   /** The new state, if the fast path can compute it. A write that must be refused is left to the general one. */

@@ -29,7 +29,13 @@ export function startDocument(
   const bucket = buckets.configOf(id);
   const hasContext = command.context.length > 0 && !isCurrentContext(command.context);
   const argument: DocumentEdit = {
-    ...{ action, value: command.value as Uint8Array, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer },
+    action,
+    value: command.value as Uint8Array,
+    contentType,
+    ifAbsent,
+    ttlSeconds,
+    expiresAtMs,
+    writer,
     only,
     operation: operation && { id: operation.id, check: operation.check },
   };
@@ -52,8 +58,19 @@ export function startDocument(
     if (!outcome.ok) return reply(outcome);
     const { value, needed, received, fallbacks } = outcome.value;
     const after = show(request.key, value.body, outcome.value);
-    const told = { context: value.ownContext, siblings: value.siblings, expiresAtMs: value.expiresAtMs };
-    reply(ok({ kind: "put-done", ...told, after, needed, received, fallbacks }));
+    const { ownContext, siblings } = value;
+    reply(
+      ok({
+        kind: "put-done",
+        context: ownContext,
+        siblings,
+        expiresAtMs: value.expiresAtMs,
+        after,
+        needed,
+        received,
+        fallbacks,
+      }),
+    );
   };
   const patch = action === "patch" ? sentPatch(command) : undefined;
   if (patch === undefined) rounds.start(call, done);

@@ -278,8 +278,21 @@ function isSameWork(a: FunctionInput<unknown>, b: FunctionInput<unknown>): boole
 function withReplaced(state: KeyState, dot: Dot, replaced: Uint8Array | undefined): KeyState {
   const siblings = state.siblings.map((sibling) => {
     if (compareDots(sibling.dot, dot) !== 0) return sibling;
-    const { replaced: _, ...rest } = sibling;
-    return replaced === undefined ? rest : { ...rest, replaced };
+    const { clock, stamp, deleted, contentType, value, origin, expiresAtMs, operation, changes, touch } = sibling;
+    return {
+      dot: sibling.dot,
+      clock,
+      stamp,
+      deleted,
+      contentType,
+      value,
+      origin,
+      expiresAtMs,
+      operation,
+      replaced,
+      changes,
+      touch,
+    };
   });
   return { siblings, vector: state.vector };
 }
