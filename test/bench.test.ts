@@ -56,6 +56,21 @@ test.concurrent("the rows of the matrix are printed in the order asked for, as a
   expect(stdout).toMatch(/^\| `update`, default bucket \| Kvorum \| [\d,]+ \|/m);
 });
 
+test.concurrent("another checkout takes turns with this one, also for documents, registers and tables", async () => {
+  const rows = ["document-update", "consistent-put", "put-item"];
+  const checkout = fileURLToPath(new URL("..", import.meta.url));
+  const { lines, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum,kvorum-http", "--before", checkout);
+  expect(lines.map(({ row, system }) => `${row} ${system}`)).toEqual([
+    "document-update kvorum",
+    "document-update before",
+    "consistent-put kvorum",
+    "consistent-put before",
+    "put-item kvorum-http",
+    "put-item before-http",
+  ]);
+  expect(stdout).toContain("| multiple of the other checkout |");
+});
+
 test.for([
   [["--seconds", "never"], "--seconds: a number above 0, not never\n"],
   [["--members", "2"], "--members: from 3 to 50, not 2\n"],

@@ -29,13 +29,15 @@ export interface Row {
   /** The goal: a share of the null's rate, and the largest multiple of its 99th percentile. */
   readonly share?: number;
   readonly p99?: number;
+  /** The same share over HTTP. */
+  readonly httpShare?: number;
 }
 
 const all = {
   read: { title: "read", workload: "c", stage: "lww", isPlain: true, share: 0.75, p99: 2 },
   "mostly-read": { title: "95 % reads", workload: "b", stage: "lww", isPlain: true },
   half: { title: "half reads, half puts", workload: "a", stage: "lww", isPlain: true, share: 0.55, p99: 2 },
-  put: { title: "put", workload: "w", stage: "lww", isPlain: true, share: 0.6, p99: 2 },
+  put: { title: "put", workload: "w", stage: "lww", isPlain: true, share: 0.6, p99: 2, httpShare: 0.3 },
   modify: { title: "half reads, half read and write back", workload: "f", stage: "default", isPlain: true },
   "default-put": { title: "put by one writer", workload: "w", stage: "default", share: 0.6 },
   "sibling-put": { title: "put beside another writer's version", workload: "w", stage: "siblings", share: 0.4 },

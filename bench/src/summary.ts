@@ -43,18 +43,24 @@ export function linesOf(rounds: readonly Round[], args: BenchArguments): readonl
   });
 }
 
-/** Goals are for Kvorum's client with 64 requests in flight. Only those whose row and null were run. */
+/** Goals are for Kvorum with 64 requests in flight. Only those whose row and null were run. */
 export function goalsOf(lines: readonly Line[]): readonly Goal[] {
   return lines.flatMap((line) => {
     const theNull = lines.find((other) => other.system === "null" && isSame(other, line));
-    if (line.system !== "kvorum" || line.concurrency !== IN_FLIGHT || theNull === undefined) return [];
-    const { share, p99 } = rows[line.row];
+    if (!line.system.startsWith("kvorum") || line.concurrency !== IN_FLIGHT || theNull === undefined) return [];
+    const isHttp = line.system === "kvorum-http";
+    const { share, p99 } = isHttp ? { share: rows[line.row].httpShare, p99: undefined } : rows[line.row];
     const [speed, slowness] = [line.ofNull ?? 0, line.p99Ms / theNull.p99Ms];
     const goals: Goal[] = [];
     if (share !== undefined) {
       // A cluster that fails requests does not meet a speed goal.
       const met = speed >= share && line.errors === 0;
-      goals.push({ what: `${line.row}, × the null's speed`, wanted: share, reached: speed, met });
+      goals.push({
+        what: `${line.row}${isHttp ? " over HTTP" : ""}, × the null's speed`,
+        wanted: share,
+        reached: speed,
+        met,
+      });
     }
     if (p99 !== undefined) {
       goals.push({
