@@ -47,6 +47,8 @@ const broken: readonly (readonly [file: string, imported: string, rule: string, 
   ["packages/server/src/http/a.ts", "packages/server/src/doors/fine.ts", "http-knows-no-door", "type"],
   ["packages/server/src/dynamodb/a.ts", "packages/server/src/doors/fine.ts", "dynamodb-is-pure", "type"],
   ["packages/server/src/doors/rest/a.ts", "packages/server/src/doors/dynamodb/fine.ts", "doors-import-no-other-door"],
+  ["packages/playground/src/a.ts", "packages/server/src/index.ts", "playground-runs-in-a-browser"],
+  ["packages/playground/src/cluster/a.ts", "packages/playground/src/page/fine.ts", "playground-model-knows-no-page"],
   ["packages/server/src/a.ts", `${core}/base/fine.ts`, "one-entry-for-each-package"],
 ];
 

@@ -1,7 +1,8 @@
 /**
  * All limits of Kvorum but those that follow `--memory` (memory-shares.ts).
  * Names end with their unit. Limits that refuse data apply to clients' requests only: repair
- * never drops data because of a limit. Each comment describes the lines below it, and appears in docs/reference/limits.md.
+ * never drops data because of a limit. Each comment describes the lines below it. Those of the limits that
+ * docs/src/reference.ts names appear in docs/reference/limits.md.
  */
 
 /** Those that clients need as well. They stand apart so that a bundle of the client does not contain the others. */

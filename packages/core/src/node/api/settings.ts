@@ -54,7 +54,7 @@ export interface NodeSettings extends MemoryLimits {
   readonly receiptsMax: number;
   /** The journal of receipts on disk. Only tests lower it. */
   readonly journalBytesMax: number;
-  /** Off only in tests, which show that both paths give the same results (decision 36). */
+  /** Off in tests, which show that both paths give the same results (decision 36), and in a chapter of the playground. */
   readonly fastPath: boolean;
 }
 
