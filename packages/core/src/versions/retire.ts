@@ -12,7 +12,7 @@ import { NO_CHAINS, counterAt, eventfulChains, singleChain, unionRuns } from "./
 import type { ChainRuns } from "./chain-runs.js";
 import { compareNumbers } from "./order.js";
 import { eventsBytes, vectorBytes } from "./vector-codec.js";
-import { VersionVector } from "./version-vector.js";
+import { VersionVector, withRuns } from "./version-vector.js";
 import type { LifetimeEvents } from "./version-vector.js";
 
 /** The least that an instance adds to an encoded vector, besides its lifetimes. */
@@ -65,7 +65,7 @@ export function boundVector(vector: VersionVector, bound: VectorBound): BoundedV
   const lifetimes: LifetimeEvents[] = [];
   for (const events of vector.lifetimes) {
     const runs = reduced.get(events) ?? events.runs;
-    if (runs.length > 0) lifetimes.push(runs === events.runs ? events : { ...events, runs });
+    if (runs.length > 0) lifetimes.push(runs === events.runs ? events : withRuns(events, runs));
   }
   return { vector: VersionVector.ofLifetimes(lifetimes), dropped };
 }
@@ -91,7 +91,7 @@ function lifetimesByInstance({ lifetimes }: VersionVector): Map<number, number> 
  */
 function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<number, number>): number {
   const before = eventsBytes(events);
-  if (runs.length > 0) return before - eventsBytes({ ...events, runs });
+  if (runs.length > 0) return before - eventsBytes(withRuns(events, runs));
   return left.get(events.instance) === 1 ? before + INSTANCE_HEADER_BYTES : before;
 }
 

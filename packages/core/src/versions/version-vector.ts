@@ -196,7 +196,7 @@ function unionEvents(a: LifetimeEvents, b: LifetimeEvents): LifetimeEvents {
   return runs === a.runs ? a : runs === b.runs ? b : withRuns(a, runs);
 }
 
-function withRuns({ instance, boot, birth }: LifetimeEvents, runs: ChainRuns): LifetimeEvents {
+export function withRuns({ instance, boot, birth }: LifetimeEvents, runs: ChainRuns): LifetimeEvents {
   return new LifetimeEvents(instance, boot, birth, runs);
 }
 
