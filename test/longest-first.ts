@@ -10,6 +10,8 @@ const long = [
   "/test/packages/packages.",
   "/test/simulation.",
   "/test/bench.",
+  "/test/site.",
+  "/test/playground/",
   "/test/cluster-backup.",
   "/test/thirty.",
   "/test/link-proxy.",
