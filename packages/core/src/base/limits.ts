@@ -103,6 +103,8 @@ export const sharedLimits = {
   clientOwnWritesMax: 10_000,
   /** Bytes of JSON and text that a process keeps of its last reads, so that a put with the context of one says what it changed. */
   clientRecentReadsBytes: 4 * 1024 * 1024,
+  /** Bytes that a client keeps of the documents that it last saw, so that their updates need no read. */
+  clientLastSeenBytes: 16 * 1024 * 1024,
 
   /** How many keys a page of a list has by default, and at most. */
   listLimitDefault: 1_000,

@@ -45,7 +45,16 @@ export interface DocumentWrite {
   readonly hasLost?: boolean | undefined;
   /** The dot of the one version to change, from a client whose schema refuses the merge. The others stay beside it. */
   readonly only?: string | undefined;
+  /** Of an update that has not read: its client has the context from an earlier call. The answer may be {@link PutDone.declined}. */
+  readonly isRemembered?: boolean | undefined;
 }
+
+/**
+ * Why an update from a remembered value was not applied.
+ * - `stale`: no attempt has taken effect, and none will. The change runs again, on the state in the answer.
+ * - `unconfirmed`: an earlier attempt may take effect. The write is retried as one that has read.
+ */
+export type Declined = "stale" | "unconfirmed";
 
 /** A client's write. `value: undefined` deletes the key. With an empty context the write replaces no existing version. */
 export interface PutCommand {
@@ -121,6 +130,8 @@ export interface PutDone {
   readonly version?: string | undefined;
   /** After a write of a document: the key as a read at its coordinator would show it. */
   readonly after?: Got | undefined;
+  /** Set if nothing was written. The context is then empty. */
+  readonly declined?: Declined | undefined;
   readonly needed: number;
   readonly received: number;
   readonly fallbacks: number;
@@ -240,8 +251,16 @@ export const putMessages = {
       writer.u8(message.received);
       writeCount(writer, message.fallbacks, message.trace !== undefined);
       if (message.trace !== undefined) writeTrace(writer, message.trace);
-      const { value, expiresAtMs, version, after } = message;
-      writeFlags(writer, value !== undefined, expiresAtMs !== undefined, version !== undefined, after !== undefined);
+      const { value, expiresAtMs, version, after, declined } = message;
+      writeFlags(
+        writer,
+        value !== undefined,
+        expiresAtMs !== undefined,
+        version !== undefined,
+        after !== undefined,
+        declined === "stale",
+        declined === "unconfirmed",
+      );
       if (value !== undefined) writer.blob(value);
       if (expiresAtMs !== undefined) writer.uvarint(expiresAtMs);
       if (version !== undefined) writer.string(version);
@@ -254,7 +273,7 @@ export const putMessages = {
       const received = reader.u8();
       const last = reader.u8();
       const trace = isTraced(last) ? readTrace(reader) : undefined;
-      const more = protocol > 1 ? readBits(reader, 4) : 0;
+      const more = protocol > 1 ? readBits(reader, 6) : 0;
       const value = hasFlag(more, 0) ? reader.blob() : undefined;
       const expiresAtMs = hasFlag(more, 1) ? reader.uvarint() : undefined;
       const fallbacks = countOf(last);
@@ -267,6 +286,7 @@ export const putMessages = {
         expiresAtMs,
         version,
         after: hasFlag(more, 3) ? getMessages.got.read(reader, protocol) : undefined,
+        declined: declinedIn(more),
         needed,
         received,
         fallbacks,
@@ -276,9 +296,17 @@ export const putMessages = {
   }),
 };
 
-function writeDocument(writer: Writer, { action, r, read, hasLost, only }: DocumentWrite, context: Uint8Array): void {
+function declinedIn(bits: number): Declined | undefined {
+  if (!hasFlag(bits, 4) && !hasFlag(bits, 5)) return undefined;
+  if (!hasFlag(bits, 3) || hasFlag(bits, 4) === hasFlag(bits, 5))
+    throw new MalformedError("a declined update has one reason, and the key's state");
+  return hasFlag(bits, 4) ? "stale" : "unconfirmed";
+}
+
+function writeDocument(writer: Writer, document: DocumentWrite, context: Uint8Array): void {
+  const { action, r, read, hasLost, only, isRemembered } = document;
   writer.u8(documentActions.indexOf(action));
-  writeFlags(writer, read !== undefined, hasLost === true, only !== undefined);
+  writeFlags(writer, read !== undefined, hasLost === true, only !== undefined, isRemembered === true);
   writeQuorum(writer, r);
   if (read !== undefined) writer.blob(read);
   if (only !== undefined) writer.string(only);
@@ -289,10 +317,11 @@ function writeDocument(writer: Writer, { action, r, read, hasLost, only }: Docum
 function readDocument(reader: Reader): DocumentWrite {
   const action = documentActions[reader.u8()];
   if (action === undefined) throw new MalformedError("an unknown action on a document");
-  const bits = readBits(reader, 3);
+  const bits = readBits(reader, 4);
   const r = readQuorum(reader);
   const read = hasFlag(bits, 0) ? reader.blob() : undefined;
-  return { action, r, read, hasLost: hasFlag(bits, 1), only: hasFlag(bits, 2) ? reader.string() : undefined };
+  const only = hasFlag(bits, 2) ? reader.string() : undefined;
+  return { action, r, read, hasLost: hasFlag(bits, 1), only, isRemembered: hasFlag(bits, 3) };
 }
 
 function writeVersions(writer: Writer, versions: readonly string[]): void {

@@ -121,6 +121,9 @@ export const injectedBugs = {
   "partition-not-covered": "an index query believes the first members, whichever partitions they answer for (I417)",
   "update-not-rebased": "an owner takes an update of a document although it has missed a version (I621)",
   "doubtful-retry-refused": "a retried update is told to run again although its first attempt may be done (I621)",
+  "stale-becomes-sibling": "a retried update from a remembered value is taken although its home has refused it (I900)",
+  "unconfirmed-runs-again":
+    "an update from a remembered value is told to run again although its home may have applied it (I900)",
   "candidates-not-carried": "a write of a document keeps only the newest candidate of each question (I622)",
   "reaping-ignores-links": "a tombstone is reaped although another site has not confirmed it (I648)",
   "reaping-ignores-fetches": "a tombstone is reaped while an older state is on its way from another site (I648)",

@@ -102,6 +102,8 @@ function documentProblem({ id, document, value, patch, ifAbsent }: PutCommand): 
   if (isRegister(id)) return "documents are the values of an available bucket, and this one is consistent";
   if (value === undefined || patch !== undefined)
     return "a write of a document has a value, and says itself whether that is a patch";
+  if (document.isRemembered === true && document.action !== "update")
+    return "only an update can start from a remembered value";
   return ifAbsent && document.action !== "put"
     ? "only a put can have the condition that the key has no value"
     : undefined;

@@ -134,6 +134,7 @@ export const clientMessages = {
             r: quorum,
             read: optional(bytes()),
             hasLost: fc.boolean(),
+            isRemembered: fc.boolean(),
             only: optional(fc.string()),
           }),
         ),
@@ -150,15 +151,18 @@ export const clientMessages = {
       .map((put) => (put.value === undefined ? { ...put, contentType: "" } : put)),
   ),
   "put-done": told(
-    fc.record({
-      kind: kind("put-done"),
-      after: optional(fc.record({ kind: kind("got"), body: bytes(), merging: optional(text), ...done })),
-      siblings: natural,
-      value: optional(bytes()),
-      expiresAtMs: optional(natural),
-      version: optional(text),
-      ...done,
-    }),
+    fc
+      .record({
+        kind: kind("put-done"),
+        after: optional(fc.record({ kind: kind("got"), body: bytes(), merging: optional(text), ...done })),
+        siblings: natural,
+        value: optional(bytes()),
+        expiresAtMs: optional(natural),
+        version: optional(text),
+        declined: optional(fc.constantFrom("stale", "unconfirmed")),
+        ...done,
+      })
+      .map((answer) => (answer.after === undefined ? { ...answer, declined: undefined } : answer)),
   ),
   failed: fc.record({ kind: kind("failed"), failure }),
   ping: fc.record({ kind: kind("ping") }),

@@ -22,12 +22,15 @@ export interface Call {
   readonly copies: number;
   /** Of a call that follows a read: its context, and its state if the client has sent that. */
   readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
+  /** Whether `seen` is not of a read, but of an earlier call (remembered.ts). */
+  readonly isRemembered?: boolean;
   /** Whether it may run although only fallbacks have answered, and have nothing of the key. */
   readonly isUnprovenFine?: boolean;
 }
 
 /** The function's result, and the key as the call has left it. */
-export interface Applied extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs"> {
+export interface Applied
+  extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs" | "declined"> {
   readonly body: Uint8Array | undefined;
   /** Covers the call's own write and what that has replaced. After a retry, `context` covers later writes too. */
   readonly ownContext: Uint8Array;

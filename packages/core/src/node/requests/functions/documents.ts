@@ -25,7 +25,7 @@ export function startDocument(
 ): void {
   const { primitives, buckets, injectedBugs } = rounds.node;
   const { id, operation, sloppy, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer } = command;
-  const { action, r, read, only } = command.document as DocumentWrite;
+  const { action, r, read, only, isRemembered = false } = command.document as DocumentWrite;
   const bucket = buckets.configOf(id);
   const hasContext = command.context.length > 0 && !isCurrentContext(command.context);
   const argument: DocumentEdit = {
@@ -46,19 +46,20 @@ export function startDocument(
     operation,
     receipt: operation && receiptOf(primitives, operation),
     needs: "quorum",
-    // A write for which one copy is enough must not fail for want of a second reader.
-    r: r ?? (copies === 1 ? 1 : bucket.r),
+    // A write for which one copy is enough must not fail for want of a second reader, unless this read is its only one.
+    r: r ?? (copies === 1 && !isRemembered ? 1 : bucket.r),
     w: plan.w,
     sloppy,
     copies,
     seen: hasContext || action === "update" ? { context, body: read } : undefined,
-    isUnprovenFine: action === "update" || (action === "put" && !ifAbsent),
+    isRemembered,
+    isUnprovenFine: (action === "update" && !isRemembered) || (action === "put" && !ifAbsent),
   };
   const done: WriteDone<Applied> = (outcome) => {
     if (!outcome.ok) return reply(outcome);
     const { value, needed, received, fallbacks } = outcome.value;
     const after = show(request.key, value.body, outcome.value);
-    const { ownContext, siblings } = value;
+    const { ownContext, siblings, declined } = value;
     reply(
       ok({
         kind: "put-done",
@@ -66,6 +67,7 @@ export function startDocument(
         siblings,
         expiresAtMs: value.expiresAtMs,
         after,
+        declined,
         needed,
         received,
         fallbacks,

@@ -29,6 +29,7 @@ import { kindRefusal } from "../kind-check.js";
 import type { Writes } from "../writes.js";
 import type { Applied, Call } from "./call.js";
 import { attemptOn, orderOf } from "./new-versions.js";
+import { judgeRemembered } from "./remembered.js";
 import type { Settled } from "./settling.js";
 
 /** What the other owners have told before the round. */
@@ -53,7 +54,7 @@ export interface Ahead {
 
 /** How many earlier receipts a new version passes on, for replicas that have missed a version. */
 const PASSED_ON_MAX = 32;
-const NO_RESULT = new Uint8Array();
+const NOTHING = new Uint8Array();
 
 export class VersionsRound {
   #state: KeyState;
@@ -135,6 +136,8 @@ export class VersionsRound {
     const asked = this.inputOf(pending);
     if (!asked.ok) return asked;
     const input = asked.value;
+    const declined = call.isRemembered === true && input.attempt !== "done" ? this.#declined(input) : undefined;
+    if (declined !== undefined) return declined;
     if (ahead !== undefined && !isSameWork(ahead.input, input)) return undefined;
     if (!this.#takes(call.function.weightOf(input), ahead)) return undefined;
     const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
@@ -143,7 +146,7 @@ export class VersionsRound {
     const written = isRepeat ? ok(undefined) : this.#write(call, input, made.value);
     if (!written.ok) return written;
     this.#mustStore ||= isRepeat || written.value !== undefined;
-    const { result = NO_RESULT, isPreparation = false, isDraft = false } = made.value;
+    const { result = NOTHING, isPreparation = false, isDraft = false } = made.value;
     if (isPreparation) {
       assert(!pending.isPrepared, "a call prepares once");
       pending.isPrepared = true;
@@ -161,6 +164,30 @@ export class VersionsRound {
       body: this.#change?.body,
       siblings: values.length,
       expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),
+      declined: undefined,
+    });
+  }
+
+  /** The answer to an update from a remembered value, unless that may be applied. */
+  #declined(input: FunctionInput<unknown>): Outcome<Applied> | undefined {
+    const { identity, injectedBugs } = this.writes.node;
+    const mark = this.#change?.lifetime;
+    const lifetime = mark && { instance: identity.instance, boot: mark.boot, birth: mark.birth };
+    let declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
+    if (declined === undefined) return undefined;
+    if (injectedBugs.has("unconfirmed-runs-again")) declined = "stale";
+    if (input.attempt === "retry" && injectedBugs.has("stale-becomes-sibling")) declined = "unconfirmed";
+    // The first attempt may still arrive, and read other owners. So this node must keep what has made the value stale.
+    this.#mustStore ||= input.attempt === "retry" && declined === "stale";
+    return ok({
+      result: NOTHING,
+      isRepeat: false,
+      context: NOTHING,
+      ownContext: NOTHING,
+      body: this.#change?.body,
+      siblings: live(this.#state, input.nowMs).length,
+      expiresAtMs: undefined,
+      declined,
     });
   }
 
