@@ -8,6 +8,8 @@ export const rarePaths = [
   "a merge was judged",
   "a document had a question",
   "an update of a document ran again",
+  "an update of a document needed no read",
+  "the retry of an update found its remembered value stale",
   "retried",
   "sent again after it was done",
   "a write was retried after all members had restarted",

@@ -1,6 +1,6 @@
 /** Scenarios of documents: updates that run again, and questions that stay open (decision 84). */
 import { live, operationTag, showDocument } from "@kvorum/core";
-import type { DocumentAction, GetCommand, Got, Message, PutCommand } from "@kvorum/core";
+import type { DocumentAction, DocumentWrite, GetCommand, Got, Message, PutCommand } from "@kvorum/core";
 import { PATCHED } from "../world/world.js";
 import type { Scenario } from "./scenario.js";
 import { type Scene, WaitedInVain } from "./scene.js";
@@ -19,19 +19,40 @@ function read(scene: Scene, node: string): Got {
   return reply;
 }
 
-/** One copy is enough, and equal values are attempts of one write. Returns whether the client must run it again. */
+/** Returns whether the client must run it again. */
 function write(scene: Scene, node: string, action: DocumentAction, value: object, from: Got, attempt = 1): boolean {
+  return send(scene, node, { action }, value, from, attempt) === "condition-failed";
+}
+
+/** One copy is enough, and equal values are attempts of one write. Returns why it was not done. */
+function send(
+  scene: Scene,
+  node: string,
+  document: DocumentWrite,
+  value: object,
+  from: Got,
+  attempt = 1,
+): string | undefined {
   const { world } = scene;
   const json = JSON.stringify(value);
   const command = {
     kind: "put",
     id: world.keyOf(PATCHED, "k").id,
     ...{ value: Uint8Array.from(json, (ascii) => ascii.charCodeAt(0)), contentType: "application/json" },
-    ...{ context: from.context, document: { action, read: from.body }, sloppy: false, ifAbsent: false, hops: 0 },
+    ...{ context: from.context, document: { ...document, read: from.body }, sloppy: false, ifAbsent: false, hops: 0 },
     w: "one",
   } as const;
   const reply = ask(scene, node, { ...command, operation: operationTag(world.primitives, json, command, attempt) });
-  return reply?.kind === "failed" && reply.failure.code === "condition-failed";
+  return reply?.kind === "put-done" ? reply.declined : reply?.kind === "failed" ? reply.failure.code : "no answer";
+}
+
+const REMEMBERED = { action: "update", isRemembered: true } as const;
+
+/** Writes the document at its first owner. */
+function remembered(scene: Scene): { owners: [string, string, string]; last: Got } {
+  const owners = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
+  write(scene, owners[0], "update", { n: 0 }, read(scene, owners[0]));
+  return { owners, last: read(scene, owners[0]) };
 }
 
 export const documents: readonly Scenario[] = [
@@ -57,6 +78,42 @@ export const documents: readonly Scenario[] = [
       scene.until("the others are up", () => [other, third].every((node) => scene.seesDown(node, owner)));
       write(scene, other, "update", { b: 1 }, first);
       if (write(scene, other, "update", { a: 1 }, first, 2))
+        scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
+    },
+  },
+  {
+    name: "an update from a remembered value whose refusal was lost runs again, although its owner is dead",
+    finds: ["stale-becomes-sibling"],
+    play: (scene) => {
+      const {
+        owners: [owner, other],
+        last,
+      } = remembered(scene);
+      write(scene, owner, "update", { n: 1, by: "another" }, last);
+      read(scene, owner);
+      send(scene, owner, REMEMBERED, { n: 1 }, last);
+      scene.world.crash(owner, "power");
+      const said = send(scene, other, REMEMBERED, { n: 1 }, last, 2);
+      if (said !== "stale")
+        scene.report("updates-rebase", `an update that had missed an earlier one was told ${said ?? "done"}`);
+    },
+  },
+  {
+    name: "an update from a remembered value that only a dead owner has taken does not run again",
+    finds: ["unconfirmed-runs-again"],
+    play: (scene) => {
+      const {
+        owners: [owner, other, third],
+        last,
+      } = remembered(scene);
+      for (const node of [other, third]) scene.world.crash(node, "kill");
+      if (send(scene, owner, { ...REMEMBERED, r: "one" }, { a: 1 }, last) !== undefined)
+        throw new WaitedInVain("the owner has not taken the update");
+      scene.world.crash(owner, "power");
+      for (const node of [other, third]) scene.world.start(node);
+      scene.until("the others are up", () => [other, third].every((node) => scene.seesDown(node, owner)));
+      write(scene, other, "update", { b: 1 }, last);
+      if (send(scene, other, REMEMBERED, { a: 1 }, last, 2) === "stale")
         scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
     },
   },

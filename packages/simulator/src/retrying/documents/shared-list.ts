@@ -2,7 +2,7 @@
  * Clients write one document with the requests that `kv.documents` sends. Each call leaves its name in it, so every read
  * shows which calls were applied, and how often (I643).
  */
-import { KVORUM_PATCH_TYPE, showDocument, type DocumentAction, type OpenPath, type Rng } from "@kvorum/core";
+import { KVORUM_PATCH_TYPE, showDocument, type DocumentWrite, type OpenPath, type Rng } from "@kvorum/core";
 import { type NamedWrite, type NamedWrites, type Place, putOf, type Read } from "../keys/named-writes.js";
 import { lasting, someOld } from "../stage.js";
 
@@ -57,20 +57,44 @@ export class SharedList {
     return write && this.writes.send(rng, write);
   }
 
-  /** Counts, appends and sets a timestamp, and runs again while the owner has a version that it had not read. */
+  /** Counts, appends and sets a timestamp, and runs again while the owner has a version that it had not seen. Some begin without a read. */
   async update(rng: Rng, send = (write: NamedWrite) => this.writes.send(rng, write)): Promise<void> {
     const { world, taken } = this.writes.stage;
     const [call, amount, startMs] = [++this.#calls, rng.pick([1, 2, -7]), world.nowMs];
+    const ended = this.#effects.filter(({ write, amount }) => write.outcome === "done" && amount !== undefined);
+    const guess = rng.chance(0.5) ? this.#remembered(rng) : undefined;
+    let [given, losses] = [guess, 0];
     for (let run = 0; run < RUNS_MAX; run++) {
-      const view = await this.#read(rng, run === 0 ? 0 : Math.ceil(world.nowMs - startMs));
+      const view = given ?? (await this.#read(rng, losses === 0 ? 0 : Math.ceil(world.nowMs - startMs)));
       if (view === undefined) continue;
       const fields = { n: (view.list.n ?? 0) + 1, updatedAt: Math.round(world.nowMs) };
-      const write = this.#create("update", view, (id) => ({ ...logged(view.list, id, amount), ...fields }), run > 0);
+      const document = { action: "update", hasLost: losses > 0, isRemembered: view === guess } as const;
+      const write = this.#create(document, view, (id) => ({ ...logged(view.list, id, amount), ...fields }));
       this.#effects.push({ write, call, amount });
       await send(write);
+      if (write.outcome === "done" && write.command.document?.isRemembered) this.#demandCurrent(write, view, ended);
       if (write.outcome !== "refused") return;
+      given = write.after && this.#viewOf(write.after);
+      if (given === undefined) losses++;
       taken.mark("an update of a document ran again");
     }
+  }
+
+  /** What one of the last writes was answered with, if that was one version. */
+  #remembered(rng: Rng): View | undefined {
+    const seen = this.#effects.flatMap(({ write: { after } }) => (after?.versions.length === 1 ? after : []));
+    return seen.length === 0 ? undefined : this.#viewOf(rng.pick(seen.slice(-rng.pick([1, 1, 3]))));
+  }
+
+  /** An update that has not read must have seen all that a read would have shown (I900). */
+  #demandCurrent(write: NamedWrite, guess: View, ended: readonly Effect[]): void {
+    const { report, taken } = this.writes.stage;
+    taken.mark("an update of a document needed no read");
+    if (this.place.sloppy === true) return;
+    const names = namesIn(guess);
+    const missed = ended.find((each) => !names.has(each.write.name));
+    if (missed)
+      report("updates-rebase", `${write.name} has not seen ${missed.write.name}, which had ended before it began`);
   }
 
   async readAll(rng: Rng): Promise<View> {
@@ -89,7 +113,7 @@ export class SharedList {
 
   #save(rng: Rng, form: View): NamedWrite {
     const [field, amount] = [rng.pick(FIELDS), rng.pick([0, 100])];
-    const write = this.#create("put", form, (id) => ({ ...logged(form.list, id, amount), [field]: id }));
+    const write = this.#create({ action: "put" }, form, (id) => ({ ...logged(form.list, id, amount), [field]: id }));
     this.#effects.push({ write, amount, field, replaces: offeredAt(form, field) });
     return write;
   }
@@ -97,14 +121,14 @@ export class SharedList {
   #decide(rng: Rng, form: View): NamedWrite | undefined {
     const field = rng.shuffle(FIELDS).find((each) => offeredAt(form, each).length > 1);
     if (field === undefined) return undefined;
-    const write = this.#create("decide", form, (name) => [[`/${field}`, name]]);
+    const write = this.#create({ action: "decide" }, form, (name) => [[`/${field}`, name]]);
     this.#effects.push({ write, field, replaces: offeredAt(form, field) });
     return write;
   }
 
   #patch(rng: Rng): NamedWrite {
     const amount = rng.pick([1_000, -30]);
-    const write = this.#create("patch", undefined, (id) => ({
+    const write = this.#create({ action: "patch" }, undefined, (id) => ({
       increment: { "/sum": amount },
       add: { "/patches": [id] },
     }));
@@ -112,16 +136,11 @@ export class SharedList {
     return write;
   }
 
-  #create(
-    action: DocumentAction,
-    read: Read | undefined,
-    bodyOf: (name: string) => object,
-    hasLost = false,
-  ): NamedWrite {
+  #create(document: DocumentWrite, read: Read | undefined, bodyOf: (name: string) => object): NamedWrite {
     return this.writes.create(this.place, (name) => ({
       ...putOf(bodyOf(name)),
       ...(read ? { context: read.context } : { contentType: KVORUM_PATCH_TYPE }),
-      document: { action, r: this.place.quorum, read: read?.body, hasLost },
+      document: { ...document, r: this.place.quorum, read: read?.body },
     }));
   }
 
