@@ -253,6 +253,7 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "clientSessionKeysMax",
     "clientOwnWritesMax",
     "clientRecentReadsBytes",
+    "clientLastSeenBytes",
   ],
   "Nodes and clusters": [
     "bucketsConfiguredMax",

@@ -17,6 +17,7 @@ import type { ConsistentBucketOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
 import { documentCodec } from "./documents/codec.js";
 import { Documents } from "./documents/documents.js";
+import { LastSeen } from "./documents/last-seen.js";
 import type { DocumentsOptions } from "./documents/options.js";
 import { DocumentSteps } from "./documents/steps.js";
 import { KvorumError, ValidationError } from "./errors.js";
@@ -57,6 +58,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   readonly #lwwAdvice: LwwAdvice;
   readonly #kinds: ConsistentKinds;
   readonly #lines: UpdateLines;
+  readonly #lastSeen: LastSeen | undefined;
   readonly #transactions: Transactions;
 
   /** @internal */
@@ -69,6 +71,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   ) {
     this.#kinds = kinds;
     this.#lines = lines;
+    this.#lastSeen = transport instanceof SessionTransport ? undefined : new LastSeen();
     this.#transactions = new Transactions(transport, kinds, defaults.timeout);
     this.#lwwAdvice = lwwAdvice;
     checkOptions(defaults);
@@ -94,7 +97,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     } = taken("documents", options);
     const complete = { codec, r, w, sloppy, ttl, timeout, hedge };
     const bucket = new Bucket<T>(name, this.#transport, complete, this.#lwwAdvice);
-    return new Documents(bucket, new DocumentSteps(name, this.#transport, complete), this.#lines);
+    return new Documents(bucket, new DocumentSteps(name, this.#transport, complete, this.#lastSeen), this.#lines);
   }
 
   /**

@@ -156,6 +156,23 @@ export class ReadResult {
     return new ReadResult(this.#text, answer);
   }
 
+  /** As {@link copy}, with the context, and in memory of its own: a copy that outlives its neighbours would keep their pool's block. */
+  lastingCopy(): ReadResult {
+    const { body, needed, received, fallbacks, merging } = this.#answer;
+    const answer = {
+      kind: "got",
+      body: body.slice(),
+      context: this.context,
+      needed,
+      received,
+      fallbacks,
+      merging,
+    } as const;
+    const copy = new ReadResult(this.#text, answer);
+    copy.#contextText = this.#contextText;
+    return copy;
+  }
+
   /** The encoded state inside the receive buffer. Copy it to keep it. */
   get body(): Uint8Array {
     return this.#answer.body;

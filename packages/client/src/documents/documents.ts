@@ -14,7 +14,7 @@ import type { MergePatch, Operations } from "../buckets/patch.js";
 import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "../buckets/value-lists.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { ValidationError } from "../errors.js";
-import { copyOfKey, itemKeyOf, shownKey, type ItemKey, type Key } from "../key.js";
+import { copyOfKey, itemKeyOf, nameOf, shownKey, type ItemKey, type Key } from "../key.js";
 import type { Answers } from "../question.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { UpdateLines } from "../updating/update-line.js";
@@ -56,9 +56,10 @@ export class Documents<T> {
   }
 
   /**
-   * Calls `change` with the value (undefined for a missing key), and writes the result. If another write came first, it calls `change` again,
-   * so that should have no other effects. This is no lock: while owners cannot reach each other, each takes writes, which are merged later.
-   * If `change` throws, the call rejects with that error and writes nothing. The value keeps its expiry, unless `ttl` is given.
+   * Calls `change` with the value (undefined for a missing key), and writes the result. It may start from the value that this
+   * client last saw. If another write came first, it calls `change` again, so that should have no other effects.
+   * This is no lock: while owners cannot reach each other, each takes writes, which are merged later.
+   * If `change` throws on the current value, the call rejects with that error and writes nothing. The value keeps its expiry, unless `ttl` is given.
    *
    * Updates of one key that wait in this client share one write. The context of any but the last is valid only in this process, and a write with
    * it rejects with a ConditionFailedError if it would undo one of the later updates.
@@ -102,9 +103,11 @@ export class Documents<T> {
 
   /** Deletes what `context` covers; without a context, what a quorum read sees now. A value that is written at the same time remains. */
   delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
-    return this.#call("delete", key, options, ({ key }, each) =>
-      isOfDraft(each.context) ? refuseDraft() : this.bucket.delete(key, each),
-    );
+    return this.#call("delete", key, options, ({ steps, key }, each) => {
+      if (isOfDraft(each.context)) refuseDraft();
+      steps.lastSeen?.forget(nameOf(this.name, key));
+      return this.bucket.delete(key, each);
+    });
   }
 
   /** Sets how long the document stays from now on, in seconds (0: it never expires), and returns it. A delete at the same time wins. */
@@ -196,8 +199,9 @@ export class Documents<T> {
   }
 
   #paced(): Documents<T> {
-    const { name, transport, options } = this.#steps;
-    return new Documents(this.bucket, new DocumentSteps(name, new PacedTransport(transport), options), this.#lines);
+    const { name, transport, options, lastSeen } = this.#steps;
+    const steps = new DocumentSteps(name, new PacedTransport(transport), options, lastSeen);
+    return new Documents(this.bucket, steps, this.#lines);
   }
 
   /** Copies the key, checks the options, starts the call's time, and names the key in errors. */

@@ -7,7 +7,7 @@ import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../context-text.js";
-import type { Key } from "../key.js";
+import { nameOf, type Key } from "../key.js";
 import { recentState, rememberRead, rememberWrite } from "../merging/recent-reads.js";
 import { Saves } from "../merging/saves.js";
 import type { ReadResult } from "../read-result.js";
@@ -16,6 +16,7 @@ import type { Transport } from "../transports/transport.js";
 import type { Held, Target } from "../updating/target.js";
 import { after } from "../waits/after.js";
 import { Deadline } from "../waits/deadline.js";
+import type { LastSeen } from "./last-seen.js";
 import type { Document } from "./options.js";
 import { documentOf, valueIn, viewOf, type View } from "./view.js";
 
@@ -33,6 +34,8 @@ export class DocumentSteps<T> implements Target<T> {
     readonly name: string,
     readonly transport: Transport,
     readonly options: Omit<BucketOptions<T>, "resolve">,
+    /** A session has none, because it must judge each value that its program is shown. */
+    readonly lastSeen: LastSeen | undefined,
   ) {
     this.codec = options.codec;
     this.saves = Saves.of(transport);
@@ -44,7 +47,7 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /** `turn`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
-  read(
+  async read(
     key: Key,
     { r, sloppy, hedge, explain }: ReadOptions,
     deadline: Deadline,
@@ -52,20 +55,31 @@ export class DocumentSteps<T> implements Target<T> {
   ): Promise<ReadResult> {
     const each = { r, sloppy, hedge, explain, signal: deadline.ends.signal, timeout: deadline.left("read") };
     const inTurn = turn && { ...turn, hedgeMs: undefined, isNextStep: turn.lostForMs !== 0 };
-    return this.transport.get(this.name, key, { ...readingOf(each, this.options), isOfDocument: true, ...inTurn });
+    const read = await this.transport.get(this.name, key, {
+      ...readingOf(each, this.options),
+      isOfDocument: true,
+      ...inTurn,
+    });
+    this.lastSeen?.found(nameOf(this.name, key), read);
+    return read;
   }
 
   async write(key: Key, edit: Edit, options: PutOptions & Pick<ReadOptions, "r">, deadline: Deadline): Promise<Edited> {
-    const { bytes, contentType, action, hasLost, only, read = recentState(options.context) } = edit;
+    const { bytes, contentType, action, hasLost, only, isRemembered, read = recentState(options.context) } = edit;
     const fits = bytes.length + (read?.length ?? 0) + FRAME_SPARE_BYTES <= sharedLimits.clientFrameBytesMax;
     const each = { ...options, signal: deadline.ends.signal, timeout: deadline.left("write") };
     // A decision keeps the expiry.
     const defaults = action === "decide" ? { ...this.options, ttl: undefined } : this.options;
     const done = (await this.transport.put(this.name, key, bytes, {
       ...writingOf(each, defaults, contentType),
-      isNextStep: action === "update",
-      document: { action, hasLost, only, r: options.r ?? this.options.r, read: fits ? read : undefined },
+      isNextStep: action === "update" && isRemembered !== true,
+      document: { action, hasLost, only, isRemembered, r: options.r ?? this.options.r, read: fits ? read : undefined },
     })) as Edited;
+    if (done.declined !== undefined) {
+      this.lastSeen?.found(nameOf(this.name, key), done.after);
+      return done;
+    }
+    this.lastSeen?.wrote(nameOf(this.name, key), done.after);
     const context = contextText(done.context);
     // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
     rememberWrite(done.after, done.context);

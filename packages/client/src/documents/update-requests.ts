@@ -1,15 +1,18 @@
-/** The requests of a document's updates: a read, and a write that the first owner refuses if it has a further version (SPEC, I634). */
+/**
+ * The requests of a document's updates: a read, unless the client remembers the value, and a write that the first owner refuses if it
+ * has a further version (SPEC, I634, I901).
+ */
 import { afterPatch } from "../buckets/patch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { contextText } from "../context-text.js";
-import type { Key } from "../key.js";
+import { nameOf, type Key } from "../key.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../read-result.js";
-import type { Base, Committed, Held, Leader, Requests } from "../updating/target.js";
+import { Outdated, type Base, type Committed, type Held, type Leader, type Requests } from "../updating/target.js";
 import type { Deadline } from "../waits/deadline.js";
 import { draftContext } from "./drafts.js";
 import type { DocumentUpdateOptions } from "./options.js";
-import type { DocumentSteps, Edited } from "./steps.js";
+import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { documentOf, type View } from "./view.js";
 
 export class DocumentRequests implements Requests {
@@ -17,6 +20,8 @@ export class DocumentRequests implements Requests {
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
   /** Set from a read that holds up other writers, until its write. */
   #turn: { readonly key: Key; readonly context: string } | undefined;
+  /** The name of the key, while its round rests on a remembered value. */
+  #guessed: string | undefined;
 
   constructor(
     readonly steps: DocumentSteps<unknown>,
@@ -30,14 +35,30 @@ export class DocumentRequests implements Requests {
   }
 
   async read({ key }: Leader, lostForMs: number, deadline: Deadline): Promise<Base> {
+    const { lastSeen, name, codec } = this.steps;
+    const guess = lostForMs === 0 ? lastSeen?.guess(nameOf(name, key)) : undefined;
+    // Another kind of value makes `viewOf` throw, and an error must be about what the key holds now.
+    if (guess?.versions.every(({ contentType }) => codec.writes?.(contentType)) !== true)
+      return (await this.#read(key, lostForMs, deadline)).base;
+    return this.#guessedBase(key, guess, await this.steps.viewOf(guess, deadline));
+  }
+
+  yields(): boolean {
+    return this.#guessed !== undefined;
+  }
+
+  async #read(key: Key, lostForMs: number, deadline: Deadline): Promise<{ read: ReadResult; base: Base }> {
     let hasLost = lostForMs > 0;
     const read = await this.steps.read(key, this.#quorums, deadline, { lostForMs, onRetry: () => (hasLost = true) });
     if (hasLost) this.#turn = { key, context: read.contextText };
-    return this.#baseOf(key, read, await this.steps.viewOf(read, deadline), hasLost);
+    return { read, base: this.#baseOf(key, read, await this.steps.viewOf(read, deadline), hasLost) };
   }
 
   /** Ends a turn in which every change has thrown. If that fails, the turn lapses. */
   release(): void {
+    // The round has failed, so the next one reads.
+    if (this.#guessed !== undefined) this.steps.lastSeen?.forget(this.#guessed);
+    this.#guessed = undefined;
     if (this.#turn === undefined) return;
     const { key, context } = this.#turn;
     this.#turn = undefined;
@@ -46,25 +67,60 @@ export class DocumentRequests implements Requests {
   }
 
   #baseOf(key: Key, read: ReadResult, view: View | undefined, hasLost: boolean): Base {
-    const { steps } = this;
     return {
       held: view,
-      onlyFor: read.siblings.length > 1 ? steps.codec : undefined,
+      onlyFor: read.siblings.length > 1 ? this.steps.codec : undefined,
+      confirm: undefined,
       write: async (held, options, deadline) => {
         this.#turn = undefined;
-        const edit = { ...held, action: "update", read: read.body, hasLost, only: view?.only } as const;
-        const done = await steps.write(
-          key,
-          edit,
-          { ...options, ...this.#quorums, context: read.contextText },
-          deadline,
-        );
-        return this.#committed(key, held, done, await afterPatch(() => steps.viewOf(done.after, deadline)));
+        const done = await this.#write(key, read, { ...held, hasLost, only: view?.only }, options, deadline);
+        return this.#committed(key, held, done, deadline);
       },
     };
   }
 
-  #committed(key: Key, held: Held, { context, expires, trace, after }: Edited, view: View | undefined): Committed {
+  #guessedBase(key: Key, guess: ReadResult, view: View | undefined): Base {
+    const { steps } = this;
+    this.#guessed = nameOf(steps.name, key);
+    const checked = (read: ReadResult, base: Base): Base => {
+      this.#guessed = undefined;
+      // The context also covers a value that has expired.
+      if (read.contextText !== guess.contextText || read.versions.length !== 1) throw new Outdated(base);
+      return base;
+    };
+    const confirm = async (deadline: Deadline): Promise<Base> => {
+      const { read, base } = await this.#read(key, 0, deadline);
+      return checked(read, base);
+    };
+    const write: Base["write"] = async (held, options, deadline) => {
+      const done = await this.#write(key, guess, { ...held, isRemembered: true }, options, deadline);
+      this.#guessed = undefined;
+      if (done.declined === undefined) return this.#committed(key, held, done, deadline);
+      const base = this.#baseOf(key, done.after, await steps.viewOf(done.after, deadline), false);
+      // An owner that is not its home declines a current value, too.
+      return checked(done.after, base).write(held, options, deadline);
+    };
+    return { held: view, onlyFor: undefined, confirm, write };
+  }
+
+  #write(
+    key: Key,
+    read: ReadResult,
+    edit: Omit<Edit, "action">,
+    options: Parameters<Base["write"]>[1],
+    deadline: Deadline,
+  ): Promise<Edited> {
+    const writing = { ...options, ...this.#quorums, context: read.contextText };
+    return this.steps.write(key, { ...edit, action: "update", read: read.body }, writing, deadline);
+  }
+
+  async #committed(
+    key: Key,
+    held: Held,
+    { context, expires, trace, after }: Edited,
+    deadline: Deadline,
+  ): Promise<Committed> {
+    const view = await afterPatch(() => this.steps.viewOf(after, deadline));
     const written = { ...held, version: contextText(context), expires };
     const rules = after.merging.merge ?? NO_RULES;
     return {

@@ -19,6 +19,12 @@ export class Recent<V> {
     return this.#young.get(name);
   }
 
+  /** Its weight counts until its generation is forgotten. */
+  delete(name: string): void {
+    this.#young.delete(name);
+    this.#old.delete(name);
+  }
+
   set(name: string, value: V, weight = 1): void {
     if (this.#weight * 2 >= this.most && !this.#young.has(name)) {
       this.#old = this.#young;

@@ -38,12 +38,12 @@ const LEFT_MIN_MS = 5;
  * gets at least this much.
  */
 const ATTEMPT_MIN_MS = 1_000;
-/** The read of an update may have to wait for its turn. */
+/** The first request of an update may have to wait for its turn. */
 const TURN_WAIT_MS = 1_500;
 
 /** `attempt` and `ageMs` are only used by writes. */
 type Asked = CallOptions &
-  Pick<DeleteOptions, "attempt" | "ageMs" | "consistent"> &
+  Pick<PutOptions, "attempt" | "ageMs" | "consistent" | "document"> &
   Pick<GetOptions, "lostForMs" | "onRetry">;
 type Attempt<T, O> = (options: O) => Promise<T>;
 
@@ -75,7 +75,16 @@ export class RetryingTransport extends TransportAround {
   }
 
   override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#write(options, (each) => this.inner.put(bucket, key, value, each));
+    let { document } = options;
+    if (document?.isRemembered !== true)
+      return this.#write(options, (each) => this.inner.put(bucket, key, value, each));
+    return this.#write(options, async (each) => {
+      const done = await this.inner.put(bucket, key, value, each.attempt === 1 ? each : { ...each, document });
+      if (done.declined !== "unconfirmed") return done;
+      // The change must not run again, so from now on this is the retry of an ordinary update.
+      document = document && { ...document, isRemembered: false };
+      throw new KvorumError("unreachable", "the owner that got the update has not confirmed it", { effect: "unknown" });
+    });
   }
 
   override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
@@ -209,9 +218,10 @@ function attemptMs(leftMs: number): number {
 }
 
 /** All updates of a key go to one owner. If that is cut off or its disk hangs, the next one must take over within two seconds. */
-function firstAttemptMs({ consistent, lostForMs }: Asked, leftMs: number): number {
-  if (consistent !== true && lostForMs === undefined) return attemptMs(leftMs);
-  return Math.min(attemptMs(leftMs), lostForMs === undefined ? ATTEMPT_MIN_MS : TURN_WAIT_MS);
+function firstAttemptMs({ consistent, lostForMs, document }: Asked, leftMs: number): number {
+  const beginsUpdate = lostForMs !== undefined || document?.isRemembered === true;
+  if (consistent !== true && !beginsUpdate) return attemptMs(leftMs);
+  return Math.min(attemptMs(leftMs), beginsUpdate ? TURN_WAIT_MS : ATTEMPT_MIN_MS);
 }
 
 /** A random pause, so that clients that failed at the same time do not retry at the same time. */

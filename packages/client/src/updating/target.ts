@@ -47,13 +47,22 @@ export interface Requests {
   release?(): void;
 }
 
-/** What the key is known to have held after the calls of a round began. */
+/** What the key is known to have held after the calls of a round began, or else what it is remembered to hold. */
 export interface Base {
   readonly held: Held | undefined;
   /** Set if an update with another codec might see another value. */
   readonly onlyFor?: Codec<unknown> | undefined;
-  /** @throws ConditionFailedError if the key has changed; then nothing was written. */
+  /** Set if the value is only remembered: reads the key. @throws Outdated if that has another value. */
+  readonly confirm?: ((deadline: Deadline) => Promise<Base>) | undefined;
+  /** @throws ConditionFailedError if the key has changed, or Outdated; then nothing was written. */
   write(held: Held, options: Expiry & { readonly explain: boolean }, deadline: Deadline): Promise<Committed>;
+}
+
+/** A remembered value was not the key's. The round starts again from `base`, which is. */
+export class Outdated extends Error {
+  constructor(readonly base: Base) {
+    super("the remembered value is outdated");
+  }
 }
 
 export interface Committed extends Pick<WriteResult, "trace"> {

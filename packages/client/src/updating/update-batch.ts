@@ -27,7 +27,7 @@ export class UpdateBatch {
 
   add(update: Update<unknown>, tried: Tried<unknown>): void {
     if ("error" in tried) {
-      if (this.isEmpty) return update.fail(tried.error);
+      if (this.isEmpty && this.base.confirm === undefined) return update.fail(tried.error);
       update.waitsFor = "turn";
     } else {
       const { ttl } = update.options;
@@ -40,11 +40,21 @@ export class UpdateBatch {
     this.#steps.push({ update, tried, held: this.held as Expiring });
   }
 
+  /** For a batch with nothing to write: finds out by a read whether a remembered value is the key's. Then its errors count. */
+  async confirm(waiting: readonly Update<unknown>[]): Promise<UpdateBatch> {
+    if (this.base.confirm === undefined) return this;
+    for (const { update } of this.#steps) update.waitsFor = "read";
+    const confirmed = new UpdateBatch(await this.base.confirm(sharedBy(waiting)));
+    for (const { update, tried } of this.#steps) confirmed.add(update, tried);
+    return confirmed;
+  }
+
   /** Settles its updates, and returns the batch that goes on from their value. @throws ConditionFailedError if the key has changed. */
   async write(): Promise<UpdateBatch> {
     const { base, held } = this;
     const updates = this.#steps.map(({ update }) => update);
     if (this.isEmpty || held === undefined) return this;
+    if (this.#steps.every(({ tried }) => "error" in tried)) return this.confirm(updates);
     const explain = updates.some(({ options }) => options.explain);
     const done = await base.write(held, { ...held.expiry, explain }, sharedBy(updates));
     const written = { ...done.written, expiry: held.expiry };

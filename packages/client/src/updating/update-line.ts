@@ -6,6 +6,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ConditionFailedError, ValidationError } from "../errors.js";
 import { hasSort, nameOf } from "../key.js";
+import { Outdated, type Base } from "./target.js";
 import { UpdateBatch } from "./update-batch.js";
 import { sharedBy, type Update } from "./update.js";
 
@@ -36,7 +37,7 @@ export class UpdateLines {
       try {
         await round(first, updates);
       } catch (error) {
-        // A refusal, such as that of a value which is too large, may be the fault of a reservation, or of one of the updates.
+        // A refusal, such as that of a value which is too large, may be the fault of a reservation, of a remembered value, or of one of the updates.
         const isRefusal = error instanceof ValidationError && error.effect === "none";
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {
@@ -64,7 +65,17 @@ async function round(first: Update<unknown>, updates: Line): Promise<void> {
   const { requests, losses, begunMs } = first;
   for (const update of updates) update.waitsFor = "read";
   const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
-  let batch = new UpdateBatch(await requests.read(first, lostForMs, sharedBy(updates)));
+  const base = await requests.read(first, lostForMs, sharedBy(updates));
+  try {
+    await change(base, updates);
+  } catch (error) {
+    if (!(error instanceof Outdated)) throw error;
+    await change(error.base, updates);
+  }
+}
+
+async function change(base: Base, updates: Line): Promise<void> {
+  let batch = new UpdateBatch(base);
   for (const update of updates) update.waitsFor = "turn";
   for (const update of updates) {
     if (update.isOver) continue;
@@ -72,9 +83,11 @@ async function round(first: Update<unknown>, updates: Line): Promise<void> {
     let tried = update.try(batch.held);
     if (tried instanceof Promise) {
       // A change that waits for something must not hold up the earlier ones: it may be waiting for their result.
-      if (!batch.isEmpty && (await Promise.race([tried, nextTurn()])) === undefined) {
+      // Nor may it spend its call's time on an outdated value.
+      const isOpen = !batch.isEmpty || batch.base.confirm !== undefined;
+      if (isOpen && (await Promise.race([tried, nextTurn()])) === undefined) {
         const { held } = batch;
-        batch = await batch.write();
+        batch = await (batch.isEmpty ? batch.confirm(updates) : batch.write());
         // In a fault, the write was merged with others, which this change has not seen.
         if (!held || !batch.held || Buffer.compare(held.bytes, batch.held.bytes) !== 0) return;
       }
