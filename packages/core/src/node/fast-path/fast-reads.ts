@@ -162,6 +162,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   /** Whether the read has ended or continues on the general path. */
   #isOver = false;
   #isSplit = false;
+  #isSlow = false;
   #asked = NONE;
   /** The number of owners that were asked and have not answered. */
   #waiting = 0;
@@ -210,8 +211,10 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     this.#proceed(nowMs);
   }
 
-  slow(): void {
-    if (!this.#isAnswered && !this.#isOver) this.#askRest();
+  slow(nowMs: number): void {
+    if (this.#isAnswered || this.#isOver) return;
+    this.#isSlow = true;
+    if (!this.#askRest()) this.#proceed(nowMs);
   }
 
   late(): void {
@@ -234,8 +237,13 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
 
   #proceed(nowMs: number): void {
     if (!this.#isAnswered && this.#agreeing >= this.needed) this.#answer(nowMs);
-    else if (!this.#isAnswered && this.#agreeing + this.#waiting < this.needed && !this.#askRest()) this.#goGeneral();
+    else if (!this.#isAnswered && this.#isStuck() && !this.#askRest()) this.#goGeneral();
     if (this.#waiting === 0 && !this.#isOver) this.#end();
+  }
+
+  /** An owner with another state counts on the general path, so that need not wait for a slow one. */
+  #isStuck(): boolean {
+    return this.#agreeing + this.#waiting < this.needed || (this.#isSplit && this.#isSlow);
   }
 
   #answer(nowMs: number): void {

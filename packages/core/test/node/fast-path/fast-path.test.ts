@@ -153,6 +153,25 @@ describe("a read on the fast path", () => {
     expect(sent("fetch") + sent("digest")).toBe(0);
   });
 
+  it.each([
+    ["n2", "n3"],
+    ["n3", "n2"],
+  ])("does not wait for %s, which pauses, while %s has another state", (pausing, ahead) => {
+    const { cluster } = three();
+    cluster.put("n1", "k", "old", { w: "all" });
+    const context = cluster.contextOf("n1", "k");
+    cluster.cut("n1", ahead);
+    cluster.put(ahead, "k", "new", { context });
+    cluster.timeline.run(20);
+    cluster.heal("n1", ahead);
+    cluster.member(pausing).alive = false;
+    // The read after one that has asked all owners asks only one at first.
+    cluster.beginGet("n1", "other", () => {});
+    const startedAtMs = cluster.timeline.nowMs;
+    expect(cluster.values("n1", "k", { r: 2 })).toEqual(["new"]);
+    expect(cluster.timeline.nowMs - startedAtMs).toBeLessThan(limits.fallbackAfterMs / 2);
+  });
+
   it("goes on along the general one when an owner that is needed is silent", () => {
     const { cluster } = three();
     cluster.put("n1", "k", "v", { w: "all" });
