@@ -29,6 +29,8 @@ interface Waiting extends Pending {
   result: Outcome<Applied> | undefined;
   /** It has its answer. */
   isGivenUp: boolean;
+  /** A round has found that its work is too long to be done in place. */
+  isLong: boolean;
   /** Set while its work is done elsewhere. */
   stopWork: (() => void) | undefined;
 }
@@ -39,6 +41,8 @@ type Counted = Omit<WriteResult<unknown>, "value">;
 type Check = (reply: Reply<undefined>) => (() => void) | undefined;
 
 const UNREAD: ReadResult = { merged: undefined, needed: 0, received: 0, fallbacks: 0 };
+/** Most functions weigh no more than this multiple of their key's state. One that does costs a second round. */
+const WEIGHT_OF_STATE = 4;
 /** Stops the round's write. No caller gets it. */
 const UNCHANGED = fail("unpatchable", "no function has made a version");
 
@@ -62,6 +66,7 @@ export class Rounds {
       deadline: undefined,
       result: undefined,
       isGivenUp: false,
+      isLong: false,
       stopWork: undefined,
     };
     this.#watchDeadline(waiting);
@@ -143,7 +148,10 @@ export class Rounds {
     const first = round.find(({ isGivenUp }) => !isGivenUp);
     let ahead: Ahead | undefined;
     let hasBegun = false;
-    if (first && this.node.primitives.offload) this.#workAhead(first, roundOn, (work) => (ahead = work));
+    // To weigh a call, the state is merged and decoded once more. That is not worth it for a small one.
+    const mayBeLong =
+      first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
+    if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
     const end: WriteDone<undefined> = (outcome) => done(outcome === UNCHANGED ? ok(UNREAD) : outcome, hasBegun);
     // Its turn at the record is the next one.
     new PutDriver(this.node.putting, order, end).start((held) => {
@@ -151,7 +159,8 @@ export class Rounds {
       const applying = roundOn(held);
       for (const each of round.filter(({ isGivenUp }) => !isGivenUp)) {
         each.result = applying.apply(each, each === first ? ahead : undefined);
-        if (each.result === undefined) break;
+        each.isLong = each.result === undefined;
+        if (each.isLong) break;
       }
       const change = applying.change();
       return change === undefined ? UNCHANGED : ok({ change, value: undefined });
