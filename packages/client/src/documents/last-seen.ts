@@ -61,6 +61,12 @@ export class LastSeen {
     this.#set(name, after, this.#seen.get(name)?.doubts ?? 0);
   }
 
+  /** An update from it has failed. */
+  doubt(name: string): void {
+    const seen = this.#seen.get(name);
+    if (seen !== undefined) seen.doubts = DOUBTS;
+  }
+
   forget(name: string): void {
     this.#seen.delete(name);
   }

@@ -43,6 +43,7 @@ export class DocumentRequests implements Requests {
     return this.#guessedBase(key, guess, await this.steps.viewOf(guess, deadline));
   }
 
+  /** A refusal may be due to the remembered value. */
   yields(): boolean {
     return this.#guessed !== undefined;
   }
@@ -57,7 +58,7 @@ export class DocumentRequests implements Requests {
   /** Ends a turn in which every change has thrown. If that fails, the turn lapses. */
   release(): void {
     // The round has failed, so the next one reads.
-    if (this.#guessed !== undefined) this.steps.lastSeen?.forget(this.#guessed);
+    if (this.#guessed !== undefined) this.steps.lastSeen?.doubt(this.#guessed);
     this.#guessed = undefined;
     if (this.#turn === undefined) return;
     const { key, context } = this.#turn;

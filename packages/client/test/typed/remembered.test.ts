@@ -1,7 +1,7 @@
 /** An update of a document starts from the value that its client last saw, and gives what one with a read would (I901). */
 import { setTimeout } from "node:timers/promises";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Kvorum } from "../../src/index.js";
+import { Kvorum, ValidationError } from "../../src/index.js";
 import { FaultyTransport } from "../../src/testing/faults.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 
@@ -116,6 +116,13 @@ test.each([
   const n = isStale ? 3 : 2;
   expect((await mine.update(key, count)).value).toEqual({ n });
   expect(await versions()).toEqual([{ n }]);
+});
+
+test("a refusal counts only for the current value", async () => {
+  const { faults, mine, key, requests } = await clients();
+  vi.mocked(faults).put.mockRejectedValueOnce(new ValidationError("too-large", "too large"));
+  expect((await mine.update(key, count)).value).toEqual({ n: 2 });
+  expect(requests()).toEqual([1, 2]);
 });
 
 test("a change that waits is not left to work on a stale value", async () => {
