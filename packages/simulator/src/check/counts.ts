@@ -4,7 +4,6 @@ import {
   decodeRecord,
   decodeRegister,
   isRegisterBody,
-  limits,
   SYSTEM_BUCKET,
   valued,
   type Node,
@@ -14,11 +13,8 @@ import type { Bench, Checker } from "./checker.js";
 
 /** A member may still be counting. */
 const COUNT_MS = 5_000;
-/**
- * A start forgets which damaged records were replaced. Their old entries count until the scrub has ended its round, and that of an
- * expired value until the reaper meets it, which waits for retries first.
- */
-const MENDED_MS = limits.operationMemoryMs + 60_000;
+/** A start forgets which damaged records were replaced. Their old entries count until the scrub has ended its round. */
+const SCRUB_MS = 60_000;
 const LOOK_MS = 250;
 /** An expiry may be counted this much later. */
 const LATE_MS = 2_000;
@@ -33,7 +29,7 @@ export function counts(bench: Bench): Checker {
     },
     end: () => {
       for (const name of world.standing) {
-        const limitMs = restarted.has(name) ? MENDED_MS : COUNT_MS;
+        const limitMs = restarted.has(name) ? SCRUB_MS : COUNT_MS;
         if (!world.until(() => problemOf(bench, name) === undefined, limitMs, LOOK_MS))
           bench.report("counts-equal-the-records", `${name} ${problemOf(bench, name)}`);
       }

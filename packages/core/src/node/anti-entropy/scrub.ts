@@ -112,11 +112,18 @@ export class Scrub {
     });
   }
 
-  /** A round ends with the entries that are counted, but that the reaper never meets. A stale one would stay for good. */
+  /**
+   * A round ends with the entries that are counted, but that the reaper meets never, or only after the time for retries. A stale one
+   * would falsify the counts for so long.
+   */
   #endRound(): void {
     const { environment, storage, entryCheck } = this.#options;
-    const { primitives, identity } = environment;
-    const isReaped = (entry: Uint8Array): boolean => entry[0] === spaces.due && dueIn(entry).lane !== lanes.kept;
+    const { primitives, identity, clock } = environment;
+    const isReaped = (entry: Uint8Array): boolean => {
+      if (entry[0] !== spaces.due) return false;
+      const { lane, atMs } = dueIn(entry);
+      return lane === lanes.late ? atMs > clock.wallMs() : lane !== lanes.kept;
+    };
     const check = (entry: Uint8Array, next: () => void): void => {
       if (isReaped(entry)) return next();
       entryCheck.suspect(keyIdOfBytes(primitives, identity.partitions, idInPending(entry)), entry, next);

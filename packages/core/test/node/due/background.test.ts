@@ -1,7 +1,7 @@
 /** The reaper, the sweep of a deleted bucket and the scrub, by the records that they read. */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";
-import { dueEntry, lanes, traits } from "../../../src/ordering/due-entries.js";
+import { dueEntry, dueIn, lanes, traits } from "../../../src/ordering/due-entries.js";
 import { openEntry, openKinds } from "../../../src/ordering/open-entries.js";
 import { spaces } from "../../../src/ordering/spaces.js";
 import { tag } from "../consensus/register-cluster.js";
@@ -83,6 +83,17 @@ describe("I573: the scrub", () => {
     expect(scrubbed()).toSatisfy((records: number) => records > 30 && records < 110);
     one.restart(limits.scrubDelayMs + 5_000);
     expect(scrubbed()).toBe(200);
+  });
+
+  it("removes a stale entry that counts already, although the reaper would wait for retries", () => {
+    const one = new Metered();
+    one.fill("b", "k", 1, { ttlSeconds: 5, operation: tag(1) });
+    const due = dueIn(one.entriesIn(spaces.due)[0]);
+    expect(due.lane).toBe(lanes.late);
+    one.fill("b", "stays", 1);
+    one.storage.apply({ entries: { removed: [], added: [dueEntry(one.node.keyOf("b", "stays0"), due)] } }, () => {});
+    one.restart(limits.scrubDelayMs + 10_000);
+    expect(one.node.stats().liveKeys).toBe(1);
   });
 
   it("adds missing entries, removes stale ones, and writes nothing else", () => {
