@@ -3,6 +3,7 @@ import { acknowledgements } from "./acknowledgements.js";
 import { addresses } from "./addresses.js";
 import { clocks } from "./clocks.js";
 import { copies } from "./copies.js";
+import { damage } from "./damage.js";
 import { documents } from "./documents.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
@@ -29,6 +30,7 @@ export const scenarios: readonly Scenario[] = [
   ...addresses,
   ...clocks,
   ...copies,
+  ...damage,
   ...hints,
   ...liveness,
   ...losses,

@@ -24,6 +24,16 @@ function lookThroughAll(scene: Scene, moment: () => void): void {
   look();
 }
 
+/** All clocks leap an hour ahead. For a day it is in doubt whether a value has expired that did so only by the leap (I83). */
+export function leapAhead(scene: Scene): void {
+  const { world } = scene;
+  for (const name of world.names) world.skew(name, HOUR_MS);
+  // A member whose time has not followed yet takes its own clock to be ahead.
+  const hasFollowed = (name: string): boolean =>
+    !world.isUp(name) || world.node(name)?.membership.clockAheadMs(name) === 0;
+  scene.until("the cluster's time has leapt", () => world.names.every(hasFollowed));
+}
+
 const errors = [2 * HOUR_MS, -2 * HOUR_MS, YEAR_MS, -YEAR_MS];
 
 export const clocks: readonly Scenario[] = [

@@ -1,4 +1,6 @@
 /** Changes on their way into a stream while proposers and appenders fail. Each plays with all members, because a shard's owners follow from a hash. */
+import { intentsOf } from "../check/consistent/judge.js";
+import { leapAhead } from "./clocks.js";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
@@ -79,6 +81,21 @@ export const streams: readonly Scenario[] = [
         for (const held of appends) held.release();
         world.run(11_000);
       }
+    },
+  },
+  {
+    name: "a published change leaves its outbox also while the expiry of its value is in doubt",
+    finds: [],
+    shape,
+    play: (scene) => {
+      const { registers, world } = scene;
+      const answers = scene.hold({ kind: "appended" });
+      for (const member of MEMBERS) registers.put(member, keyAt(scene, member), { ttlSeconds: 600 });
+      scene.until("a change is published", () => answers.count > 0);
+      leapAhead(scene);
+      scene.until("it is still in its outbox", () => intentsOf(world, true).length > 0);
+      answers.release();
+      scene.until("the outboxes are empty", () => intentsOf(world, true).length === 0);
     },
   },
 ];

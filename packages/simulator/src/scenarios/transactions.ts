@@ -1,7 +1,9 @@
 /** Transactions whose steps meet in an unlucky order. Some play several rounds, because a record's proposer follows from a hash. */
-import type { Access } from "../check/consistent/calls.js";
+import { described, type Access } from "../check/consistent/calls.js";
+import { intentsOf } from "../check/consistent/judge.js";
 import { versionOf } from "../workload/consistent/programs.js";
 import { REGISTERS } from "../world/world.js";
+import { leapAhead } from "./clocks.js";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
@@ -80,6 +82,35 @@ export const transactions: readonly Scenario[] = [
         registers.get("n3", key);
         world.run(2_000);
       }
+    },
+  },
+  {
+    name: "while the expiry of a transaction's record is in doubt, its intent is resolved and its retry is answered",
+    finds: [],
+    play: (scene) => {
+      const { registers, world } = scene;
+      const [key, taken] = [keyAt(scene, "n2", "free"), keyAt(scene, "n1", "taken")];
+      const committed = registers.transact("n1", [{ key: taken, action: "put" }]);
+      // A refusal finishes the record, which then has an expiry, before the intents are resolved.
+      const steps = { from: "n1", to: "n2", kind: "propose" } as const;
+      let held = scene.hold(steps);
+      const refused = registers.begin(
+        "n1",
+        [key, taken].map((each) => ({ key: each, action: "put", ifAbsent: true })),
+      );
+      // Each step reaches n2 late. The last one, which resolves the intent, leaves with the answer and is lost.
+      while (!world.until(() => refused() !== undefined, WHILE_MS)) {
+        held.release();
+        held = scene.hold(steps);
+      }
+      world.crash("n1", "kill");
+      held.drop();
+      leapAhead(scene);
+      scene.until("the intent is left behind", () => intentsOf(world, false).includes(`${REGISTERS}/${key}`));
+      const patient = { attempts: 3, timeoutMs: 3_000 };
+      const calls = [registers.get("n2", key, patient), registers.put("n2", key, patient)];
+      for (const call of [...calls, registers.again(committed, "n2", patient)])
+        if (call.outcome !== "done") scene.report("registers-recover", described(call));
     },
   },
 ];

@@ -2,12 +2,14 @@
 import { judgeFeed } from "../check/feed.js";
 import { Watcher } from "../workload/watcher.js";
 import { allHealers } from "../world/healers.js";
+import { REGISTERS } from "../world/world.js";
+import { leapAhead } from "./clocks.js";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
 /** A watcher of the whole bucket that was ready at n1, and is away now. */
-function absentWatcher(scene: Scene): Watcher {
-  const watcher = new Watcher(scene.clients, "watcher", { bucket: "carts", key: "", prefix: "" });
+function absentWatcher(scene: Scene, bucket = "carts"): Watcher {
+  const watcher = new Watcher(scene.clients, "watcher", { bucket, key: "", prefix: "" });
   watcher.resume();
   scene.until("the watcher is ready", () => watcher.sinceMs < Infinity);
   watcher.leave();
@@ -18,6 +20,16 @@ function absentWatcher(scene: Scene): Watcher {
 function returnAt(scene: Scene, watcher: Watcher, node: string): void {
   watcher.place = scene.world.names.indexOf(node);
   judgeFeed({ all: scene.clients, calls: [], healers: allHealers, report: scene.report }, watcher);
+}
+
+/** The watcher's oldest change cannot be read. Only a reset may pass it by, and later changes must arrive. */
+function returnBehindUnreadable(scene: Scene, watcher: Watcher, write: (key: string) => void): void {
+  const readyMs = watcher.sinceMs;
+  watcher.resume();
+  scene.until("the watcher is reset", () => watcher.sinceMs > readyMs);
+  write("later");
+  scene.until("the watcher has a later change", () => watcher.seen.has("later"));
+  watcher.leave();
 }
 
 export const watch: readonly Scenario[] = [
@@ -48,6 +60,28 @@ export const watch: readonly Scenario[] = [
       for (const node of scene.world.names) scene.restart(node);
       scene.settle();
       returnAt(scene, watcher, "n2");
+    },
+  },
+  {
+    name: "a damaged record that has no other owner does not hold up a watcher for ever",
+    finds: [],
+    shape: { nodes: 1 },
+    play: (scene) => {
+      const watcher = absentWatcher(scene);
+      scene.put("n1", "k");
+      scene.damage("n1", "k");
+      returnBehindUnreadable(scene, watcher, (key) => scene.put("n1", key));
+    },
+  },
+  {
+    name: "a key whose expiry is in doubt does not hold up a watcher for a day",
+    finds: [],
+    play: (scene) => {
+      const { registers } = scene;
+      const watcher = absentWatcher(scene, REGISTERS);
+      registers.put("n1", "k", { ttlSeconds: 600 });
+      leapAhead(scene);
+      returnBehindUnreadable(scene, watcher, (key) => registers.put("n1", key));
     },
   },
 ];

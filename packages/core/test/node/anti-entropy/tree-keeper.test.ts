@@ -123,6 +123,19 @@ describe.each([0, 5])("a tree keeper, on a store that answers after %i ms", (rea
     expect(forest.root(2)).toBe(right);
   });
 
+  it("does not report a tree that differs by a record which the store has found damaged since", () => {
+    const { timeline, storage, forest, keeper, log, write } = setup(readDelayMs);
+    keeper.placementsChanged(PARTITIONS);
+    timeline.run(5_000);
+    const empty = forest.root(2);
+    write(2, 1, NO_DIGEST, 5n);
+    storage.scanIndex = (_partition, _from, _to, _visit, done) => done({ damaged: 1, hashes: [hashOf(2, 1)] });
+    keeper.check(2);
+    timeline.run(5_000);
+    expect(forest.root(2)).toBe(empty);
+    expect(log).toEqual([]);
+  });
+
   it("drops a tree that may be wrong and builds it again; builds a requested tree only for an owned partition", () => {
     const { timeline, forest, owned, keeper, write } = setup(readDelayMs);
     owned.delete(9);
