@@ -24,6 +24,16 @@ describe("the risk report", () => {
     }
   });
 
+  it("counts no fewer than no tombstones after a full disk has undone writes over one", () => {
+    const cluster = TestCluster.of(1);
+    cluster.put("n1", "k", "v");
+    cluster.put("n1", "k", undefined);
+    cluster.member("n1").storage.full = true;
+    // Each write takes the same tombstone off the count. A negative number could not be sent to other members.
+    for (let i = 0; i < 2; i++) expect(cluster.put("n1", "k", "again").ok).toBe(false);
+    expect(risk(cluster, "n1").tombstones.count).toBeGreaterThanOrEqual(0);
+  });
+
   it("names a member that is down, the partitions that lack a replica, hints, conflicts and overdue tombstones", () => {
     const cluster = TestCluster.of(3);
     cluster.put("n1", "k", "one");

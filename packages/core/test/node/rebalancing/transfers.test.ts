@@ -2,8 +2,10 @@
  * A new owner receives its partitions from all other owners, and answers "don't know" for keys that it lacks until that
  * is done (I27).
  */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { SyncedPartitions } from "../../../src/node/rebalancing/synced-partitions.js";
+import { TransferService } from "../../../src/node/rebalancing/transfer-service.js";
+import { Peers } from "../../../src/node/rpc/peers.js";
 import type { ReadOutcome } from "../../../src/ports/storage.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
@@ -81,6 +83,38 @@ describe("a member that receives its partitions from other owners", () => {
     cluster.timeline.run(1_000);
     expect(cluster.put("n1", "k", "v")).toMatchObject({ ok: true, value: { received: 2 } });
     expect(cluster.get("n1", "k")).toMatchObject({ ok: false, failure: { code: "quorum-not-met", received: 1 } });
+  });
+
+  it("does not ask for a key that a faulty owner has listed in the wrong partition", () => {
+    const cluster = TestCluster.of(2);
+    cluster.put("n1", "k", "v", { w: "all" });
+    const { partition, hash } = cluster.place("k");
+    const handle = Object.getOwnPropertyDescriptor(TransferService.prototype, "handle")
+      ?.value as TransferService["handle"];
+    let wrongPages = 0;
+    const faulty = vi.spyOn(TransferService.prototype, "handle").mockImplementation(function (
+      this: TransferService,
+      request,
+      answer,
+    ) {
+      if (request.kind !== "index" || request.partition === partition || wrongPages > 0)
+        return handle.call(this, request, answer);
+      wrongPages++;
+      answer({ kind: "indexed", entries: [{ hash, digest: 1n }], more: false, total: 1, remembered: [] });
+    });
+    const asks = vi.spyOn(Peers.prototype, "askWithin");
+    try {
+      cluster.start("n3");
+      cluster.settle();
+      // A request for the key in any other partition is malformed, and its receiver would close the connection.
+      const pulled = asks.mock.calls.flatMap(([, message]) => (message.kind === "pull" ? message.partition : []));
+      expect(new Set(pulled)).toEqual(new Set([partition]));
+    } finally {
+      faulty.mockRestore();
+      asks.mockRestore();
+    }
+    expect(wrongPages).toBe(1);
+    expect(cluster.values("n3", "k", { local: true })).toEqual(["v"]);
   });
 
   it("receives a partition again if its store has lost records there, because any key may be among them", () => {

@@ -1,12 +1,14 @@
 /** The wall clock of one member is wrong by hours. It must still treat expired values like the other members. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import { isWide } from "../../../src/node/membership/cluster-clock.js";
 import type { RiskView } from "../../../src/replication/risk.js";
 import { valued } from "../../../src/versions/key-state.js";
 import { TestCluster } from "../cluster.js";
 
 const SECOND = 1_000;
 const HOUR = 3_600 * SECOND;
+const ROUND_MS = 200;
 const NAMES = ["n1", "n2", "n3"] as const;
 
 function asked<T>(cluster: TestCluster, ask: (done: (outcome: Outcome<T>) => void) => void): T {
@@ -156,3 +158,26 @@ it.each([2 * HOUR, -2 * HOUR, -20 * SECOND])(
     expect(riskAt("n1").wrongClocks).toMatchObject([{ name: "n2" }]);
   },
 );
+
+it("many members whose time is not proven accept a TTL one round after the one wrong clock was set right", () => {
+  const cluster = TestCluster.of(8, 1, { gossipIntervalMs: ROUND_MS });
+  const members = [...cluster.members.values()];
+  // No two clocks agree closely, so after a restart of all no time is proven.
+  for (const [at, member] of members.entries()) {
+    cluster.kill(member.name);
+    member.skewMs = at === 5 ? HOUR : at * 3 * SECOND;
+  }
+  for (const { name } of members) cluster.restart(name);
+  const refusing = (): string[] =>
+    members.flatMap(({ name }) => {
+      const doubt = cluster.member(name).node?.membership.clockDoubt;
+      return doubt !== undefined && isWide(doubt) ? name : [];
+    });
+  cluster.timeline.until(() => refusing().length === members.length, 30 * SECOND, "all know the wrong clock", 100);
+  expect(cluster.put("n1", "k", "v", { ttlSeconds: 600 })).toMatchObject({ failure: { code: "clock-skew" } });
+  // A clock is known only from its own member, and random rounds would take long to bring each one there.
+  cluster.member("n6").skewMs = 15 * SECOND;
+  cluster.timeline.run(ROUND_MS + 10);
+  expect(refusing()).toEqual([]);
+  expect(cluster.put("n1", "k", "v", { ttlSeconds: 600 }).ok).toBe(true);
+});
