@@ -11,6 +11,7 @@ import type { Entry, GossipMessage, OriginSnapshot } from "../../../src/gossip/m
 import { START_KEY } from "../../../src/gossip/state.js";
 import {
   addressKey,
+  type AddressFact,
   bucketPrefix,
   encodeAddressFact,
   encodeBucketFact,
@@ -264,6 +265,40 @@ describe("a false claim about another member", () => {
     const isCorrected = (): boolean => (known(cluster, "n1", instance)?.boot ?? 0) > 50;
     cluster.timeline.until(isCorrected, 5_000, "n1 knows the true starts");
     expect(cluster.member("n2").fatal).toBe(undefined);
+  });
+
+  it("that it was started again, made while its disk is full, is corrected once the disk has room", () => {
+    const cluster = TestCluster.of(3);
+    const instance = instanceOf(cluster, "n2");
+    const { storage } = cluster.member("n2");
+    storage.full = true;
+    new Hostile(cluster).publish("n1", [{ key: START_KEY, value: new Uint8Array(26), version: 1 }], instance, 50);
+    const hasTried = (): boolean => cluster.log.some((line) => /n2 warn .* contradicting it/.test(line));
+    cluster.timeline.until(hasTried, 5_000, "n2 tries to store a higher number of starts");
+    cluster.timeline.run(1_000);
+    expect(known(cluster, "n1", instance)?.boot).toBe(50);
+    storage.full = false;
+    cluster.timeline.run(2_000);
+    expect(known(cluster, "n1", instance)?.boot).toBe(51);
+  });
+
+  it("that it has another address is corrected, though no member can open a round of gossip with it", () => {
+    const cluster = TestCluster.of(3);
+    const instance = instanceOf(cluster, "n2");
+    const addresses = () => ["n1", "n3"].map((name) => cluster.node(name).membership.memberTable.addressOf("n2"));
+    const [own] = addresses();
+    const value = encodeAddressFact(testPrimitives, { ...(own as AddressFact), address: "nowhere:7401" });
+    // The claim continues n2's current start, at a version that n2 is far from.
+    const entries = [{ key: addressKey, value, version: 1_000 }];
+    const claim = { instance, boot: 1, heartbeat: 1, base: 0, after: 1, entries };
+    const hostile = new Hostile(cluster);
+    for (const name of ["n1", "n3"]) cluster.cut("n2", name);
+    for (const name of ["n1", "n3"]) hostile.gossip(name, { kind: "ack2", deltas: [claim] });
+    cluster.timeline.run(100);
+    expect(addresses().map((each) => each?.address)).toEqual(["nowhere:7401", "nowhere:7401"]);
+    for (const name of ["n1", "n3"]) cluster.heal("n2", name);
+    cluster.timeline.run(5_000);
+    expect(addresses()).toEqual([own, own]);
   });
 
   it("that it was started four billion times is refused", () => {
