@@ -42,4 +42,19 @@ export const addresses: readonly Scenario[] = [
       scene.get("n2", "k");
     },
   },
+  {
+    name: "a founder and its first joiner that exchange addresses before any gossip find each other",
+    finds: [],
+    shape: { nodes: 1 },
+    play: (scene) => {
+      const gossip = scene.hold({ kind: "gossip" });
+      scene.world.start("n2");
+      scene.until("n2 is up", () => scene.world.isUp("n2"));
+      scene.world.run(20);
+      // Each seed and each known address now leads back to the member itself. Only its own former address leads to the other.
+      changePlaces(scene, ["n1", "n2"]);
+      gossip.drop();
+      scene.settle();
+    },
+  },
 ];

@@ -8,6 +8,7 @@ import { documents } from "./documents.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
+import { lostFacts } from "./lost-facts.js";
 import { lostVotes } from "./lost-votes.js";
 import { order } from "./order.js";
 import { outsiders } from "./outsiders.js";
@@ -23,6 +24,7 @@ import { settings } from "./settings.js";
 import { streams } from "./streams.js";
 import { touches } from "./touches.js";
 import { transactions } from "./transactions.js";
+import { transfers } from "./transfers.js";
 import { watch } from "./watch.js";
 
 export const scenarios: readonly Scenario[] = [
@@ -34,6 +36,7 @@ export const scenarios: readonly Scenario[] = [
   ...hints,
   ...liveness,
   ...losses,
+  ...lostFacts,
   ...lostVotes,
   ...order,
   ...outsiders,
@@ -49,5 +52,6 @@ export const scenarios: readonly Scenario[] = [
   ...streams,
   ...touches,
   ...transactions,
+  ...transfers,
   ...watch,
 ];

@@ -1,8 +1,22 @@
 /** Scenarios of lost disks, damaged records and old copies (known disasters 1, 2, 3, 14 and 28). */
 import type { Scenario } from "./scenario.js";
+import type { Scene } from "./scene.js";
 
 /** Without hints, which would tell a member what it has missed. */
 const noHints = { healers: { hints: false, readRepair: true, antiEntropy: false } };
+
+/** Leaves n3 down with an old copy of its folder. The last write of `k` is then only on n2, which is cut off. */
+function putBackOldCopy(scene: Scene): void {
+  scene.put("n1", "k");
+  scene.world.crash("n3", "power");
+  scene.world.takeCopy("n3");
+  scene.world.start("n3");
+  scene.until("all know of that start", () => scene.world.isStartKnown("n3"));
+  scene.putWithout("n1", "n3", "k");
+  scene.world.crash("n3", "power");
+  scene.world.putBack("n3");
+  scene.world.partition(["n2"], ["n1", "n3"], "both");
+}
 
 export const losses: readonly Scenario[] = [
   {
@@ -30,18 +44,35 @@ export const losses: readonly Scenario[] = [
     finds: ["old-copy-believed"],
     shape: noHints,
     play: (scene) => {
-      scene.put("n1", "k");
-      scene.world.crash("n3", "power");
-      scene.world.takeCopy("n3");
-      scene.world.start("n3");
-      scene.until("all know of that start", () => scene.world.isStartKnown("n3"));
-      scene.putWithout("n1", "n3", "k");
-      scene.world.crash("n3", "power");
-      scene.world.putBack("n3");
-      scene.world.partition(["n2"], ["n1", "n3"], "both");
+      putBackOldCopy(scene);
       scene.world.start("n3");
       scene.until("n3 is up", () => scene.world.isUp("n3"));
       scene.get("n1", "k", { by: "c2" });
+    },
+  },
+  {
+    name: "an old copy is refused although its second start gossips before it asks",
+    finds: [],
+    shape: noHints,
+    play: (scene) => {
+      const { world } = scene;
+      putBackOldCopy(scene);
+      // Its first start has the number that n1 remembers, and ends unheard.
+      const heal = world.partition(["n3"], ["n1"], "both");
+      world.start("n3");
+      scene.until("n3 is up", () => world.isUp("n3"));
+      world.crash("n3", "power");
+      heal();
+      const knownStart = (): number =>
+        world.node("n1")?.membership.memberTable.addressOf("n3")?.starts.at(-1)?.boot ?? 0;
+      const remembered = knownStart();
+      const questions = scene.hold({ from: "n3", kind: "start" });
+      world.start("n3");
+      scene.until("gossip has replaced the start that n1 remembered", () => knownStart() > remembered);
+      let isRefused = false;
+      world.on((event) => (isRefused ||= event.kind === "fatal" && event.cause === "copy"));
+      questions.release();
+      scene.until("the copy is refused", () => isRefused);
     },
   },
   {
