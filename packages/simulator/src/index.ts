@@ -2,6 +2,7 @@
 export * from "./check/consistent/all.js";
 export * from "./check/consistent/calls.js";
 export * from "./check/judge.js";
+export * from "./excuses.js";
 export * from "./faults/all.js";
 export * from "./history.js";
 export * from "./regression.js";
@@ -22,6 +23,7 @@ export * from "./sites/scenarios/all.js";
 export * from "./sites/scenarios/scene.js";
 export * from "./sometimes.js";
 export * from "./story.js";
+export * from "./tally.js";
 export * from "./workload/clients.js";
 export * from "./workload/consistent/programs.js";
 export * from "./workload/workload.js";

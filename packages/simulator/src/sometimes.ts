@@ -2,6 +2,7 @@
  * Rare paths that a long run must take at least once, after FoundationDB's "sometimes" assertions. If one is missing, the runs have become too tame
  * to prove much (known disaster 33).
  */
+import { Tally } from "./tally.js";
 
 export const rarePaths = [
   "siblings read",
@@ -59,13 +60,7 @@ export type RarePath = (typeof rarePaths)[number];
 const known: ReadonlySet<string> = new Set(rarePaths);
 
 /** Counts how often each path was taken. */
-export class Sometimes {
-  readonly counts = new Map<RarePath, number>();
-
-  mark(path: RarePath): void {
-    this.counts.set(path, (this.counts.get(path) ?? 0) + 1);
-  }
-
+export class Sometimes extends Tally<RarePath> {
   /** Counts a failure if its code is one of the rare ones. */
   markFailure(code: string): void {
     const path = `failed: ${code}`;

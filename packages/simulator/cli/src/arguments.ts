@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { LARGE_NODES_MIN, NODES_MAX, allPlants, type Plant, type Retried, retriedKinds } from "@kvorum/simulator";
 
 export interface Arguments {
-  readonly mode: "help" | "plants" | "scenarios" | "replay" | "story" | "shrink" | "seeds";
+  readonly mode: "help" | "plants" | "excuses" | "scenarios" | "replay" | "story" | "shrink" | "seeds";
   readonly first: number;
   /** How many seeds to run; with `minutes`, at least this many. */
   readonly seeds: number;
@@ -31,7 +31,7 @@ export interface Arguments {
   /** Each run has several linked clusters. */
   readonly links: boolean;
   readonly workers: number;
-  /** The regression file to replay. */
+  /** The file that `--shrink` has saved. */
   readonly replay: string;
   /** Only scenarios whose name contains this text; empty for all. */
   readonly scenario: string;
@@ -48,9 +48,10 @@ export const USAGE = `Usage: npm run sim -- [options]
   --trace          with every merge in it, and what the nodes log
   --verbose        with every flush as well
   --seed N --shrink
-                   make its script as small as it still violates the same, and keep it under regressions/
-  --replay FILE    tell what a kept script does now; with its --plant, what it did
+                   make its script as small as it still violates the same, and save it under .kvorum/replays/
+  --replay FILE    tell what a saved script does now; with its --plant, what it did
   --scenario TEXT  play the directed scenarios whose name has TEXT in it
+  --excuses        list what checkers let pass, each with its exception in SPEC.md
   --plants         list the known bugs that can be planted
   --plant NAME     plant one; the seeds stop at the first that finds it, and where none does its own scenarios are played
   --nodes N        found each cluster with this many members, 1 to ${NODES_MAX}, instead of a random number; from ${LARGE_NODES_MIN} on, some stay down
@@ -100,6 +101,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 function modeOf(values: ReturnType<typeof parse>["values"]): Arguments["mode"] {
   if (values.help) return "help";
   if (values.plants) return "plants";
+  if (values.excuses) return "excuses";
   if (values.scenario !== undefined) return "scenarios";
   if (values.replay !== undefined) return "replay";
   if (values.seed === undefined) return "seeds";
@@ -154,6 +156,7 @@ function parse(argv: readonly string[]) {
         replay: { type: "string" },
         scenario: { type: "string" },
         plants: { type: "boolean", default: false },
+        excuses: { type: "boolean", default: false },
         plant: { type: "string" },
         nodes: { type: "string" },
         erring: { type: "boolean", default: false },

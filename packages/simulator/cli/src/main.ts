@@ -8,6 +8,7 @@ import {
   drawScript,
   MUCH_CONTENTION,
   encodeRegression,
+  excuses,
   firstViolating,
   linkedScenarios,
   playLinked,
@@ -18,17 +19,19 @@ import {
   scenarios,
   shrink,
   Story,
+  Tally,
   WITH_LULL,
   allPlants,
   type Plant,
 } from "@kvorum/simulator";
-import type { Played, RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
+import type { ExcuseName, Played, RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
 import { runSeeds } from "./pool.js";
 import { jsonReport, textReport, type Spent } from "./report.js";
 import { Totals } from "./totals.js";
 
-const REGRESSIONS = new URL("../../regressions/", import.meta.url);
+/** In the root of the repository, where git ignores it. */
+const REPLAYS = new URL("../../../../.kvorum/replays/", import.meta.url);
 const SHRINK_RUNS_MAX = 400;
 
 async function main(argv: readonly string[]): Promise<number> {
@@ -40,6 +43,9 @@ async function main(argv: readonly string[]): Promise<number> {
     case "plants":
       listPlants(given.json);
       return 0;
+    case "excuses":
+      listExcuses(given.json);
+      return 0;
     case "scenarios":
       return playAll(given);
     case "story":
@@ -47,7 +53,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "replay":
       return tell(given, decodeRegression(readFileSync(given.replay, "utf8")).script);
     case "shrink":
-      return keepSmallest(given);
+      return saveSmallest(given);
     case "seeds":
       return runMany(given);
   }
@@ -56,6 +62,15 @@ async function main(argv: readonly string[]): Promise<number> {
 function listPlants(isJson: boolean): void {
   const list = Object.entries(allPlants).map(([name, what]) => ({ name, what }));
   console.log(isJson ? JSON.stringify(list) : list.map(({ name, what }) => `${name}\n    ${what}`).join("\n"));
+}
+
+function listExcuses(isJson: boolean): void {
+  const list = Object.entries(excuses).map(([name, exception]) => ({ name, ...exception }));
+  const lines = list.map(
+    ({ name, counts, says, anchor, cites }) =>
+      `${name} (counts ${counts})\n    ${says}\n    SPEC.md#${anchor}: "${cites}"`,
+  );
+  console.log(isJson ? JSON.stringify(list) : lines.join("\n"));
 }
 
 /** Runs one script, or without one a seed of linked sites, and prints its events as they happen. */
@@ -78,8 +93,8 @@ async function tell(given: Arguments, script: Script | undefined): Promise<numbe
   return finish(totals, given, before());
 }
 
-/** Shrinks a failing seed's script and saves it as a regression, which every test run replays. */
-async function keepSmallest(given: Arguments): Promise<number> {
+/** Shrinks a failing seed's script and saves it for `--replay`. */
+async function saveSmallest(given: Arguments): Promise<number> {
   const { first, plant } = given;
   const primitives = await createPrimitives();
   const shrunk = await shrink(scriptOf(given), { primitives, plants: planted(plant), runsMax: SHRINK_RUNS_MAX });
@@ -90,12 +105,14 @@ async function keepSmallest(given: Arguments): Promise<number> {
   const { script, invariant, runs } = shrunk;
   const name = `${plant === undefined ? "" : `${plant}-`}${invariant}-seed-${first}`;
   const regression = { name, invariant, script, ...(plant !== undefined && { plant }) };
-  const file = new URL(`${name}.json`, REGRESSIONS);
-  mkdirSync(REGRESSIONS, { recursive: true });
+  const file = new URL(`${name}.json`, REPLAYS);
+  mkdirSync(REPLAYS, { recursive: true });
   writeFileSync(file, encodeRegression(regression));
   const steps = script.workload.clients.reduce((sum, client) => sum + client.steps.length, 0);
   console.log(`${invariant}: ${script.plan.faults.length} faults and ${steps} steps are left after ${runs} runs`);
-  console.log(`kept as ${fileURLToPath(file)}`);
+  const replay = `npm run sim -- --replay ${fileURLToPath(file)}${plant === undefined ? "" : ` --plant ${plant}`}`;
+  console.log(`saved for debugging: ${replay} --trace`);
+  console.log("No test replays this file. Keep the finding as a scenario in packages/simulator/src/scenarios/.");
   return 0;
 }
 
@@ -138,23 +155,26 @@ async function playScenarios(
 ): Promise<void> {
   const primitives = await createPrimitives();
   const wanted = scenarios.filter(({ name }) => !links && name.includes(scenario));
-  const add = (name: string, played: Played): void => {
-    totals.addScenario(name, played);
+  const add = (name: string, playWith: (excused: Tally<ExcuseName>) => Played): void => {
+    const excused = new Tally<ExcuseName>();
+    const played = playWith(excused);
+    totals.addScenario(name, played, excused.counts);
     if (!json) console.log(`${played.violations.length === 0 ? "holds" : "FAILS"}: ${name}`);
   };
   for (const each of wanted) {
     if (plant !== undefined && aims?.(each).includes(plant) === false) continue;
     // An injected bug may show with only some seeds of its scenario.
     const seeds = plant !== undefined && each.finds.includes(plant) ? SCENARIO_SEEDS : 1;
-    add(each.name, playSeeds(each, { primitives, plants: planted(plant) }, seeds));
+    add(each.name, (excused) => playSeeds(each, { primitives, plants: planted(plant), excused }, seeds));
   }
   const story = trace && !json && { story: new Story((line) => console.log(line), { isDetailed: true }) };
   for (const each of linkedScenarios.filter(({ name }) => name.includes(scenario))) {
     if (plant !== undefined && aims !== undefined && !(plant in each.finds)) continue;
     const seeds = plant !== undefined && plant in each.finds ? SCENARIO_SEEDS : 1;
-    add(
-      each.name,
-      firstViolating(seeds, (seed) => playLinked(each, seed, { primitives, plants: planted(plant), ...story })),
+    add(each.name, (excused) =>
+      firstViolating(seeds, (seed) =>
+        playLinked(each, seed, { primitives, plants: planted(plant), excused, ...story }),
+      ),
     );
   }
 }

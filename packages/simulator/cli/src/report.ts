@@ -1,4 +1,5 @@
 /** Prints the totals, as text or as one JSON document. */
+import { excuses } from "@kvorum/simulator";
 import type { Totals } from "./totals.js";
 
 export interface Spent {
@@ -14,6 +15,7 @@ export function jsonReport(totals: Totals, spent: Spent): string {
   return JSON.stringify({
     ...{ seeds, steps, virtualSeconds: Math.round(virtualMs / 1000), violations, digest },
     ...{ acknowledged, unknown, faults: sorted(totals.faults), sometimes: sorted(totals.sometimes) },
+    excused: sorted(totals.excused),
     void: totals.void,
     commit: spent.commit,
     speed: speedOf(totals, spent),
@@ -37,11 +39,34 @@ export function textReport(totals: Totals, spent: Spent): string {
     `${steps} events in ${(virtualMs / 1000).toFixed(0)} virtual seconds; took ${spent.seconds.toFixed(1)} s: ${speed.seedsPerMinute} seeds a minute, ${speed.eventsPerCpuSecond} events a second of CPU, ${speed.virtualPerRealSecond} virtual seconds a second`,
     `faults that bit: ${words(totals.faults)}`,
     `sometimes: ${words(totals.sometimes)}`,
+    ...excusedLines(totals),
     ...totals.void.map((reason) => `VOID: ${reason}`),
   ].join("\n");
 }
 
 const VIOLATIONS_SHOWN = 10;
+
+const HEADINGS = [
+  ["findings", "excused findings, each a violation but for its exception:"],
+  ["skipped checks", "skipped checks, whose result is unknown:"],
+] as const;
+
+/** A line for each excuse that applied, and one for all others. */
+function excusedLines({ excused }: Totals): string[] {
+  const all = Object.entries(excuses);
+  const width = Math.max(...all.map(([name]) => name.length));
+  const applied = HEADINGS.flatMap(([kind, heading]) => {
+    const rows = all.flatMap(([name, { counts, anchor }]) => {
+      const { times, runs } = excused.get(name) ?? {};
+      if (counts !== kind || times === undefined) return [];
+      const inRuns = `in ${runs} ${runs === 1 ? "run" : "runs"}`;
+      return `  ${name.padEnd(width)} ${String(times).padStart(6)} ${inRuns.padEnd(12)} SPEC.md#${anchor}`;
+    });
+    return rows.length === 0 ? [] : [heading, ...rows];
+  });
+  const unused = all.flatMap(([name]) => (excused.has(name) ? [] : name));
+  return [...applied, `excuses that never applied (see --excuses): ${unused.join(", ") || "none"}`];
+}
 
 function speedOf(totals: Totals, spent: Spent): Record<string, number> {
   const seconds = Math.max(spent.seconds, 0.001);
@@ -53,7 +78,7 @@ function speedOf(totals: Totals, spent: Spent): Record<string, number> {
   };
 }
 
-function sorted(counts: ReadonlyMap<string, number>): Record<string, number> {
+function sorted<T>(counts: ReadonlyMap<string, T>): Record<string, T> {
   return Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 

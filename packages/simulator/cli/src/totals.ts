@@ -10,6 +10,11 @@ export interface FoundViolation {
   readonly replay: string;
 }
 
+export interface Applied {
+  readonly times: number;
+  readonly runs: number;
+}
+
 const SEEDS_FOR_PROOF = 200;
 const ACKNOWLEDGED_MIN = 200;
 /** After this many seeds every rare path should have been taken; if not, the runs have become too tame. */
@@ -23,6 +28,8 @@ export class Totals {
   unknown = 0;
   readonly faults = new Map<string, number>();
   readonly sometimes = new Map<string, number>();
+  /** By excuse: how often it applied, and in how many runs. A scenario is one run. */
+  readonly excused = new Map<string, Applied>();
   readonly violations: FoundViolation[] = [];
   /** Kinds of faults that at least one seed's configuration allowed. */
   readonly #enabled = new Set<string>();
@@ -42,6 +49,7 @@ export class Totals {
     this.unknown += result.unknown;
     addAll(this.faults, result.faults);
     addAll(this.sometimes, result.sometimes);
+    this.#addExcused(Object.entries(result.excused));
     for (const family of result.config.families) for (const kind of families[family].bites) this.#enabled.add(kind);
     for (const { invariant, what } of result.violations) {
       const replay = `npm run sim -- --seed ${result.seed}${this.#sized}${this.#planted} --trace`;
@@ -51,12 +59,20 @@ export class Totals {
   }
 
   /** Adds the result of a directed scenario. It always tries the same seeds, so its name is enough to replay it. */
-  addScenario(name: string, { seed, violations }: Played): void {
+  addScenario(name: string, { seed, violations }: Played, excused: ReadonlyMap<string, number>): void {
+    this.#addExcused(excused);
     for (const { invariant, what } of violations) {
       const replay = `npm run sim -- --scenario ${JSON.stringify(name)}${this.#planted}`;
       this.violations.push({ seed, invariant, what, replay });
     }
     this.#digest.update(`${name} ${violations.length}\n`);
+  }
+
+  #addExcused(ofRun: Iterable<[string, number]>): void {
+    for (const [name, count] of ofRun) {
+      const { times = 0, runs = 0 } = this.excused.get(name) ?? {};
+      this.excused.set(name, { times: times + count, runs: runs + 1 });
+    }
   }
 
   get #sized(): string {

@@ -22,8 +22,9 @@ export function acknowledgements(bench: Bench): Checker {
 
 function check(bench: Bench, losses: Losses, event: WorldEvent & { readonly kind: "acknowledged" }): void {
   const operation = operationOf(bench, event.message);
-  const dot = operation && dotOf(bench, operation, event);
-  if (operation === undefined || dot === undefined) return;
+  if (operation === undefined) return;
+  const dot = dotOf(bench, operation, event);
+  if (dot === undefined) return bench.skip("dot-unknown");
   const { bucket, key } = operation;
   const { names, standing } = bench.world;
   // A member that was removed since may have been an owner when it confirmed the write.
@@ -33,13 +34,15 @@ function check(bench: Bench, losses: Losses, event: WorldEvent & { readonly kind
   const members = operation.sloppy || owners.length === 0 ? names : new Set([...owners, ...departed]);
   const holders = [...members].filter((owner) => {
     const record = bench.lens.flushed(owner, bucket, key);
-    const holds = record !== undefined && bench.lens.state(record.body).vector.covers(dot);
-    return holds || losses.happened(owner, nameOf(operation), operation.startMs);
+    return record !== undefined && bench.lens.state(record.body).vector.covers(dot);
   });
   if (holders.length >= event.needed) return;
   const where = holders.join(" and ") || "no disk";
   const what = `${event.node} acknowledged ${describe(operation)} as ${formatDot(dot)} with ${event.needed} needed: it is on ${where}`;
-  bench.report("acknowledged-is-durable", what);
+  const possible = [...members].filter(
+    (owner) => holders.includes(owner) || losses.happened(owner, nameOf(operation), operation.startMs),
+  );
+  bench.report("acknowledged-is-durable", what, possible.length >= event.needed && "copy-lost-before-response");
 }
 
 /** A delete writes no value by which its operation could be identified. */
@@ -50,7 +53,7 @@ function operationOf(bench: Bench, { value }: PutCommand): Operation | undefined
 
 /**
  * The dot that the answer names. Do not take it from the coordinator's disk: a retried write may have two dots, and the disk may show the one of an
- * unacknowledged attempt. Undefined when the context was cut to its size limit and no longer tells.
+ * unacknowledged attempt. Undefined when the context covers more than the write, or was cut to its size limit.
  */
 function dotOf(
   bench: Bench,

@@ -22,11 +22,14 @@ export function assignments(bench: Bench): Checker {
       const text = `phase ${phase} from ${from.join("+") || "none"} to ${to.join("+")}`;
       const place = `epoch ${epoch} of partition ${partition}`;
       const held = known.get(place);
-      // What only removed members have had is gone with them.
-      const other = held?.text === text ? undefined : world.standing.find((each) => held?.by.has(each));
-      // A member that errs can forge one.
-      if (other !== undefined && !world.faults.has("lie"))
-        bench.report("one-assignment-per-epoch", `${place} is ${held?.text} on ${other}, and ${text} on ${name}`);
+      if (held !== undefined && held.text !== text) {
+        const other = world.standing.find((each) => held.by.has(each));
+        bench.report(
+          "one-assignment-per-epoch",
+          `${place} is ${held.text} on ${other}, and ${text} on ${name}`,
+          other === undefined ? "assignment-lost" : world.faults.has("lie") && "assignment-forged",
+        );
+      }
       if (held?.text === text) held.by.add(name);
       else known.set(place, { text, by: new Set([name]) });
     }

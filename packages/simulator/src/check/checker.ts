@@ -3,6 +3,7 @@
  * returns a checker.
  */
 import { majority } from "@kvorum/core";
+import type { Excuse, Report, Skip } from "../excuses.js";
 import { nameOf, type History, type Operation } from "../history.js";
 import type { Lens } from "../lens.js";
 import type { RarePath } from "../sometimes.js";
@@ -21,7 +22,9 @@ export interface Bench {
   /** Healers run: replicas must end up equal. */
   readonly heals: boolean;
   readonly ends: Ends;
-  report(invariant: string, what: string): void;
+  readonly report: Report;
+  /** Counts a check that cannot be evaluated. */
+  readonly skip: (why: Skip, times?: number) => void;
   /** Notes a rare path that was taken. */
   mark(path: RarePath): void;
 }
@@ -96,12 +99,22 @@ function lastedUntil({ attempts, outcome, endMs }: Operation): number {
   return attempts === 1 && outcome === "done" ? endMs : Infinity;
 }
 
+/** A quorum in which a fallback counted need not overlap another one. */
+export function ifFallbacksCounted(...operations: readonly Operation[]): Excuse {
+  return operations.some(({ fallbacks }) => fallbacks > 0) && "sloppy-quorum";
+}
+
+/** For a value that is shown although it was replaced. */
+export function ifRunTwice(bench: Bench, writer: Operation): Excuse {
+  return mayBeTwice(bench, writer) && "put-with-two-dots";
+}
+
 /**
  * Whether a write may exist in two versions because a retry did not find the earlier attempt. A client that replaced one of them has
  * never seen the other. This happens if the earlier attempt, not known to have succeeded, is on fewer replicas than the retry asks; or
  * if a coordinator forwarded the write to an owner that did not answer, and then to another.
  */
-export function mayBeTwice(bench: Bench, writer: Operation): boolean {
+function mayBeTwice(bench: Bench, writer: Operation): boolean {
   const { idempotencyKey, version, node, doneBy, sloppy, attempts } = writer;
   // The coordinator that forwards a sloppy write gives it an operation id, so that a fallback can recognise it.
   if (sloppy) return true;

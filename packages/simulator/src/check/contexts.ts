@@ -4,6 +4,7 @@
  * seen (SPEC, I7).
  */
 import { limits, type Dot, type PutCommand, type VersionVector } from "@kvorum/core";
+import type { Excuse } from "../excuses.js";
 import { coversWhatItFound, nameOf, type Operation } from "../history.js";
 import { newDots } from "../lens.js";
 import type { Attempt } from "../workload/company.js";
@@ -50,8 +51,12 @@ function checkRead(bench: Bench, attempt: Attempt, body: Uint8Array, token: Uint
     bench.report("contexts-are-taken-back", `${describe(operation)} was given a context that is refused`);
     return undefined;
   }
-  const isExact = context.vector.equals(vector) || token.length > SMALL_TOKEN_BYTES;
-  if (!isExact) bench.report("contexts-cover-what-they-may", `${describe(operation)}: its context is not what it read`);
+  if (!context.vector.equals(vector))
+    bench.report(
+      "contexts-cover-what-they-may",
+      `${describe(operation)}: its context is not what it read`,
+      ifCut(token),
+    );
   return context.vector;
 }
 
@@ -65,13 +70,12 @@ function checkWrite(bench: Bench, attempt: Attempt, command: PutCommand, token: 
     bench.report("contexts-are-taken-back", `${describe(operation)} was given a context that is refused`);
     return undefined;
   }
-  if (token.length > SMALL_TOKEN_BYTES) return undefined;
   const dots = newDots(asked.vector, answered.vector);
   const [dot] = dots;
   const isOwnOnly = dots.length === 1 && dot !== undefined && asked.vector.get(dot.actor) === dot.n - 1;
   if (isOwnOnly && answered.vector.dominates(asked.vector)) return dot;
   const what = `attempt ${number} of ${describe(operation)}: its context covers ${dots.length} events that the request's did not, or lacks some`;
-  bench.report("contexts-cover-what-they-may", what);
+  bench.report("contexts-cover-what-they-may", what, ifCut(token));
   return undefined;
 }
 
@@ -89,6 +93,10 @@ function checkUnseen(bench: Bench, { read, vector, tags }: Reading, dots: Readon
     const what = `${describe(read)}: its context covers ${describe(write)}, which it does not show and no write has replaced`;
     bench.report("contexts-cover-what-they-may", what);
   }
+}
+
+function ifCut(token: Uint8Array): Excuse {
+  return token.length > SMALL_TOKEN_BYTES && "vector-cut";
 }
 
 function isBounded(token: Uint8Array): boolean {

@@ -6,18 +6,17 @@ import type { Holding } from "./finals.js";
 export function convergence(bench: Bench): Checker {
   return {
     end: ({ keys, silent }) => {
-      if (!bench.heals) return;
+      const ifUnrepaired = !bench.heals && "repair-off";
       for (const { owner, bucket, key, why } of silent) {
-        if (!bench.lens.hasOneOwner(bucket, key))
-          bench.report("every-owner-answers", `${owner} on ${bucket}/${key}: ${why}`);
+        const excuse = bench.lens.hasOneOwner(bucket, key) ? "sole-copy-damaged" : ifUnrepaired;
+        bench.report("every-owner-answers", `${owner} on ${bucket}/${key}: ${why}`, excuse);
       }
       for (const { name, holdings } of keys) {
         const [first, ...others] = holdings;
         for (const [owner, holding] of others) {
           if (first === undefined || isSame(first[1], holding)) continue;
-          // A tombstone that is being reaped: one owner has removed it, and the others are about to.
-          if (isGoing(first[1], holding)) continue;
-          bench.report("replicas-become-equal", `${name}: ${owner} holds another state than ${first[0]}`);
+          const excuse = ifUnrepaired || (isGoing(first[1], holding) && "tombstone-being-reaped");
+          bench.report("replicas-become-equal", `${name}: ${owner} holds another state than ${first[0]}`, excuse);
         }
       }
     },

@@ -8,9 +8,11 @@ import {
   valued,
   type Node,
 } from "@kvorum/core";
+import type { Excuse } from "../excuses.js";
 import { EPOCH_MS } from "../world/wall-clock.js";
 import type { Bench, Checker } from "./checker.js";
 
+const INVARIANT = "counts-equal-the-records";
 /** A member may still be counting. */
 const COUNT_MS = 5_000;
 /** A start forgets which damaged records were replaced. Their old entries count until the scrub has ended its round. */
@@ -18,6 +20,11 @@ const SCRUB_MS = 60_000;
 const LOOK_MS = 250;
 /** An expiry may be counted this much later. */
 const LATE_MS = 2_000;
+/** Each with the least number of values that a key needs to count. */
+const FIGURES = [
+  ["liveKeys", 1],
+  ["conflicts", 2],
+] as const;
 
 export function counts(bench: Bench): Checker {
   const { world } = bench;
@@ -29,33 +36,41 @@ export function counts(bench: Bench): Checker {
     },
     end: () => {
       for (const name of world.standing) {
-        const limitMs = restarted.has(name) ? SCRUB_MS : COUNT_MS;
-        if (!world.until(() => problemOf(bench, name) === undefined, limitMs, LOOK_MS))
-          bench.report("counts-equal-the-records", `${name} ${problemOf(bench, name)}`);
+        const [sinceMs, limitMs] = [world.nowMs, restarted.has(name) ? SCRUB_MS : COUNT_MS];
+        world.until(() => problemsOf(bench, name).every(({ excuse }) => excuse !== false), limitMs, LOOK_MS);
+        for (const { what, excuse } of problemsOf(bench, name)) bench.report(INVARIANT, `${name} ${what}`, excuse);
+        if (restarted.has(name) && world.nowMs - sinceMs > COUNT_MS)
+          bench.report(INVARIANT, `${name} counts wrongly until its scrub ends`, "entries-of-damaged-record");
       }
     },
   };
 }
 
-function problemOf(bench: Bench, name: string): string | undefined {
+interface Problem {
+  readonly what: string;
+  readonly excuse: Excuse;
+}
+
+function problemsOf(bench: Bench, name: string): Problem[] {
   const { world, ends } = bench;
   const node = world.node(name);
-  if (node === undefined) return undefined;
+  if (node === undefined) return [];
   const keys = expiriesOn(bench, node);
   const stats = node.stats();
-  const marginMs = ends.apartMs + ends.clockErrorMsMax + LATE_MS;
   const unreadable = keys.filter((expiries) => expiries === undefined).length;
-  for (const [figure, valuesMin] of [
-    ["liveKeys", 1],
-    ["conflicts", 2],
-  ] as const) {
+  const boundMs = ends.apartMs + LATE_MS;
+  return FIGURES.flatMap(([figure, valuesMin]) => {
     const countAt = (nowMs: number): number =>
       keys.filter((expiries = []) => expiries.filter((atMs) => atMs > EPOCH_MS + nowMs).length >= valuesMin).length;
-    const [least, most] = [countAt(world.nowMs + marginMs), countAt(world.nowMs - marginMs) + unreadable];
-    if (stats[figure] < least || stats[figure] > most)
-      return `counts ${stats[figure]} ${figure}, and has from ${least} to ${most}`;
-  }
-  return undefined;
+    const fits = (marginMs: number, more = 0): boolean =>
+      countAt(world.nowMs + marginMs) <= stats[figure] && stats[figure] <= countAt(world.nowMs - marginMs) + more;
+    if (fits(0)) return [];
+    const excuse: Excuse =
+      (fits(boundMs) && "expiry-within-bound") ||
+      (fits(boundMs, unreadable) && "entries-of-damaged-record") ||
+      (fits(boundMs + ends.clockErrorMsMax, unreadable) && "count-by-wrong-clock");
+    return { what: `counts ${stats[figure]} ${figure}, and has ${countAt(world.nowMs)}`, excuse };
+  });
 }
 
 /** For each key that the member owns, when its values expire; undefined if its record cannot be read. */

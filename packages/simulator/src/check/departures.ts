@@ -20,12 +20,13 @@ function check(bench: Bench, losses: Losses, left: string): void {
   if (owed > 0) bench.report("a-leaver-takes-nothing-along", `${left} left with ${owed} hints for others`);
   for (const operations of bench.history.keys.values()) {
     for (const write of operations) {
-      if (write.kind !== "put" || write.outcome !== "done" || losses.mayHaveTaken(write)) continue;
+      if (write.kind !== "put" || write.outcome !== "done") continue;
       if (!write.lww && operations.some((operation) => mayHaveDeleted(bench, operation, write))) continue;
       if (!holds(bench, left, write)) continue;
       const others = bench.world.names.filter((name) => name !== left);
       if (others.some((name) => holds(bench, name, write))) continue;
-      bench.report("a-leaver-takes-nothing-along", `${left} left with ${describe(write)}, which no other member holds`);
+      const what = `${left} left with ${describe(write)}, which no other member holds`;
+      bench.report("a-leaver-takes-nothing-along", what, losses.excuse(write));
     }
   }
 }

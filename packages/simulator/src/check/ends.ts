@@ -3,8 +3,9 @@
  * can know the time (decision 29).
  */
 import { limits } from "@kvorum/core";
+import type { Excuse } from "../excuses.js";
 import type { World, WorldEvent } from "../world/world.js";
-import type { Lifetime } from "./consistent/linearizable.js";
+import type { Clocks, Expiry, Lifetime } from "./consistent/linearizable.js";
 
 /** The longest delay of a flush or an answer. */
 const TOLERANCE_MS = 2_000;
@@ -12,7 +13,18 @@ const CLOCK_FAULTS: ReadonlySet<string> = new Set(["skew", "clock-right", "heal"
 
 export type EndsWorld = Pick<World, "nowMs" | "standing" | "isUp" | "clockErrorMs">;
 
-export class Ends {
+function within(toleranceMs: number, longerMs: (write: Lifetime) => number = () => 0): Expiry {
+  return {
+    mayBeOver: ({ ttlSeconds, startMs }, atMs) =>
+      ttlSeconds !== undefined && atMs >= startMs + ttlSeconds * 1_000 - toleranceMs,
+    isOver: (write, atMs) =>
+      write.ttlSeconds !== undefined && atMs > write.endMs + write.ttlSeconds * 1_000 + longerMs(write) + toleranceMs,
+  };
+}
+
+const TRUE_TIME = within(0);
+
+export class Ends implements Clocks {
   /** The most by which a clock has been wrong. */
   clockErrorMsMax = 0;
   #isSet = false;
@@ -54,18 +66,42 @@ export class Ends {
     return this.#isSet;
   }
 
-  /** Whether some member may consider the value expired at this time. */
-  mayBeOver({ ttlSeconds, startMs }: Lifetime, atMs: number): boolean {
-    if (ttlSeconds === undefined) return false;
-    return atMs >= this.#doubtfulFromMs || atMs >= startMs + ttlSeconds * 1_000 - this.#toleranceMs;
+  /** For a request that fails after the healing. For a day after the time has leapt, members refuse keys that have expired only by the leap (I83). */
+  excuseOfRefusal(failure: string | undefined): Excuse {
+    return this.#isSet && failure?.startsWith("clock-skew") === true && "expired-by-leap";
   }
 
-  /** Whether every member must consider the value expired at this time. */
-  isOver({ ttlSeconds, startMs, endMs }: Lifetime, atMs: number): boolean {
-    if (ttlSeconds === undefined) return false;
+  /** Looks by the true time first, and then with each doubt about it that this run gives reason for. */
+  find<T>(look: (expiry: Expiry) => T | false | undefined): { found: T; excuse: Excuse } | undefined {
+    let found = look(TRUE_TIME);
+    if (found === undefined || found === false) return undefined;
+    for (const [excuse, expiry] of this.#doubts()) {
+      const still = look(expiry);
+      if (still === undefined || still === false) return { found, excuse };
+      found = still;
+    }
+    return { found, excuse: false };
+  }
+
+  /** Each allows all that the one before allows. */
+  *#doubts(): Iterable<[Excuse, Expiry]> {
+    yield ["expiry-within-bound", within(this.#toleranceMs)];
+    const longer = within(this.#toleranceMs, (write) => this.#longerMs(write));
+    if (this.#unproven.length > 0) yield ["ttl-from-fast-clock", longer];
+    const fromMs = this.#doubtfulFromMs;
+    if (fromMs === Infinity) return;
+    yield [
+      "most-clocks-wrong",
+      {
+        mayBeOver: (write, atMs) => write.ttlSeconds !== undefined && (atMs >= fromMs || longer.mayBeOver(write, atMs)),
+        isOver: (write, atMs) => atMs < fromMs && longer.isOver(write, atMs),
+      },
+    ];
+  }
+
+  #longerMs({ startMs, endMs }: Lifetime): number {
     const during = this.#unproven.filter(({ fromMs, toMs }) => fromMs <= endMs && startMs <= toMs + TOLERANCE_MS);
-    const longerMs = Math.max(0, ...during.map(({ aheadMs }) => aheadMs));
-    return atMs < this.#doubtfulFromMs && atMs > endMs + ttlSeconds * 1_000 + longerMs + this.#toleranceMs;
+    return Math.max(0, ...during.map(({ aheadMs }) => aheadMs));
   }
 
   #look(): void {

@@ -3,7 +3,16 @@
  * replaced before it has expired (known disasters 20 and 37).
  */
 import { nameOf, type Operation } from "../history.js";
-import { describe, majorityOf, mayHaveDeleted, overlap, type Bench, type Checker } from "./checker.js";
+import {
+  describe,
+  ifFallbacksCounted,
+  majorityOf,
+  mayHaveDeleted,
+  overlap,
+  type Bench,
+  type Checker,
+} from "./checker.js";
+import type { Expiry } from "./consistent/linearizable.js";
 import { Losses } from "./losses.js";
 
 export function expiry(bench: Bench): Checker {
@@ -11,15 +20,15 @@ export function expiry(bench: Bench): Checker {
   return {
     event: (event) => losses.event(event, bench.world.nowMs),
     attempt: ({ reply, node, operation }) => {
-      if (reply?.kind !== "failed" || reply.failure.code !== "clock-skew" || !bench.ends.areClocksRight) return;
-      bench.report("right-clocks-refuse-nothing", `${node} refused ${describe(operation)}: ${reply.failure.detail}`);
+      if (reply?.kind !== "failed" || reply.failure.code !== "clock-skew") return;
+      const what = `${node} refused ${describe(operation)}: ${reply.failure.detail}`;
+      bench.report("right-clocks-refuse-nothing", what, !bench.ends.areClocksRight && "clock-in-doubt");
     },
     end: () => {
       for (const operation of bench.history.operations) {
         markEnded(bench, operation);
         checkShown(bench, operation);
-        if (operation.ifAbsent && operation.outcome === "done" && !operation.sloppy)
-          checkFree(bench, losses, operation);
+        if (operation.ifAbsent && operation.outcome === "done") checkFree(bench, losses, operation);
       }
     },
   };
@@ -28,8 +37,8 @@ export function expiry(bench: Bench): Checker {
 function checkShown(bench: Bench, read: Operation): void {
   for (const { tag, deleted } of read.returned) {
     const write = deleted ? undefined : bench.history.writerOf(tag);
-    if (write === undefined || !bench.ends.isOver(write, read.startMs)) continue;
-    bench.report("no-expired-value-shown", `${describe(read)} shows ${tag} of ${describe(write)}`);
+    const late = write && bench.ends.find((time) => time.isOver(write, read.startMs) && describe(write));
+    if (late) bench.report("no-expired-value-shown", `${describe(read)} shows ${tag} of ${late.found}`, late.excuse);
   }
 }
 
@@ -41,18 +50,32 @@ function checkFree(bench: Bench, losses: Losses, created: Operation): void {
   const operations = bench.history.keys.get(nameOf(created)) ?? [];
   for (const held of operations) {
     const isBefore = held.kind === "put" && held.outcome === "done" && held.endMs < created.startMs;
-    if (!isBefore || held.fallbacks > 0 || losses.mayHaveTaken(held)) continue;
-    if (!overlap(bench, held, held.needed, majorityOf(bench, held))) continue;
-    const isFree = operations.some((each) => each !== created && mayBeGone(bench, each, held, created.endMs));
-    if (isFree) continue;
-    bench.report("no-held-lock-is-replaced", `${describe(created)} was to create the key, and ${describe(held)} stood`);
+    if (!isBefore || !overlap(bench, held, held.needed, majorityOf(bench, held))) continue;
+    const others = operations.filter((each) => each !== created);
+    const early = bench.ends.find((time) => mustExist(bench, time, others, held, created.endMs));
+    if (early === undefined) continue;
+    bench.report(
+      "no-held-lock-is-replaced",
+      `${describe(created)} was to create the key, and ${describe(held)} stood`,
+      early.excuse || (created.sloppy && "sloppy-quorum") || ifFallbacksCounted(held) || losses.excuse(held),
+    );
   }
 }
 
-/** Whether `operation` may have removed the write by this time, or has itself expired. */
-export function mayBeGone(bench: Bench, operation: Operation, write: Operation, atMs: number): boolean {
-  if (operation.startMs > atMs || !mayHaveDeleted(bench, operation, write)) return false;
-  return operation.kind === "delete" || bench.ends.mayBeOver(operation, atMs);
+/** Whether none of the key's `operations` can have removed the write by `atMs`, as a delete or by expiring. */
+export function mustExist(
+  bench: Bench,
+  time: Expiry,
+  operations: readonly Operation[],
+  write: Operation,
+  atMs: number,
+): boolean {
+  return !operations.some(
+    (each) =>
+      each.startMs <= atMs &&
+      mayHaveDeleted(bench, each, write) &&
+      (each.kind === "delete" || time.mayBeOver(each, atMs)),
+  );
 }
 
 /** Marks the rare path in which a read found nothing because the value had expired. */

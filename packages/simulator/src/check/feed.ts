@@ -3,6 +3,7 @@
  * acknowledged, was followed by a change of its key. And the last change of each key is what a read shows at the end.
  */
 import { limits, live, type GetCommand, type Got } from "@kvorum/core";
+import type { Excuse, Report, Skip } from "../excuses.js";
 import type { Company } from "../workload/company.js";
 import { tagOf } from "../workload/values.js";
 import type { Watcher } from "../workload/watcher.js";
@@ -16,7 +17,14 @@ export interface FeedStage {
   /** The calls of the consistent bucket. */
   readonly calls: readonly Call[];
   readonly healers: Healers;
-  readonly report: (invariant: string, what: string) => void;
+  readonly report: Report;
+  readonly skip: (why: Skip) => void;
+}
+
+/** What is wrong with a key. */
+interface Problem {
+  readonly what: string;
+  readonly excuse: Excuse;
 }
 
 const CATCH_UP_MS = 30_000;
@@ -31,62 +39,78 @@ export function judgeFeed(stage: FeedStage, watcher: Watcher): void {
   const { world, taken } = stage.all;
   watcher.pauseMs = () => 0;
   watcher.resume();
-  let problems: ReadonlyMap<string, string> | undefined;
+  const problems = new Map<string, Problem | "unreadable">();
+  let wrong: readonly string[] | undefined;
   const askedAgainAtMs = world.nowMs + ASKED_AGAIN_MS;
-  for (let attempt = 0; (attempt < ATTEMPTS || world.nowMs < askedAgainAtMs) && problems?.size !== 0; attempt++) {
+  for (let attempt = 0; (attempt < ATTEMPTS || world.nowMs < askedAgainAtMs) && wrong?.length !== 0; attempt++) {
     const fromMs = world.nowMs;
     if (!world.until(() => watcher.quietSinceMs >= fromMs, CATCH_UP_MS)) {
       stage.report("a-watcher-catches-up", `${watcher.name} gets no empty page, though all is healed`);
       break;
     }
-    problems = problemsOf(stage, watcher, problems);
+    for (const key of wrong ?? []) problems.delete(key);
+    for (const [key, problem] of problemsOf(stage, watcher, wrong)) problems.set(key, problem);
+    wrong = [...problems].flatMap(([key, problem]) => (problem === "unreadable" || problem.excuse ? [] : key));
   }
   watcher.leave();
   world.until(() => watcher.isIdle, CATCH_UP_MS);
   if (watcher.seen.size > 0) taken.mark("a watcher's changes were judged");
-  for (const [key, what] of problems ?? []) {
-    const since = `${watcher.name}, ready since ${watcher.sinceMs.toFixed(1)} ms`;
-    stage.report("a-watcher-misses-nothing", `${since}, on ${watcher.scope.bucket}/${key}: ${what}`);
+  if (!mustEqualReads(stage, watcher)) stage.skip("watcher-without-repair");
+  const since = `${watcher.name}, ready since ${watcher.sinceMs.toFixed(1)} ms`;
+  for (const [key, problem] of problems) {
+    if (problem === "unreadable") stage.skip("unreadable-record");
+    else
+      stage.report(
+        "a-watcher-misses-nothing",
+        `${since}, on ${watcher.scope.bucket}/${key}: ${problem.what}`,
+        problem.excuse,
+      );
   }
+}
+
+/** Without all healers, a member may keep a write that the watcher was shown and that reads of the owners are not. */
+function mustEqualReads({ healers }: FeedStage, { scope }: Watcher): boolean {
+  return scope.bucket === REGISTERS || healerNames.every((name) => healers[name]);
 }
 
 /** By key. `before`: only these keys are read again. */
 function problemsOf(
   stage: FeedStage,
   watcher: Watcher,
-  before: ReadonlyMap<string, string> | undefined,
-): Map<string, string> {
-  const problems = new Map<string, string>();
-  for (const [key, write] of owedTo(stage, watcher))
-    if (!watcher.seen.has(key)) problems.set(key, `no change after ${write}`);
-  // Without all healers, a member may keep a write that the watcher was shown and that reads of the owners are not.
-  if (watcher.scope.bucket !== REGISTERS && !healerNames.every((name) => stage.healers[name])) return problems;
+  before: readonly string[] | undefined,
+): Map<string, Problem | "unreadable"> {
+  const problems = new Map<string, Problem | "unreadable">(unreported(stage, watcher));
+  if (!mustEqualReads(stage, watcher)) return problems;
   for (const key of [...watcher.seen.keys()]) {
-    const read = before === undefined || before.has(key) ? readAtEnd(stage, watcher.scope.bucket, key) : undefined;
+    if (before?.includes(key) === false) continue;
+    const read = readAtEnd(stage, watcher.scope.bucket, key);
     const seen = watcher.seen.get(key);
-    const difference = read && seen && differenceOf(stage, seen, read);
-    if (difference !== undefined) problems.set(key, difference);
+    const problem = read === undefined ? "unreadable" : seen && differenceOf(stage, seen, read);
+    if (problem !== undefined) problems.set(key, problem);
   }
   return problems;
 }
 
-/** For each key that must have had a change, one write that demands it. */
-function owedTo({ all, calls }: FeedStage, watcher: Watcher): Map<string, string> {
+/** For each key that has had no change, one write that demands it. */
+function unreported({ all, calls }: FeedStage, watcher: Watcher): [string, Problem][] {
   const { bucket } = watcher.scope;
-  const owed = new Map<string, string>();
+  const owed = new Map<string, Problem>();
+  const owe = (key: string, write: string, excuse: Excuse = false): void => {
+    if (owed.get(key)?.excuse !== false) owed.set(key, { what: `no change after ${write}`, excuse });
+  };
   for (const each of all.record.operations) {
     const hasWritten = each.outcome === "done" && (each.kind === "put" || Boolean(each.version?.dot));
-    if (each.bucket === bucket && hasWritten && isByMajority(each) && each.startMs > watcher.sinceMs)
-      owed.set(each.key, describe(each));
+    if (each.bucket === bucket && hasWritten && each.startMs > watcher.sinceMs)
+      owe(each.key, describe(each), !isByMajority(each) && "weak-write-unwatched");
   }
   for (const { name, accesses, outcome, startMs, isRepeat } of bucket === REGISTERS ? calls : []) {
     if (outcome !== "done" || isRepeat === true || startMs <= watcher.sinceMs) continue;
-    for (const { key, action } of accesses) if (action === "put" || action === "increment") owed.set(key, name);
+    for (const { key, action } of accesses) if (action === "put" || action === "increment") owe(key, name);
   }
-  return new Map([...owed].filter(([key]) => watcher.covers(key)));
+  return [...owed].filter(([key]) => watcher.covers(key) && !watcher.seen.has(key));
 }
 
-/** Undefined if an owner cannot tell, because its record is damaged for good. */
+/** Undefined if an owner cannot tell, as when its record is damaged for good. */
 function readAtEnd({ all }: FeedStage, bucket: string, key: string): Got | undefined {
   const { world } = all;
   const r = bucket === REGISTERS ? undefined : "all";
@@ -103,7 +127,7 @@ function readAtEnd({ all }: FeedStage, bucket: string, key: string): Got | undef
   return read ?? undefined;
 }
 
-function differenceOf({ all }: FeedStage, seen: Got, read: Got): string | undefined {
+function differenceOf({ all }: FeedStage, seen: Got, read: Got): Problem | undefined {
   const [shown, there] = [seen, read].map(({ body, version }) =>
     live(all.lens.state(body), 0).map(({ value, expiresAtMs }) => ({
       name: version ?? tagOf(all.world.primitives, value),
@@ -111,10 +135,14 @@ function differenceOf({ all }: FeedStage, seen: Got, read: Got): string | undefi
     })),
   ) as [Shown[], Shown[]];
   const isIn = (values: readonly Shown[], { name }: Shown): boolean => values.some((each) => each.name === name);
-  // The member whose clock is first says that a value has expired.
-  const isSame = shown.every((each) => isIn(there, each)) && there.every((each) => each.expires || isIn(shown, each));
+  const missing = there.filter((each) => !isIn(shown, each));
+  const hasSurplus = shown.some((each) => !isIn(there, each));
+  if (!hasSurplus && missing.length === 0) return undefined;
   const text = (values: readonly Shown[]): string => values.map(({ name }) => name).join(", ") || "nothing";
-  return isSame ? undefined : `the last change has ${text(shown)}, and a read ${text(there)}`;
+  return {
+    what: `the last change has ${text(shown)}, and a read ${text(there)}`,
+    excuse: !hasSurplus && missing.every(({ expires }) => expires) && "expiry-watched-early",
+  };
 }
 
 interface Shown {

@@ -3,6 +3,7 @@
  * a key without live values is reaped.
  */
 import type { VersionVector } from "@kvorum/core";
+import type { Excuse } from "../excuses.js";
 import { nameOf } from "../history.js";
 import { endsSomething, type Bench, type Checker } from "./checker.js";
 
@@ -23,6 +24,10 @@ export function forgetting(bench: Bench): Checker {
   /** After a ring change, a member may hand a key over, drop it, and get it back later. */
   let hasRingChanged = false;
   const founded = world.standing.map((name) => world.node(name)?.ring.version).find((version) => version !== undefined);
+  const report = (node: string, name: string, what: string, excuse: Excuse = false): void => {
+    if (mayGo(bench, name)) return;
+    bench.report("a-replica-forgets-nothing", `${node}: ${name} ${what}`, hasRingChanged ? "copy-handed-over" : excuse);
+  };
   const look = (node: string, bucket: string, key: string): void => {
     const name = nameOf({ bucket, key });
     const ofNode = seen.get(node) ?? new Map<string, Seen>();
@@ -32,32 +37,25 @@ export function forgetting(bench: Bench): Checker {
     if (bytes === before?.bytes) return;
     const record = lens.flushed(node, bucket, key);
     const isReaped = bytes === undefined || record?.reaped === true;
-    if (isReaped && before !== undefined && !hasRingChanged && !mayGo(bench, name)) {
-      bench.report("a-replica-forgets-nothing", `${node}: ${name} is gone`);
-    }
+    if (isReaped && before !== undefined) report(node, name, "is gone");
     if (isReaped && before !== undefined && !hasRingChanged) bench.mark("a tombstone was reaped");
     if (isReaped || record === undefined) {
       ofNode.delete(name);
       return;
     }
     const { vector } = lens.state(record.body);
-    if (
-      before !== undefined &&
-      bytes.length < SMALL_RECORD_BYTES &&
-      !vector.dominates(before.vector) &&
-      !hasRingChanged &&
-      !mayGo(bench, name)
-    ) {
-      bench.report("a-replica-forgets-nothing", `${node}: ${name} covers less than it did`);
-    }
+    if (before !== undefined && !vector.dominates(before.vector))
+      report(node, name, "covers less than it did", bytes.length >= SMALL_RECORD_BYTES && "vector-cut");
     ofNode.set(name, { bucket, key, bytes, vector });
   };
-  /** Damage in the last group before a crash looks like an incomplete write, so the log removes that group (SPEC, Gaps). */
+  /** Damage in the last group before a crash looks like an incomplete write, so the log removes that group. */
   const forgetRemoved = (node: string): void => {
     const ofNode = seen.get(node);
     for (const [name, { bucket, key, vector }] of ofNode ?? []) {
       const record = lens.flushed(node, bucket, key);
-      if (record === undefined || !lens.state(record.body).vector.dominates(vector)) ofNode?.delete(name);
+      if (record !== undefined && lens.state(record.body).vector.dominates(vector)) continue;
+      report(node, name, "has lost its last write", "last-flush-damaged");
+      ofNode?.delete(name);
     }
   };
   return {

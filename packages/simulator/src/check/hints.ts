@@ -1,5 +1,6 @@
 /** When all members are back, every hint is handed over, and fallbacks keep no copies (known disasters 18 and 19). */
 import { namesOf } from "@kvorum/core";
+import type { Excuse } from "../excuses.js";
 import type { Bench, Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
 
@@ -25,32 +26,31 @@ export function hints(bench: Bench): Checker {
         const stats = world.node(name)?.stats();
         if (world.node(name)?.settings.hints !== true || stats === undefined) continue;
         if (stats.hintsReplayed > 0) bench.mark("a hint was handed over");
-        for (const what of kept(bench, name)) bench.report("hints-drain", `${name} still owes ${what}`);
-        if (stats.hintsPending === 0 && !hasRingChanged) checkLeftovers(bench, name, keys);
+        checkDrained(bench, name);
+        const ifOwing = stats.hintsPending > 0 && "hint-of-damaged-record";
+        checkLeftovers(bench, name, keys, hasRingChanged ? "former-owner-keeps-copy" : ifOwing);
       }
     },
   };
 }
 
-/** Hints that a member should have handed over. A hint for a damaged record may wait until the record is repaired. */
-function kept({ world, lens }: Bench, name: string): string[] {
-  const node = world.node(name);
-  if (node === undefined) return [];
-  const { queue } = node.hints;
-  const hinted = queue.targets.flatMap((target) => [...queue.for(target.instance)]);
-  return hinted.flatMap(({ id, target }) => {
+function checkDrained({ world, lens, report }: Bench, name: string): void {
+  const queue = world.node(name)?.hints.queue;
+  for (const { id, target } of queue?.targets.flatMap(({ instance }) => [...queue.for(instance)]) ?? []) {
     const { bucket, key } = namesOf(world.primitives, id);
-    return lens.stored(name, bucket, key) === undefined ? [] : [`${bucket}/${key} to ${target.name}`];
-  });
+    const excuse = lens.stored(name, bucket, key) === undefined && "hint-of-damaged-record";
+    report("hints-drain", `${name} still owes ${bucket}/${key} to ${target.name}`, excuse);
+  }
 }
 
-function checkLeftovers(bench: Bench, name: string, keys: readonly FinalKey[]): void {
+function checkLeftovers(bench: Bench, name: string, keys: readonly FinalKey[], excuse: Excuse): void {
   for (const { bucket, key, name: keyName } of keys) {
     if (bench.lens.owners(bucket, key).includes(name)) continue;
     if (bench.world.stored(name, bucket, key) === undefined) continue;
     bench.report(
       "nothing-is-left-on-fallbacks",
       `${name} holds ${keyName}, which it does not own, and has no hint to deliver it`,
+      excuse,
     );
   }
 }

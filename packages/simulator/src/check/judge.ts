@@ -1,10 +1,12 @@
 /** Runs the checkers: passes them the events of the run, lets the healers work at its end, and collects the violations. */
+import type { ExcuseName } from "../excuses.js";
 import { heal, makeEqual } from "../heal/all.js";
 import { recordsToMend } from "../heal/records.js";
 import type * as parts from "../run/parts.js";
 import type { Violation } from "../run/result.js";
 import { Violations } from "../run/violations.js";
 import { Sometimes } from "../sometimes.js";
+import type { Tally } from "../tally.js";
 import type { Clients } from "../workload/clients.js";
 import type { Callers } from "../workload/consistent/callers.js";
 import type { Healers } from "../world/healers.js";
@@ -49,7 +51,8 @@ export class Judge implements parts.Judge {
     this.#bench = {
       ...{ world, history, lens, past: new Past(history), heals: makeEqual(expectations.healers) },
       ends: new Ends(world, 2 * (expectations.clockErrorMs + expectations.clockDrift * DRIFTING_MS)),
-      report: (invariant, what) => this.#violations.report(invariant, what),
+      report: this.#violations.report,
+      skip: this.#violations.skip,
       mark: (path) => this.#taken.mark(path),
     };
     this.#checkers = checkers.map((make) => make(this.#bench));
@@ -68,6 +71,10 @@ export class Judge implements parts.Judge {
 
   get sometimes(): ReadonlyMap<string, number> {
     return this.#taken.counts;
+  }
+
+  get excused(): Tally<ExcuseName> {
+    return this.#violations.excused;
   }
 
   get ends(): Ends {

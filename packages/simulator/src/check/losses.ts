@@ -2,6 +2,7 @@
  * Remembers which disks were wiped and which records damaged, and when. A write that needed only one disk may be lost with it; all others must
  * survive every loss that the atlas allows.
  */
+import type { Excuse } from "../excuses.js";
 import { nameOf, type Operation } from "../history.js";
 import type { WorldEvent } from "../world/world.js";
 
@@ -29,9 +30,11 @@ export class Losses {
     );
   }
 
-  mayHaveTaken(write: Operation): boolean {
+  /** For a write that is missing. */
+  excuse(write: Operation): Excuse {
     if (write.needed > 1) return false;
     const name = nameOf(write);
-    return this.#losses.some(({ atMs, record }) => atMs >= write.startMs && (record === "" || record === name));
+    const isLost = this.#losses.some(({ atMs, record }) => atMs >= write.startMs && (record === "" || record === name));
+    return isLost && "only-copy-lost";
   }
 }

@@ -1,6 +1,14 @@
 /** No acknowledged write is lost: not from all owners together, and not from a single one of them. */
 import type { Operation, Returned } from "../history.js";
-import { describe, isByMajority, majorityOf, mayHaveDeleted, type Bench, type Checker } from "./checker.js";
+import {
+  describe,
+  ifFallbacksCounted,
+  isByMajority,
+  majorityOf,
+  mayHaveDeleted,
+  type Bench,
+  type Checker,
+} from "./checker.js";
 import type { FinalKey } from "./finals.js";
 import { Losses } from "./losses.js";
 
@@ -16,20 +24,21 @@ export function lostWrites(bench: Bench): Checker {
 
 function checkWrite(bench: Bench, losses: Losses, key: FinalKey, write: Operation): void {
   if (write.kind !== "put" || write.outcome !== "done") return;
-  if (losses.mayHaveTaken(write)) return;
-  const isExcused = key.operations.some((operation) => mayHaveDeleted(bench, operation, write));
-  if (isExcused) return;
+  if (key.operations.some((operation) => mayHaveDeleted(bench, operation, write))) return;
+  const excuse = losses.excuse(write);
   if (!stands(bench, write, key.union)) {
-    bench.report("no-acknowledged-write-lost", `${describe(write)}: nothing that the owners hold covers it`);
+    bench.report("no-acknowledged-write-lost", `${describe(write)}: nothing that the owners hold covers it`, excuse);
     return;
   }
   const lacking = [...key.holdings].filter(([, held]) => !stands(bench, write, held.versions)).map(([owner]) => owner);
-  if (bench.heals) {
-    for (const owner of lacking)
-      bench.report("no-replica-lacks-a-write", `${describe(write)}: nothing that ${owner} holds covers it`);
-  } else if (isByMajority(write) && write.fallbacks === 0 && lacking.length >= majorityOf(bench, write)) {
+  for (const owner of lacking) {
+    const what = `${describe(write)}: nothing that ${owner} holds covers it`;
+    bench.report("no-replica-lacks-a-write", what, bench.heals ? excuse : "repair-off");
+  }
+  if (!bench.heals && isByMajority(write) && lacking.length >= majorityOf(bench, write)) {
     // Clients read few keys after the last change of the ring, so this asks what any later read could miss.
-    bench.report("no-stale-read", `${describe(write)}: ${lacking.join(" and ")} are a quorum, and lack it`);
+    const what = `${describe(write)}: ${lacking.join(" and ")} are a quorum, and lack it`;
+    bench.report("no-stale-read", what, excuse || ifFallbacksCounted(write));
   }
 }
 

@@ -1,5 +1,6 @@
 /** Judges the merges of one key by the full history of its paths (I272). Its writers decide every question that they read. */
 import type { Merge } from "@kvorum/core";
+import type { Excuse, Report } from "../excuses.js";
 import { leavesOf } from "../workload/documents.js";
 import { type Change, has, isWithin, PathHistory, valuesOf, type Writes } from "./path-history.js";
 
@@ -9,6 +10,16 @@ const MAX = "/best";
 
 const hasRule = (path: string): boolean => path === MAX || path === NEWEST || isWithin(path, "/tags");
 
+/** Only by `newest` can a removal win. */
+function mayBeRuled(path: string, heads: readonly Change[], value: unknown): boolean {
+  return heads.length >= 2 && hasRule(path) && (value !== undefined || path === NEWEST);
+}
+
+function isRuled(path: string, heads: readonly Change[], value: unknown): boolean {
+  if (!mayBeRuled(path, heads, value)) return false;
+  return path === MAX ? value === Math.max(...heads.map((head) => Number(head.value))) : valuesOf(heads).has(value);
+}
+
 export class MergeOracle {
   /** Merges of several versions, those among them that asked a question without need, and those that knew the ancestor. */
   readonly counts = { merges: 0, needless: 0, ancestors: 0 };
@@ -16,11 +27,11 @@ export class MergeOracle {
   readonly #pasts: Writes[] = [];
   readonly #added: number[] = [];
   readonly #history = new PathHistory();
-  /** Paths about which the oracle can say no more, because a merge has used the property's exception there. */
-  readonly #excused = new Set<string>();
+  /** Paths at which the history no longer tells what a merge must show, because an exception has applied there. */
+  readonly #excused = new Map<string, Excuse>();
 
   constructor(
-    private readonly report: (invariant: string, what: string) => void,
+    private readonly report: Report,
     /** Whether every write has a record. Then no sum may be open. */
     private readonly isTyped: boolean,
   ) {}
@@ -42,7 +53,7 @@ export class MergeOracle {
       if (!isDecided && before.get(path) === after.get(path)) continue;
       this.#history.add(path, { write, seen: past, value: after.get(path) });
     }
-    if (open.some(({ path }) => path === COUNTER)) this.#excused.add(COUNTER);
+    if (open.some(({ path }) => path === COUNTER)) this.#excused.set(COUNTER, "sum-resolved");
     this.#added.push(Number(after.get(COUNTER)) - Number(before.get(COUNTER) ?? 0));
   }
 
@@ -53,7 +64,6 @@ export class MergeOracle {
     const leaves = leavesOf(merge.value);
     for (const path of this.#history.paths) {
       const isOpen = merge.open.some((open) => open.order === undefined && isWithin(path, open.path));
-      if (this.#isExcused(path)) continue;
       if (path === COUNTER) this.#judgeSum(read, isOpen ? undefined : leaves.get(path));
       else if (!isOpen) this.#judgePath(read, path, leaves.get(path));
     }
@@ -66,33 +76,38 @@ export class MergeOracle {
 
   #judgeSum(read: readonly number[], value: unknown): void {
     const sum = this.#sumOf(this.#pastOf(read));
-    if (value === sum || (value === undefined && !this.isTyped)) return;
-    this.report("a-sum-is-exact", `the merge of ${read.join()} has the sum ${String(value)} instead of ${sum}`);
+    if (value === sum) return;
+    const excuse = (value === undefined && !this.isTyped && "sum-in-conflict") || this.#excuseAt(COUNTER);
+    this.report("a-sum-is-exact", `the merge of ${read.join()} has the sum ${String(value)} instead of ${sum}`, excuse);
   }
 
   #judgePath(read: readonly number[], path: string, value: unknown): void {
     const heads = this.#history.heads(path, this.#pastOf(read));
     const lost = heads.filter((head) => head.value !== value);
     if (lost.length === 0 && (heads.length > 0 || value === undefined)) return;
-    if (this.#isRuled(path, heads, value, read)) return;
-    const counted = heads.filter((head) => head.value === value || !this.#restores(read, path, head));
-    const isRestRight = counted.every((head) => head.value === value) || this.#isRuled(path, counted, value, read);
-    if (counted.length < heads.length && isRestRight) return void this.#excused.add(path);
+    if (isRuled(path, heads, value)) return;
+    let excuse = this.#excuseAt(path) || (this.#isRuledAgain(path, heads, value, read) && "rule-forgets-losers");
+    if (excuse === false && this.#isRightWithoutRestored(path, heads, value, read))
+      this.#excused.set(path, (excuse = "value-restored"));
     const wanted = heads.map((head) => `${String(head.value)} by ${head.write}`).join(", ");
-    this.report("no-change-is-lost", `the merge of ${read.join()} has ${String(value)} at ${path}, after ${wanted}`);
+    const what = `the merge of ${read.join()} has ${String(value)} at ${path}, after ${wanted}`;
+    this.report("no-change-is-lost", what, excuse);
   }
 
-  #isRuled(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {
-    if (heads.length < 2) return false;
-    // Only by `newest` can a removal win.
-    if (!hasRule(path) || (value === undefined && path !== NEWEST)) return false;
-    // A version that holds the result of a rule has forgotten the losers. It still holds the winner if that is replaced.
-    const isRuledAgain = read.some((write) => this.#history.heads(path, this.#pastOf([write])).length > 1);
-    if (isRuledAgain) return valuesOf(this.#history.of(path)).has(value);
-    return path === MAX ? value === Math.max(...heads.map((head) => Number(head.value))) : valuesOf(heads).has(value);
+  /** A version that holds the result of a rule has forgotten the losers. It still holds the winner if that is replaced. */
+  #isRuledAgain(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {
+    if (!mayBeRuled(path, heads, value) || !valuesOf(this.#history.of(path)).has(value)) return false;
+    return read.some((write) => this.#history.heads(path, this.#pastOf([write])).length > 1);
   }
 
-  /** The exception: a change that restored the value of a common ancestor may count as none. */
+  #isRightWithoutRestored(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {
+    const counted = heads.filter((head) => head.value === value || !this.#restores(read, path, head));
+    if (counted.length === heads.length) return false;
+    if (counted.every((head) => head.value === value)) return true;
+    return isRuled(path, counted, value) || this.#isRuledAgain(path, counted, value, read);
+  }
+
+  /** A change that restored the value of a common ancestor may count as none. */
   #restores(read: readonly number[], path: string, head: Change): boolean {
     const pasts = read.map((write) => this.#pastOf([write]));
     return pasts.some((own) =>
@@ -107,13 +122,15 @@ export class MergeOracle {
     for (const path of new Set([...this.#history.paths, ...leaves.keys()])) {
       const value = leaves.get(path);
       const isRight = path === COUNTER ? (value ?? 0) === this.#sumOf(common) : this.#couldHold(path, common, value);
-      if (isRight || this.#isExcused(path) || (hasRule(path) && this.#history.heads(path, common).length > 1)) continue;
-      this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`);
+      if (isRight) continue;
+      const wasRuled = hasRule(path) && this.#history.heads(path, common).length > 1;
+      const excuse = this.#excuseAt(path) || (wasRuled && "rule-forgets-losers");
+      this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`, excuse);
     }
   }
 
   #isConflict(outer: string, past: Writes): boolean {
-    const isExcused = this.#history.paths.some((path) => isWithin(path, outer) && this.#isExcused(path));
+    const isExcused = this.#history.paths.some((path) => isWithin(path, outer) && this.#excuseAt(path) !== false);
     return isExcused || this.#history.isConflict(outer, past);
   }
 
@@ -122,8 +139,8 @@ export class MergeOracle {
     return heads.length === 0 ? value === undefined : valuesOf(heads).has(value);
   }
 
-  #isExcused(path: string): boolean {
-    return [...this.#excused].some((excused) => isWithin(path, excused));
+  #excuseAt(path: string): Excuse {
+    return [...this.#excused].find(([outer]) => isWithin(path, outer))?.[1] ?? false;
   }
 
   #sumOf(past: Writes): number {

@@ -84,12 +84,10 @@ function lookThrough(bench: Bench, keys: readonly FinalKey[]): void {
 function checkExplanation(bench: Bench, where: string, outcome: Outcome<Explanation>): void {
   if (!outcome.ok) return bench.report("explain-answers", `${where}: ${outcome.failure.code}`);
   const { agree, replicas } = outcome.value;
-  // Known gap: if no owner holds anything, a damaged record cannot be repaired (see convergence.ts).
-  const isHeld = replicas.some(({ digest }) => digest !== null);
-  // A sole owner's damaged record cannot be repaired either.
-  if (agree || !bench.heals || !isHeld || replicas.length < 2) return;
+  if (agree) return;
   const said = replicas.map(({ node, reply, digest }) => `${node} ${reply} ${digest}`).join(", ");
-  bench.report("explain-shows-what-is", `${where} shows replicas that disagree: ${said}`);
+  const excuse = replicas.length < 2 ? "sole-copy-damaged" : !bench.heals && "repair-off";
+  bench.report("explain-shows-what-is", `${where} shows replicas that disagree: ${said}`, excuse);
 }
 
 /** The identity of the byte arrays on the owners' disks: it changes even when the same content is written again. */

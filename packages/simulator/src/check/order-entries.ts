@@ -13,10 +13,13 @@ import {
 } from "@kvorum/core";
 import type { Image, IndexDefinition, Node, Primitives } from "@kvorum/core";
 
-/** Both as text for people. */
+/** Entries are text for people. */
 export interface Differences {
-  readonly missing: string[];
+  /** `wasDamaged`: the build could not read the record when it came by. */
+  readonly missing: { readonly entry: string; readonly wasDamaged: boolean }[];
   readonly surplus: string[];
+  /** How many indexes could not be compared. */
+  readonly undefinedIndexes: number;
 }
 
 export function compareOrder(
@@ -34,7 +37,7 @@ export function compareOrder(
       .filter((entry) => !isMark(entry))
       .map(textOf),
   );
-  const missing: string[] = [];
+  const missing: Differences["missing"] = [];
   const undefinedBuilds = new Set<Build>();
   for (const { partition, hash, key: id, value } of image.records()) {
     // The partition behind the ring's holds overwritten values.
@@ -50,14 +53,16 @@ export function compareOrder(
         build.counted === ""
           ? entriesOf(states, { partition, hash, id }, record)
           : indexEntries(states, kept, id, valuesToIndex(states, kept, record.body));
-      const isDue = (build.isBuilt || hash < build.nextHash) && !build.damaged.has(hash);
-      for (const entry of new Set(entries.map(textOf))) if (!unexplained.delete(entry) && isDue) missing.push(entry);
+      const isDue = build.isBuilt || hash < build.nextHash;
+      for (const entry of new Set(entries.map(textOf)))
+        if (!unexplained.delete(entry) && isDue)
+          missing.push({ entry: shown(entry), wasDamaged: build.damaged.has(hash) });
     }
   }
   for (const build of builds)
     if (build.retired !== "no" || undefinedBuilds.has(build))
       for (const entry of under(...build.head)) unexplained.delete(textOf(entry));
-  return { missing: missing.map(shown), surplus: [...unexplained].map(shown) };
+  return { missing, surplus: [...unexplained].map(shown), undefinedIndexes: undefinedBuilds.size };
 }
 
 function buildsIn(primitives: Primitives, marks: readonly Uint8Array[]): Build[] {

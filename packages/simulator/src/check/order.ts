@@ -17,19 +17,30 @@ export function order(bench: Bench): Checker {
     faults.some((fault) => suffered.has(`${name} ${fault}`));
   const built = new Set<string>();
   const lost = (name: string): void => {
-    if (hasSuffered(name, ORDER_DAMAGE)) bench.mark("a lost order was built again");
-    else bench.report("no-order-is-lost", `${name} has no order at ${world.nowMs.toFixed(1)} ms, without damage`);
+    const excuse = hasSuffered(name, ORDER_DAMAGE) && "order-lost";
+    if (excuse) bench.mark("a lost order was built again");
+    bench.report("no-order-is-lost", `${name} has no order at ${world.nowMs.toFixed(1)} ms, without damage`, excuse);
   };
   const compare = (name: string, when: string): void => {
     const [node, image] = [world.node(name), world.withOrder(name)];
     if (node === undefined) return;
     if (image.order.size === 0 && built.has(name) && !hasSuffered(name, ORDER_DAMAGE)) lost(name);
-    const { missing, surplus } = compareOrder(node.states, world.shape.partitions, image, (bucket, index) =>
-      bucket in orderedBuckets ? BY_COLOUR : world.tableIndexes(name, bucket).find(({ id }) => id === index),
+    const { missing, surplus, undefinedIndexes } = compareOrder(
+      node.states,
+      world.shape.partitions,
+      image,
+      (bucket, index) =>
+        bucket in orderedBuckets ? BY_COLOUR : world.tableIndexes(name, bucket).find(({ id }) => id === index),
     );
-    for (const entry of missing) bench.report("the-order-lacks-nothing", `${name} lacks ${entry} ${when}`);
-    if (hasSuffered(name, RECORD_DAMAGE)) return;
-    for (const entry of surplus) bench.report("no-entry-is-left-behind", `${name} has ${entry} ${when}`);
+    bench.skip("index-undefined", undefinedIndexes);
+    for (const { entry, wasDamaged } of missing)
+      bench.report(
+        "the-order-lacks-nothing",
+        `${name} lacks ${entry} ${when}`,
+        wasDamaged && "entries-of-damaged-record",
+      );
+    const excuse = hasSuffered(name, RECORD_DAMAGE) && "entries-of-damaged-record";
+    for (const entry of surplus) bench.report("no-entry-is-left-behind", `${name} has ${entry} ${when}`, excuse);
   };
   return {
     event: (event) => {

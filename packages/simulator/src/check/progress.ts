@@ -3,6 +3,7 @@
  * within a bound. Each demand lets time pass; network and disks must work, and no member may start or die meanwhile.
  */
 import { EVERYONE, type Node } from "@kvorum/core";
+import type { Report, Skip } from "../excuses.js";
 import type { Operation } from "../history.js";
 import { Client } from "../workload/client.js";
 import type { Clients } from "../workload/clients.js";
@@ -12,7 +13,8 @@ import type { SimulatedWorld } from "../world/simulated-world.js";
 export interface ProgressStage {
   readonly world: SimulatedWorld;
   readonly clients: Clients;
-  readonly report: (invariant: string, what: string) => void;
+  readonly report: Report;
+  readonly skip: (why: Skip) => void;
 }
 
 const MOVED_MS = 60_000;
@@ -34,7 +36,7 @@ export function demandRingProgress({ world, report }: ProgressStage): void {
 export function demandReapingProgress(stage: ProgressStage): void {
   const { world, clients, report } = stage;
   const { lens } = clients;
-  if (DEPARTURES.some((fault) => world.chronicle.hasBegun(fault))) return;
+  if (DEPARTURES.some((fault) => world.chronicle.hasBegun(fault))) return stage.skip("reaping-after-departure");
   const deleted = probe(stage, unconcerned(stage));
   const isKept = ({ bucket, key }: Operation): boolean =>
     lens.owners(bucket, key).some((owner) => world.stored(owner, bucket, key) !== undefined);

@@ -13,6 +13,8 @@ export function quiet(bench: Bench): Checker {
       awaitNoStatesInFlight(bench.world, ROUND_MS);
       for (const name of bench.world.standing) {
         for (const what of pendingOn(bench, name)) bench.report("nothing-stays-pending", `${name}: ${what}`);
+        if ((bench.world.node(name)?.healing ?? 0) > recordsToMend(bench, name))
+          bench.report("nothing-stays-pending", `${name}: a record stays damaged`, "sole-copy-damaged");
       }
     },
   };

@@ -2,7 +2,8 @@
  * Judges ranges, scans, lists and index queries (I410, I415, I417). Each item has one writer, which takes it through numbered
  * steps and ends with a delete or an expiry. So for every read, the history tells the earliest and the latest step that it may show.
  */
-import type { Ends } from "./ends.js";
+import type { Excuse, Report } from "../excuses.js";
+import type { Clocks, Expiry } from "./consistent/linearizable.js";
 
 export interface ItemWrite {
   readonly isDelete: boolean;
@@ -47,18 +48,26 @@ export interface Reading {
 export interface Known {
   readonly items: readonly ItemHistory[];
   readonly readings: readonly Reading[];
-  readonly ends: Pick<Ends, "mayBeOver" | "isOver">;
+  readonly ends: Clocks;
   /** When a disk was last wiped or a record damaged. */
   readonly lostAtMs: number;
 }
 
-export function judgeReadings(known: Known, report: (invariant: string, what: string) => void): void {
+/** How strictly a read is judged. */
+interface Terms extends Known {
+  readonly time: Expiry;
+  /** Whether an item that moves in an index may be met at both places, or at neither. */
+  readonly mayMove: boolean;
+}
+
+export function judgeReadings(known: Known, report: Report): void {
   for (const reading of known.readings) {
     const { by, description, startMs, endMs } = reading;
-    const say = (what: string): void =>
+    const say = (what: string, excuse?: Excuse): void =>
       report(
         by === "index" ? "indexes-are-exact" : by === "list" ? "lists-are-exact" : "ranges-are-exact",
         `${description}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${what}`,
+        excuse,
       );
     for (const [at, now] of reading.shown.entries()) {
       const before = reading.shown[at - 1];
@@ -68,18 +77,33 @@ export function judgeReadings(known: Known, report: (invariant: string, what: st
     const items = known.items.filter(({ bucket }) => bucket === reading.bucket);
     for (const [at, key] of reading.keys.entries()) {
       if (reading.keys.indexOf(key) < at) say(`has ${key} twice`);
-      if (!items.some((item) => item.key === key && stepsOf(known, reading, item).allowed.length > 0))
-        say(`has ${key}, which has no such item`);
+      const isAllowed = (terms: Terms): boolean =>
+        items.some((item) => item.key === key && stepsOf(terms, reading, item).allowed.length > 0);
+      const surplus = find(known, (terms) => (isAllowed(terms) ? undefined : `has ${key}, which has no such item`));
+      if (surplus !== undefined) say(surplus.found, surplus.excuse);
     }
     for (const item of items) {
-      const problem = problemOf(known, reading, item);
-      if (problem !== undefined) say(`${problem}; its writes: ${item.writes.map(told).join(", ")}`);
+      const problem = find(known, (terms) => problemOf(terms, reading, item));
+      if (problem !== undefined)
+        say(`${problem.found}; its writes: ${item.writes.map(told).join(", ")}`, problem.excuse);
     }
   }
 }
 
+/** What `look` finds on the strictest terms, and the first exception without which it would be a violation. */
+function find(known: Known, look: (terms: Terms) => string | undefined): { found: string; excuse: Excuse } | undefined {
+  const { items, readings, ends } = known;
+  const on = (mayMove: boolean, lostAtMs: number) =>
+    ends.find((time) => look({ items, readings, ends, lostAtMs, time, mayMove }));
+  const strict = on(false, -Infinity);
+  if (strict?.excuse !== false) return strict;
+  if (on(true, -Infinity)?.excuse !== false) return { found: strict.found, excuse: "item-moves-in-index" };
+  const lenient = on(true, known.lostAtMs);
+  return lenient?.excuse === false ? lenient : { found: strict.found, excuse: "only-copy-lost" };
+}
+
 /** The steps at which the item may be during the read, those that the read may show, and whether it must show one. */
-function stepsOf(known: Known, reading: Reading, item: ItemHistory) {
+function stepsOf(known: Terms, reading: Reading, item: ItemHistory) {
   const latest = item.writes.filter(({ startMs }) => startMs <= reading.endMs).length;
   const earliest = earliestOf(known, reading, item);
   const possible = Array.from({ length: latest - earliest + 1 }, (_, at) => earliest + at);
@@ -89,18 +113,17 @@ function stepsOf(known: Known, reading: Reading, item: ItemHistory) {
   };
   return {
     possible,
-    allowed: possible.filter(isAskedUnless((write) => known.ends.isOver(write, reading.startMs))),
-    isDue: possible.every(isAskedUnless((write) => known.ends.mayBeOver(write, reading.endMs))),
+    allowed: possible.filter(isAskedUnless((write) => known.time.isOver(write, reading.startMs))),
+    isDue: possible.every(isAskedUnless((write) => known.time.mayBeOver(write, reading.endMs))),
   };
 }
 
-function problemOf(known: Known, reading: Reading, item: ItemHistory): string | undefined {
+function problemOf(known: Terms, reading: Reading, item: ItemHistory): string | undefined {
   const { possible, allowed, isDue } = stepsOf(known, reading, item);
   const steps = reading.shown.filter((shown) => shown.item === item).map(({ step }) => step);
   const wrong = steps.find((step) => !allowed.includes(step));
   if (wrong !== undefined) return `has ${nameOf(item)} at step ${wrong}, not one of ${allowed.join(", ") || "none"}`;
-  // An item that moves in an index may be met at both places, or at neither.
-  const mayMove = reading.by === "index" && possible.length > 1;
+  const mayMove = known.mayMove && reading.by === "index" && possible.length > 1;
   if (steps.length > 1 && !mayMove) return `has ${nameOf(item)} ${steps.length} times`;
   const isShown = steps.length > 0 || reading.keys.includes(item.key);
   return isDue && !isShown && !mayMove ? `misses ${nameOf(item)}` : undefined;

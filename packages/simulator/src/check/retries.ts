@@ -8,21 +8,23 @@ export function retries(bench: Bench): Checker {
   return {
     attempt: ({ operation, reply, command, number }) => {
       const { bucket, key, version } = operation;
-      // Skip writes that needed several attempts: two coordinators may each have created a version.
+      // A write that needed several attempts may have a version from each coordinator, so its dot is not certain.
       const isRepeat = operation.outcome === "done" && number === 2;
-      if (!isRepeat || reply?.kind !== "put-done" || version === undefined || version.dot === "") return;
-      if (operation.lww || coversWhatItFound(operation) || operation.sloppy) return;
-      if (!overlap(bench, operation, operation.needed, majorityOf(bench, operation))) return;
-      // Skip forwarded writes: the request may have been forwarded twice, and the answer may then name either dot.
-      if (!isMadeBy(bench, operation.node, version.dot)) return;
+      if (!isRepeat || reply?.kind !== "put-done" || version === undefined) return;
+      if (version.dot === "" || operation.lww || coversWhatItFound(operation)) return bench.skip("dot-unknown");
       const asked = bench.lens.context(bucket, key, (command as PutCommand).context);
       const answered = bench.lens.context(bucket, key, reply.context);
       if (asked === undefined || answered === undefined) return;
+      const mayMissFirst =
+        operation.sloppy ||
+        !overlap(bench, operation, operation.needed, majorityOf(bench, operation)) ||
+        // A forwarded request may have been forwarded twice, and the answer may then name either dot.
+        !isMadeBy(bench, operation.node, version.dot);
       const names = newDots(asked.vector, answered.vector).map(formatDot);
-      bench.mark("a repeat found its first attempt");
+      if (!mayMissFirst) bench.mark("a repeat found its first attempt");
       if (names.length === 1 && names[0] === version.dot) return;
       const what = `${describe(operation)} was ${version.dot}; sent again it was answered as ${names.join(", ")}`;
-      bench.report("a-retry-is-the-same-write", what);
+      bench.report("a-retry-is-the-same-write", what, mayMissFirst && "retry-ran-again");
     },
   };
 }

@@ -5,16 +5,20 @@ export function rings(bench: Bench): Checker {
   const { world } = bench;
   /** By member, all its ring versions, oldest first. */
   const had = new Map<string, string[]>();
+  /** By member, how many of them it had when one of its facts was last damaged. */
+  const doubted = new Map<string, number>();
   return {
     event: (event) => {
-      // With its disk, or with a damaged fact, a member may lose its knowledge of the ring.
-      if (event.kind === "fault" && (event.fault === "wipe" || event.fault === "damage-fact")) had.delete(event.node);
+      if (event.kind === "fault" && event.fault === "wipe") for (const each of [had, doubted]) each.delete(event.node);
+      if (event.kind === "fault" && event.fault === "damage-fact")
+        doubted.set(event.node, had.get(event.node)?.length ?? 0);
       if (event.kind !== "ring") return;
       const versions = had.get(event.node) ?? [];
       had.set(event.node, versions);
-      if (versions.at(-1) === event.version) return;
-      if (versions.includes(event.version)) {
-        bench.report("rings-never-go-backwards", `${event.node} is back at ${event.version} after ${versions.at(-1)}`);
+      const at = versions.lastIndexOf(event.version);
+      if (at >= 0 && at < versions.length - 1) {
+        const what = `${event.node} is back at ${event.version} after ${versions.at(-1)}`;
+        bench.report("rings-never-go-backwards", what, at < (doubted.get(event.node) ?? 0) && "ring-fact-damaged");
       }
       versions.push(event.version);
     },

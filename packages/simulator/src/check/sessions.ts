@@ -2,8 +2,10 @@
  * A session reads its own writes and never less than it has seen before (Terry et al., 1994), with any quorums and through any members.
  * The checker uses only the clients' history, not the sessions' own version vectors.
  */
+import type { Excuse } from "../excuses.js";
 import type { Operation } from "../history.js";
-import { describe, mayBeTwice, mayHaveDeleted, shown, type Bench, type Checker } from "./checker.js";
+import { describe, ifRunTwice, mayHaveDeleted, shown, type Bench, type Checker } from "./checker.js";
+import { mustExist } from "./expiry.js";
 import { Losses } from "./losses.js";
 import { stands } from "./lost-writes.js";
 
@@ -68,15 +70,13 @@ class Reading {
   /** The session has made this write or has been shown it. */
   #checkWrite(write: Operation, invariant: string, stamp = write.version?.stamp): void {
     const { bench, read, losses } = this;
-    if (losses.mayHaveTaken(write) || !this.#isKept(write)) return;
-    if (write.kind === "put" && !this.#isSeen(write, stamp)) {
-      bench.report(invariant, `${describe(read)} returned ${shown(read)} and misses ${describe(write)}`);
-    }
+    const excuse = losses.excuse(write) || (!this.#isKept(write) && "unflushed-write-shown");
+    if (write.kind === "put" && !stands(bench, write, read.returned, stamp)) this.#checkGone(write, invariant, excuse);
     for (const { tag, deleted } of read.returned) {
       const replaced = deleted ? undefined : bench.history.writerOf(tag);
       if (replaced === undefined || replaced === write || !bench.past.has(write, replaced)) continue;
-      if (mayBeTwice(bench, replaced)) continue;
-      bench.report(invariant, `${describe(read)} shows ${tag}, which ${describe(write)} had replaced`);
+      const what = `${describe(read)} shows ${tag}, which ${describe(write)} had replaced`;
+      bench.report(invariant, what, excuse || ifRunTwice(bench, replaced));
     }
   }
 
@@ -87,9 +87,17 @@ class Reading {
     return !takenAtMs.some((atMs) => atMs <= read.endMs);
   }
 
-  #isSeen(write: Operation, stamp: number | undefined): boolean {
+  /** The read lacks the write, so that must have been deleted or have expired. */
+  #checkGone(write: Operation, invariant: string, excuse: Excuse): void {
     const { bench, operations, read } = this;
-    if (stands(bench, write, read.returned, stamp)) return true;
-    return operations.some((each) => each.startMs <= read.endMs && mayHaveDeleted(bench, each, write));
+    const missed = bench.ends.find((time) => mustExist(bench, time, operations, write, read.endMs));
+    if (missed === undefined) return;
+    const isByOneClock = (each: Operation): boolean =>
+      each.startMs <= read.endMs && Math.min(each.needed, read.needed) < 2 && mayHaveDeleted(bench, each, write);
+    bench.report(
+      invariant,
+      `${describe(read)} returned ${shown(read)} and misses ${describe(write)}`,
+      excuse || missed.excuse || (bench.ends.wasAClockWrong && operations.some(isByOneClock) && "lone-clock-trusted"),
+    );
   }
 }

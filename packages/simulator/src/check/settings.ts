@@ -3,6 +3,7 @@
  * takes part in a change afterwards applies it, and in the end all members do.
  */
 import type { BucketChange, BucketConfig } from "@kvorum/core";
+import type { Report } from "../excuses.js";
 import type { World, WorldEvent } from "../world/world.js";
 
 const INVARIANT = "an-acknowledged-setting-is-in-force";
@@ -29,7 +30,7 @@ export class SettingsChecker {
   constructor(
     readonly world: World,
     readonly bucket: string,
-    readonly report: (invariant: string, what: string) => void,
+    readonly report: Report,
   ) {
     this.#members = world.names.length;
     world.on((event: WorldEvent) => {
@@ -74,12 +75,16 @@ export class SettingsChecker {
   #check(who: string, config: BucketConfig, isBinding: (asked: Asked) => boolean): void {
     for (const name of Object.keys(DEFAULTS) as (keyof typeof DEFAULTS)[]) {
       const naming = this.#changes.filter(({ values, isRefused }) => values[name] !== undefined && !isRefused);
-      const last = this.#isCertain ? naming.findLast(isBinding) : undefined;
-      const possible = naming.filter(({ endedStep }) => endedStep > (last?.beganStep ?? -1));
       const value = config[name] ?? null;
-      if (possible.some(({ values }) => values[name] === value)) continue;
-      const acknowledged = last && `, though ${last.by} has acknowledged ${String(last.values[name])} since`;
-      this.report(INVARIANT, `${who} has ${name} = ${String(value)}${acknowledged ?? ", which no change has set"}`);
+      const setting = naming.filter(({ values }) => values[name] === value);
+      const last = naming.findLast(isBinding);
+      if (setting.some(({ endedStep }) => endedStep > (last?.beganStep ?? -1))) continue;
+      const why =
+        setting.length === 0
+          ? "which no change has set"
+          : `though ${last?.by} has acknowledged ${String(last?.values[name])} since`;
+      const excuse = setting.length > 0 && !this.#isCertain && "majority-changed";
+      this.report(INVARIANT, `${who} has ${name} = ${String(value)}, ${why}`, excuse);
     }
   }
 }

@@ -49,6 +49,7 @@ function compare(bench: Bench, name: string, keys: readonly Named[]): void {
     const root = partitions[partition];
     if (!isOwner) continue;
     const expected = rootOf(bench, held);
+    if (expected === undefined) bench.skip("unreadable-record");
     if (expected === undefined || root === expected) continue;
     const what = root === undefined ? "has no tree" : `has the root ${root} for what is ${expected}`;
     bench.report("trees-equal-the-data", `${name} ${what} in partition ${partition}`);

@@ -1,12 +1,13 @@
 /** What the workloads of this folder are given, and what they provide. */
 import type { Rng } from "@kvorum/core";
+import type { Report } from "../excuses.js";
 import type { Company } from "../workload/company.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 import type { World } from "../world/world.js";
 
 export interface Stage extends Pick<Company, "lens" | "taken"> {
   readonly world: SimulatedWorld;
-  readonly report: (invariant: string, what: string) => void;
+  readonly report: Report;
   /** Adds a line to the run's story and digest. */
   readonly tell: (text: string) => void;
 }

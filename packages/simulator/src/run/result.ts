@@ -22,6 +22,8 @@ export interface RunResult {
   readonly faults: Readonly<Record<string, number>>;
   /** How often each rare path was taken. */
   readonly sometimes: Readonly<Record<string, number>>;
+  /** How often each excuse of the checkers applied. */
+  readonly excused: Readonly<Record<string, number>>;
   readonly violations: readonly Violation[];
   /** A hash over every event, 16 hex digits. */
   readonly digest: string;

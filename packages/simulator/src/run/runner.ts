@@ -100,8 +100,8 @@ class Run {
     this.clients = new Clients(this.world, this.#erring?.judged ?? workload, this.#erring?.name);
     // A member that errs can falsify what the others publish.
     if (this.#isFounded && config.errs !== true && (config.administrators ?? 0) > 0)
-      this.#administrators = new Administrators(this.world, (...violation) => this.violations.report(...violation));
-    this.#editors = new Editors(this.clients, (...violation) => this.violations.report(...violation));
+      this.#administrators = new Administrators(this.world, this.violations.report);
+    this.#editors = new Editors(this.clients, this.violations.report);
     this.#contenders = new Contenders(new Callers(this.clients, (call) => options.story?.tellCall(call)));
     this.#retriers = config.retrying && new Retriers(this.#stage(), doors, config.retrying);
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
@@ -133,6 +133,7 @@ class Run {
       unknown: unknown + (spoiled?.unknown ?? 0) + callers.writes("unknown"),
       faults: Object.fromEntries(world.faults),
       sometimes: { ...Object.fromEntries(clients.sometimes), ...Object.fromEntries(this.judge.sometimes) },
+      excused: Object.fromEntries(this.violations.excused.counts),
       violations: this.violations.list,
       digest: this.#digest(),
     };
@@ -144,7 +145,7 @@ class Run {
       world.digest.text(text);
       options.story?.tellAttempt(world.nowMs, text);
     };
-    return { world, lens: clients.lens, taken: clients.taken, tell, report: (...found) => violations.report(...found) };
+    return { world, lens: clients.lens, taken: clients.taken, tell, report: violations.report };
   }
 
   async #until(condition: () => boolean, limitMs: number, everyMs?: number): Promise<boolean> {
@@ -215,11 +216,7 @@ class Run {
   /** Everything else is healed. The absent members may return only when the others have made the progress that does not depend on them. */
   #goOnWithoutAbsent(): void {
     const { world, clients } = this;
-    const stage = {
-      world,
-      clients,
-      report: (invariant: string, what: string) => this.violations.report(invariant, what),
-    };
+    const stage = { world, clients, report: this.violations.report, skip: this.violations.skip };
     for (const name of world.standing) world.start(name);
     demandAgreement(stage);
     demandRingProgress(stage);
@@ -229,15 +226,15 @@ class Run {
 
   #judge(): void {
     const { world, judge } = this;
-    this.#collectors?.judge((...violation) => this.violations.report(...violation));
+    this.#collectors?.judge(this.violations.report);
     judge.judgeRegisters(this.#contenders.callers);
     judge.converge();
     if (!world.until(() => judge.converged, CONVERGE_MS)) {
       this.violations.report("converges", "the healers that are on have not ended mending");
     }
-    const report = (invariant: string, what: string): void => this.violations.report(invariant, what);
+    const { report, skip } = this.violations;
     const { calls } = this.#contenders.callers;
-    const stage = { all: this.clients, calls, healers: this.script.config.healers, report };
+    const stage = { all: this.clients, calls, healers: this.script.config.healers, report, skip };
     for (const watcher of this.#watchers) judgeFeed(stage, watcher);
     world.run(this.#erring === undefined ? QUIET_MS : SPOILED_QUIET_MS);
     // A repair that a fault swallowed counts as in flight until its sender gives it up.
@@ -248,6 +245,8 @@ class Run {
     }
     this.#administrators?.checker.end();
     this.violations.list.push(...judge.verdict());
+    this.violations.excused.add(judge.excused);
+    skip("erring-member-owns-key", this.#erring?.clients.history.length ?? 0);
     for (const what of this.#erring?.unusable() ?? []) this.violations.report("what-was-spoiled-can-be-replaced", what);
   }
 

@@ -21,6 +21,8 @@ export function play(scenario: Scenario, options: Omit<SceneOptions, "shape">): 
   } catch (error) {
     if (!(error instanceof WaitedInVain)) throw error;
     return [{ invariant: "comes-to-rest", what: error.message }];
+  } finally {
+    options.excused?.add(scene.judge.excused);
   }
 }
 

@@ -8,8 +8,10 @@ import { demandAgreement } from "../check/agreement.js";
 import { watchForBugs } from "../check/bugs.js";
 import { Judge } from "../check/judge.js";
 import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
+import type { ExcuseName, Report, Skip } from "../excuses.js";
 import type { Operation } from "../history.js";
 import type { Violation } from "../run/result.js";
+import type { Tally } from "../tally.js";
 import { Client } from "../workload/client.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
@@ -26,6 +28,8 @@ export interface SceneOptions {
   readonly plants?: ReadonlySet<Plant>;
   readonly seed?: number;
   readonly shape?: Partial<WorldShape>;
+  /** `play` adds to it how often each excuse applied. */
+  readonly excused?: Tally<ExcuseName>;
 }
 
 /** How a request is made. Default: by client `c1`, without a context, with the usual quorum. */
@@ -70,7 +74,12 @@ export class Scene {
   }
 
   /** For checkers that only some scenarios use. */
-  readonly report = (invariant: string, what: string): void => void this.#thrown.push({ invariant, what });
+  readonly report: Report = (invariant, what, excuse = false) => {
+    if (excuse === false) this.#thrown.push({ invariant, what });
+    else this.judge.excused.mark(excuse);
+  };
+
+  readonly skip = (why: Skip): void => this.judge.excused.mark(why);
 
   // ── Clients ──
 

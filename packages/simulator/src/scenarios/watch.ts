@@ -19,7 +19,7 @@ function absentWatcher(scene: Scene, bucket = "carts"): Watcher {
 
 function returnAt(scene: Scene, watcher: Watcher, node: string): void {
   watcher.place = scene.world.names.indexOf(node);
-  judgeFeed({ all: scene.clients, calls: [], healers: allHealers, report: scene.report }, watcher);
+  judgeFeed({ all: scene.clients, calls: [], healers: allHealers, report: scene.report, skip: scene.skip }, watcher);
 }
 
 /** The watcher's oldest change cannot be read. Only a reset may pass it by, and later changes must arrive. */

@@ -1,4 +1,5 @@
 /** What the clients and operators of all sites have done, for the checkers. */
+import type { Excuse } from "../excuses.js";
 import { Violations } from "../run/violations.js";
 import type { Line } from "./line.js";
 import type { Site } from "./site.js";
@@ -36,8 +37,9 @@ export class Ledger extends Violations {
     this.sometimes[path] = (this.sometimes[path] ?? 0) + 1;
   }
 
-  mayReturn(reapedAtMs: number | undefined): boolean {
-    return reapedAtMs !== undefined && (this.merging.size > 0 || reapedAtMs <= this.mergedAtMs);
+  /** For a value that returns, and whose tombstone was first reaped at this time. */
+  ifMerged(reapedAtMs: number | undefined): Excuse {
+    return reapedAtMs !== undefined && (this.merging.size > 0 || reapedAtMs <= this.mergedAtMs) && "merge-brings-back";
   }
 }
 

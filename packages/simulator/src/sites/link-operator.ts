@@ -74,7 +74,9 @@ export class LinkOperator {
   /** Merges if the link diverges. An old folder that has missed nothing of importance may go on without. */
   *mend(line: Line, at: Site, mustDiverge: boolean): Errand {
     if (yield* this.wait(line, true)) {
-      if (mustDiverge) this.world.ledger.report("old-data-diverges", `${line.name} has gone on without --merge`);
+      const excuse = !mustDiverge && at.chronicle.hasBegun("rollback") && "rollback-unnoticed";
+      if (mustDiverge || excuse)
+        this.world.ledger.report("old-data-diverges", `${line.name} has gone on without --merge`, excuse);
       return;
     }
     this.world.ledger.mark("a link diverged");

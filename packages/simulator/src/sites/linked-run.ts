@@ -45,7 +45,7 @@ export function runLinked(seed: number, options: RunOptions): RunResult {
   return {
     ...{ seed, config: config.sites[0] as SiteConfig, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs) },
     ...{ acknowledged: count("done"), unknown: count("unknown"), faults, sometimes: ledger.sometimes },
-    ...{ violations: ledger.list, digest: timeline.digest.value },
+    ...{ excused: Object.fromEntries(ledger.excused.counts), violations: ledger.list, digest: timeline.digest.value },
   };
 }
 

@@ -1,6 +1,7 @@
 /** Administrators who change the settings of one bucket and delete it, each time through another member. Clients don't use that bucket. */
 import type { BucketChange, BucketConfig, Outcome, Rng } from "@kvorum/core";
 import { SettingsChecker } from "../check/settings.js";
+import type { Report } from "../excuses.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 
 const BUCKET = "administered";
@@ -16,7 +17,7 @@ export class Administrators {
 
   constructor(
     readonly world: SimulatedWorld,
-    report: (invariant: string, what: string) => void,
+    report: Report,
   ) {
     this.checker = new SettingsChecker(world, BUCKET, report);
   }

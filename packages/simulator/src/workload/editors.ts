@@ -5,6 +5,7 @@
 import { formatDot, live, mergeVersions, NO_CHANGES, operationTag, recordChanges } from "@kvorum/core";
 import type { GetCommand, Merge, Message, MergeOptions, PutCommand, Rng, Sibling } from "@kvorum/core";
 import { MergeOracle } from "../check/merge-oracle.js";
+import type { Report } from "../excuses.js";
 import type { Company } from "./company.js";
 import { DOCUMENT_BUCKET, DOCUMENT_KEYS, DOCUMENT_RULES, edited } from "./documents.js";
 
@@ -20,7 +21,7 @@ interface Subject {
   readonly isTyped: boolean;
   readonly oracle: MergeOracle;
   readonly dots: Map<number, string>;
-  /** A retried write got two dots. A merge takes them for two writes, so the oracle says no more. */
+  /** A retried write got two dots. A merge takes them for two writes, and the oracle for one. */
   isDoubled: boolean;
 }
 
@@ -36,15 +37,15 @@ export class Editors {
 
   constructor(
     readonly all: Company,
-    report: (invariant: string, what: string) => void,
+    report: Report,
   ) {
     this.#subjects = DOCUMENT_KEYS.map(({ key }) => {
       const isTyped = key === "typed";
-      const oracle = new MergeOracle(
-        (invariant, what) => report(invariant, `${DOCUMENT_BUCKET}/${key}: ${what}`),
-        isTyped,
-      );
-      return { key, isTyped, oracle, dots: new Map(), isDoubled: false };
+      const oracle = new MergeOracle((invariant, what, excuse = false) => {
+        report(invariant, `${DOCUMENT_BUCKET}/${key}: ${what}`, excuse || (subject.isDoubled && "merge-of-two-dots"));
+      }, isTyped);
+      const subject: Subject = { key, isTyped, oracle, dots: new Map(), isDoubled: false };
+      return subject;
     });
   }
 
@@ -95,9 +96,9 @@ export class Editors {
       versions.length === 0 ? undefined : mergeVersions(versions, DOCUMENT_RULES, { ...primitives, decide });
     const merge = merged();
     const read = versions.map(numberOf);
-    if (merge !== undefined && read.length > 1 && !subject.isDoubled) {
+    if (merge !== undefined && read.length > 1) {
       oracle.judge(read, merge);
-      taken.mark("a merge was judged");
+      if (!subject.isDoubled) taken.mark("a merge was judged");
     }
 
     const serial = oracle.next;

@@ -1,5 +1,6 @@
 /** Totals of many runs: what they count, and when the runs prove nothing (known disaster 33). */
 import { describe, expect, it } from "vitest";
+import { excuses } from "../../src/excuses.js";
 import { families } from "../../src/faults/all.js";
 import type { RunResult } from "../../src/run/result.js";
 import { drawScript } from "../../src/run/script.js";
@@ -14,7 +15,7 @@ function result(seed: number, about: Partial<RunResult> = {}): RunResult {
   const counts = { steps: 1_000, virtualMs: 10_000, acknowledged: 210, unknown: 3 };
   return {
     ...{ seed, config: { ...config, families: ["crash"] }, ...counts, faults: { kill: 1, stop: 1 } },
-    ...{ sometimes: {}, violations: [], digest: `${seed}` },
+    ...{ sometimes: {}, excused: {}, violations: [], digest: `${seed}` },
     ...about,
   };
 }
@@ -86,6 +87,25 @@ describe("what is reported", () => {
       "  a stranger",
       "  npm run sim -- --seed 7 --trace",
     ]);
+  });
+
+  it("has how often each excuse applied and in how many runs, and names those that never did", () => {
+    const totals = totalsOf(2, { excused: { "sloppy-quorum": 3 } });
+    totals.add(result(3));
+    totals.addScenario("a scenario", { seed: 1, violations: [] }, new Map([["dot-unknown", 4]]));
+    const others = Object.keys(excuses).filter((name) => name !== "sloppy-quorum" && name !== "dot-unknown");
+    expect(textReport(totals, spent).replaceAll(/ +/g, " ").split("\n").slice(-5)).toEqual([
+      "excused findings, each a violation but for its exception:",
+      " sloppy-quorum 6 in 2 runs SPEC.md#fresh-reads",
+      "skipped checks, whose result is unknown:",
+      " dot-unknown 4 in 1 run SPEC.md#not-tested",
+      `excuses that never applied (see --excuses): ${others.join(", ")}`,
+    ]);
+    expect(JSON.parse(jsonReport(totals, spent))).toHaveProperty("excused", {
+      "sloppy-quorum": { times: 6, runs: 2 },
+      "dot-unknown": { times: 4, runs: 1 },
+    });
+    expect(totalsOf(3, { excused: { "sloppy-quorum": 3 } }).digest).toBe(totalsOf(3).digest);
   });
 
   it("replays with the requested size of the cluster", () => {

@@ -3,6 +3,10 @@
  * mistake, and accept correct histories.
  */
 import { describe, expect, it } from "vitest";
+import { linearizable } from "../../src/check/consistent/linearizable.js";
+import { lists } from "../../src/check/lists.js";
+import { judgeReadings, type ItemHistory } from "../../src/check/ranges.js";
+import { Violations } from "../../src/run/violations.js";
 import type { WorldEvent } from "../../src/world/world.js";
 import { History, type Begun, type Operation, type Returned } from "../../src/history.js";
 import type { Bench, MakeChecker } from "../../src/check/checker.js";
@@ -24,6 +28,8 @@ class Case {
   heals = true;
   /** What remains if the owners' states are merged; by default all that they hold. */
   union: readonly string[] | undefined;
+  /** What the last judgement has excused, and how often. */
+  excused: Record<string, number> = {};
   #now = 0;
 
   operation(kind: Operation["kind"], about: Partial<Begun & Pick<Operation, "outcome" | "returned">>): Operation {
@@ -65,7 +71,7 @@ class Case {
 
   /** The same, if this event happened during the history. */
   judgeAfter(event: WorldEvent | undefined, make: MakeChecker, ...held: readonly (readonly string[])[]): string[] {
-    const reports: string[] = [];
+    const violations = new Violations();
     const world = {
       nowMs: event === undefined ? 0 : this.#now,
       names: OWNERS,
@@ -81,14 +87,15 @@ class Case {
       past: new Past(this.history),
       heals: this.heals,
       ends: new Ends(world, 0),
-      report: (invariant: string) => reports.push(invariant),
+      report: violations.report,
       mark: () => {},
     } as unknown as Bench;
     const checker = make(bench);
     if (event !== undefined) bench.ends.event(event);
     if (event !== undefined) checker.event?.(event);
     checker.end?.(finalsOf(this.history, held, this.union));
-    return reports;
+    this.excused = Object.fromEntries(violations.excused.counts);
+    return violations.list.map(({ invariant }) => invariant);
   }
 }
 
@@ -261,8 +268,16 @@ describe("the checker for sessions (C9)", () => {
     run.operation("delete", { client: "c2", sawTags: ["a"], outcome: "unknown" });
     run.operation("get", { ...session, returned: [] });
     run.put("b", [], { ...session, key: "brief", ttlSeconds: 1 });
-    run.operation("get", { ...session, key: "brief", returned: [] });
+    run.operation("get", { ...session, key: "brief", returned: [], startMs: 2_000 }).endMs = 2_001;
     expect(run.judge(sessions)).toEqual([]);
+    expect(run.excused).toEqual({});
+  });
+
+  it("reports a value that is missing long before it expires", () => {
+    const run = new Case();
+    run.put("a", [], { ...session, ttlSeconds: 60 });
+    run.operation("get", { ...session, returned: [] });
+    expect(run.judge(sessions)).toEqual(["read-your-writes"]);
   });
 
   it("reports a missing value that the session has read, unless a power cut may have removed it before it was flushed", () => {
@@ -272,6 +287,7 @@ describe("the checker for sessions (C9)", () => {
     run.operation("get", { ...session, returned: [] });
     expect(run.judge(sessions)).toEqual(["monotonic-reads"]);
     expect(run.judgeAfter({ kind: "fault", fault: "power", node: "n1", about: "" }, sessions)).toEqual([]);
+    expect(run.excused).toEqual({ "unflushed-write-shown": 1 });
   });
 });
 
@@ -283,6 +299,7 @@ describe("the checker for expiry", () => {
     run.put("a", [], { ttlSeconds: 1 });
     run.operation("get", { returned: [version("a")], startMs: 3_001 });
     expect(run.judge(expiry)).toEqual([]);
+    expect(run.excused).toEqual({ "expiry-within-bound": 1 });
     run.operation("get", { returned: [version("a")], startMs: 7_100 });
     expect(run.judge(expiry)).toEqual(["no-expired-value-shown"]);
     run.wrongClocks = ["n2"];
@@ -300,6 +317,7 @@ describe("the checker for expiry", () => {
     expect(run.judgeAfter(skew, staleReads)).toEqual(["no-stale-read"]);
     run.wrongClocks = ["n1", "n2"];
     expect(run.judgeAfter(skew, staleReads)).toEqual([]);
+    expect(run.excused).toEqual({ "most-clocks-wrong": 1 });
   });
 
   it("reports a lock that was replaced before it had expired, unless it may have been deleted", () => {
@@ -311,6 +329,81 @@ describe("the checker for expiry", () => {
     expect(run.judge(expiry)).toEqual(["no-held-lock-is-replaced"]);
     run.operation("delete", { isBlindDelete: true, startMs: 1 });
     expect(run.judge(expiry)).toEqual([]);
+  });
+});
+
+describe("an excuse", () => {
+  const wipe = { kind: "fault", fault: "wipe", node: "n1", about: "" } as const;
+  const lost = (run: Case): string[] => run.judgeAfter(wipe, lostWrites, [], [], []);
+  const stale = (run: Case): string[] => {
+    run.get();
+    return run.judge(staleReads);
+  };
+  const back = (run: Case): string[] => {
+    run.put("b", ["a"]);
+    run.get("a", "b");
+    return run.judge(staleReads);
+  };
+  const unlisted = (run: Case): string[] => {
+    run.history.listings.push({ prefix: "", node: "n1", bucket: "b", keys: [], startMs: 10, endMs: 11 });
+    return run.judge(lists);
+  };
+  const lacking = (run: Case): string[] => run.judge(lostWrites, ["a"], ["a"], []);
+
+  it.each<[string, string, (run: Case) => string[], (put: Operation, run: Case) => unknown]>([
+    ["only-copy-lost", "no-acknowledged-write-lost", lost, (put) => (put.needed = 1)],
+    ["sloppy-quorum", "no-stale-read", stale, (put) => (put.fallbacks = 1)],
+    ["sloppy-quorum", "lists-are-exact", unlisted, (put) => (put.fallbacks = 1)],
+    ["put-with-two-dots", "no-stale-read", back, (put) => Object.assign(put, { sloppy: true })],
+    ["repair-off", "no-replica-lacks-a-write", lacking, (_, run) => (run.heals = false)],
+  ])("%s is counted in place of %s, and only under its condition", (excuse, invariant, judge, meetCondition) => {
+    const [without, under] = [new Case(), new Case()];
+    without.put("a");
+    expect([judge(without), without.excused]).toEqual([[invariant], {}]);
+    meetCondition(under.put("a"), under);
+    expect([judge(under), under.excused]).toEqual([[], { [excuse]: 1 }]);
+  });
+
+  it("is not counted if its condition holds and nothing is wrong", () => {
+    const run = new Case();
+    Object.assign(run.put("a"), { needed: 1, fallbacks: 1 });
+    run.get("a");
+    for (const checker of [lostWrites, staleReads])
+      expect([run.judgeAfter(wipe, checker, ["a"], ["a"], ["a"]), run.excused]).toEqual([[], {}]);
+  });
+
+  const ends = new Ends({ nowMs: 0, standing: OWNERS, isUp: () => true, clockErrorMs: () => 0 }, 0);
+
+  it.each([
+    [500, []],
+    [2_000, ["expiry-within-bound"]],
+    [9_000, [false]],
+  ])("for a register that is read %i ms after a put with a TTL of one second: %j", (atMs, excuses) => {
+    const call = { nodes: [], outcome: "done", told: [{ version: "v", value: { by: "put", amount: 0 } }] } as const;
+    const found = linearizable(
+      [
+        { ...call, name: "put", accesses: [{ key: "k", action: "put", ttlSeconds: 1 }], startMs: 0, endMs: 1 },
+        { ...call, name: "get", accesses: [{ key: "k", action: "get" }], startMs: atMs, endMs: atMs + 1 },
+      ],
+      ends,
+    );
+    expect(found.map(({ excuse }) => excuse)).toEqual(excuses);
+  });
+
+  it.each([
+    ["index", { isRewritten: true, isFragile: false }, "item-moves-in-index"],
+    ["range", { isRewritten: true, isFragile: false }, false],
+    ["index", { isRewritten: false, isFragile: false }, false],
+    ["range", { isRewritten: false, isFragile: true }, "only-copy-lost"],
+  ] as const)("for an item that a read by %s misses, with %j: %s", (by, { isRewritten, isFragile }, excuse) => {
+    const write = { isDelete: false, ttlSeconds: undefined, startMs: 0, endMs: 1, isFragile };
+    const writes = isRewritten ? [write, { ...write, startMs: 10, endMs: 20 }] : [write];
+    const item: ItemHistory = { bucket: "b", key: "k", sort: "s", writes };
+    const reading = { by, description: "", bucket: "b", isConsistent: false, startMs: 10, endMs: 11 };
+    const readings = [{ ...reading, shown: [], keys: [], asksFor: () => true, compare: undefined }];
+    const given: unknown[] = [];
+    judgeReadings({ items: [item], readings, ends, lostAtMs: 5 }, (_invariant, _what, each) => void given.push(each));
+    expect(given).toEqual([excuse]);
   });
 });
 
@@ -369,6 +462,7 @@ it.each([
     clockErrorMs: (name: string) => (name === "n1" ? aheadMs : 0),
   };
   const ends = new Ends(world, 0);
-  const isOverAt = (atMs: number): boolean => ends.isOver({ ttlSeconds: 1, startMs: 0, endMs: 0 }, atMs);
-  expect([isOverAt(10_000), isOverAt(40_000)]).toEqual([isOverSoon, true]);
+  const excuseAt = (atMs: number) =>
+    ends.find((time) => time.isOver({ ttlSeconds: 1, startMs: 0, endMs: 0 }, atMs))?.excuse;
+  expect([excuseAt(10_000), excuseAt(40_000)]).toEqual([!isOverSoon && "ttl-from-fast-clock", false]);
 });

@@ -10,6 +10,7 @@ import { EMPTY_STATE } from "../../../core/src/versions/key-state.js";
 import { merge as reconcile } from "../../../core/src/versions/merge.js";
 import type { Sibling } from "../../../core/src/versions/sibling.js";
 import { MergeOracle } from "../../src/check/merge-oracle.js";
+import type { Report } from "../../src/excuses.js";
 import { DOCUMENT_RULES, edited } from "../../src/workload/documents.js";
 
 interface Writers {
@@ -28,7 +29,9 @@ const STEPS = 60;
 
 function play(seed: number, writers: Writers, found: string[]): MergeOracle["counts"] {
   const rng = new Rng(seed);
-  const report = (invariant: string, what: string): void => void found.push(`${invariant}: seed ${seed}: ${what}`);
+  const report: Report = (invariant, what, excuse) => {
+    if (!excuse) found.push(`${invariant}: seed ${seed}: ${what}`);
+  };
   const oracle = new MergeOracle(report, writers.plain === 0);
   const key = new Key(DOCUMENT_RULES);
   const states = [EMPTY_STATE, EMPTY_STATE, EMPTY_STATE];

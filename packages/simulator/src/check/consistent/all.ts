@@ -1,13 +1,13 @@
 /** All checkers of consistent buckets. */
 import { bank, type Bank } from "./bank.js";
 import type { Call, Contradiction } from "./calls.js";
-import { linearizable, type Expiry } from "./linearizable.js";
+import { linearizable, type Clocks, type Expiry } from "./linearizable.js";
 import { once } from "./once.js";
 import { serializable } from "./serializable.js";
 
 export function contradictions(
   calls: readonly Call[],
-  known: { readonly expiry?: Expiry; readonly bank?: Bank } = {},
+  known: { readonly expiry?: Expiry | Clocks; readonly bank?: Bank } = {},
 ): Contradiction[] {
   return [
     ...once(calls),

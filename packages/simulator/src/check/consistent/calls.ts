@@ -2,6 +2,7 @@
  * What clients asked of consistent buckets and what they were told, as plain data. The checkers of this folder know nothing else, so they judge
  * simulated runs and real processes alike.
  */
+import type { Excuse } from "../../excuses.js";
 
 export interface Value {
   /** The put that wrote it, so that a read tells which write it saw. An increment cannot leave its name. */
@@ -63,6 +64,7 @@ export interface Contradiction {
   readonly invariant: string;
   readonly why: string;
   readonly calls: readonly Call[];
+  readonly excuse?: Excuse;
 }
 
 /** An answer that shows a write of a key: its own acknowledgement, or a read of its value. */

@@ -25,27 +25,27 @@ export function judgeRegisters(bench: Bench, callers: Callers): void {
   world.until(() => callers.isIdle, Infinity);
   const stop = (): void => callers.followers.forEach((follower) => follower.stop());
   if (callers.calls.length === 0) return stop();
-  // Known gap: a damaged register without another owner stays unreadable, and holds up the transactions that use it.
   if (world.standing.every((name) => lostRegisters(bench, name) === 0)) {
     awaitNoIntents(bench);
     useEveryKey(bench, callers);
-    if (callers.followers.length > 0 && isStreamKept(bench)) judgeStream(bench, callers);
-  }
+    if (callers.followers.length > 0) judgeStream(bench, callers);
+  } else bench.skip("unreadable-record");
   stop();
   // A round is answered by a majority, and ends with the last vote.
   awaitNoStatesInFlight(world, MANNER.timeoutMs);
   for (const found of contradictions(callers.calls, { expiry: bench.ends, bank: BANK })) {
-    bench.report(found.invariant, explained(found));
+    bench.report(found.invariant, explained(found), found.excuse);
   }
 }
 
-/** Known gap: by a clock that is most of a day wrong, the pages of a stream expire at once. */
+/** By a clock that is most of a day wrong, the pages of a stream expire at once. */
 function isStreamKept({ ends }: Bench): boolean {
   return ends.clockErrorMsMax < limits.streamRetentionMs / 4;
 }
 
 function judgeStream(bench: Bench, { calls, followers }: Callers): void {
   const { world } = bench;
+  if (!isStreamKept(bench)) return bench.skip("stream-beside-wrong-clock");
   awaitNoIntents(bench);
   const sinceMs = world.nowMs;
   if (!world.until(() => followers.every(({ caughtUpAtMs }) => caughtUpAtMs > sinceMs), INTENTS_END_MS, LOOK_MS))
@@ -94,8 +94,6 @@ function demand(bench: Bench, callers: Callers, asked: readonly Asked[]): void {
   for (const each of asked) callers.call(each, { ...MANNER, place: callers.calls.length }, (call) => ended.push(call));
   world.until(() => ended.length === asked.length, Infinity);
   for (const call of ended.filter(({ outcome }) => outcome !== "done")) {
-    // For a day after the time has leapt, members refuse keys that have expired only by the leap (I83).
-    const isInDoubt = ends.wasAClockWrong && call.failure?.startsWith("clock-skew") === true;
-    if (!isInDoubt) bench.report("registers-recover", described(call));
+    bench.report("registers-recover", described(call), ends.excuseOfRefusal(call.failure));
   }
 }

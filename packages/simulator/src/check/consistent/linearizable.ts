@@ -2,6 +2,7 @@
  * Linearizability (Herlihy and Wing): each key behaves as if every call took effect at one moment between its start and its end, and its versions
  * only grow. This searches for such an order, after Wing and Gong. Versions tell the order of most writes, so the search is nearly a straight line.
  */
+import type { Excuse } from "../../excuses.js";
 import { addTo, firstToEnd, proofOf, sightingsOf, writesValue } from "./calls.js";
 import type { Access, Call, Contradiction, Sightings, Told } from "./calls.js";
 
@@ -11,6 +12,12 @@ export interface Expiry {
   mayBeOver(write: Lifetime, atMs: number): boolean;
   /** Whether every member must. */
   isOver(write: Lifetime, atMs: number): boolean;
+}
+
+/** For a run whose clocks may be wrong. */
+export interface Clocks {
+  /** What `look` finds by the true time, and the doubt about the time that excuses it, if any does. */
+  find<T>(look: (expiry: Expiry) => T | false | undefined): { found: T; excuse: Excuse } | undefined;
 }
 
 export interface Lifetime {
@@ -58,11 +65,16 @@ interface Point {
 
 const ABSENT: Content = { writer: undefined, amount: 0, version: undefined };
 
-export function linearizable(calls: readonly Call[], expiry: Expiry = ANY_TIME): Contradiction[] {
+export function linearizable(calls: readonly Call[], time: Expiry | Clocks = ANY_TIME): Contradiction[] {
   const sightings = sightingsOf(calls);
   const byKey = new Map<string, Step[]>();
   for (const step of stepsOf(calls, sightings)) addTo(byKey, step.access.key, step);
-  return [...byKey].flatMap(([key, steps]) => new Search(key, steps, expiry).contradiction() ?? []);
+  return [...byKey].flatMap(([key, steps]) => {
+    const search = (expiry: Expiry): Contradiction | undefined => new Search(key, steps, expiry).contradiction();
+    if (!("find" in time)) return search(time) ?? [];
+    const result = time.find(search);
+    return result === undefined ? [] : { ...result.found, excuse: result.excuse };
+  });
 }
 
 function* stepsOf(calls: readonly Call[], sightings: Sightings): Iterable<Step> {

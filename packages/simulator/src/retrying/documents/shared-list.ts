@@ -90,11 +90,11 @@ export class SharedList {
   #demandCurrent(write: NamedWrite, guess: View, ended: readonly Effect[]): void {
     const { report, taken } = this.writes.stage;
     taken.mark("an update of a document needed no read");
-    if (this.place.sloppy === true) return;
     const names = namesIn(guess);
     const missed = ended.find((each) => !names.has(each.write.name));
-    if (missed)
-      report("updates-rebase", `${write.name} has not seen ${missed.write.name}, which had ended before it began`);
+    if (missed === undefined) return;
+    const what = `${write.name} has not seen ${missed.write.name}, which had ended before it began`;
+    report("updates-rebase", what, this.place.sloppy === true && "sloppy-quorum");
   }
 
   async readAll(rng: Rng): Promise<View> {

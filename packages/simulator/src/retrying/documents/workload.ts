@@ -34,7 +34,6 @@ export function documents(stage: Stage, isLax: boolean): RetryingWorkload {
 
 /** Without faults, updates at once through any members make no sibling, and a count without a rule is exact (I621). */
 async function contend(writes: NamedWrites, rng: Rng): Promise<void> {
-  let found = "";
   for (const pauseMs of PAUSES_MS) {
     await sleep(writes.stage.world, pauseMs);
     const shared = new SharedList(writes, { bucket, key: `calm-${pauseMs}` });
@@ -42,7 +41,7 @@ async function contend(writes: NamedWrites, rng: Rng): Promise<void> {
     await Promise.all(Array.from({ length: CONTENDERS }, update));
     const { list, versions } = await shared.readAll(rng);
     if (list.n === CONTENDERS && versions.length === 1) return;
-    found = `${CONTENDERS} updates have counted ${list.n}, in ${versions.length} versions`;
+    const what = `${CONTENDERS} updates have counted ${list.n}, in ${versions.length} versions`;
+    writes.stage.report("updates-rebase", what, pauseMs !== PAUSES_MS.at(-1) && "updates-at-two-owners");
   }
-  writes.stage.report("updates-rebase", found);
 }

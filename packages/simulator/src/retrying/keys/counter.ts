@@ -1,5 +1,6 @@
 /** Clients increment one key, of an available or a consistent bucket. In the end each increment counts once (I292, I348). */
 import { mergeVersions, type Rng } from "@kvorum/core";
+import type { Excuse } from "../../excuses.js";
 import { TOTALS } from "../../world/world.js";
 import { lasting, mayHaveLostReceipts, someOld } from "../stage.js";
 import { type NamedWrite, type NamedWrites, patchOf, type Place, putOf } from "./named-writes.js";
@@ -11,6 +12,8 @@ const AT_ONCE = 70;
 const CLAIMS_AT_ONCE = 40;
 /** So many receipts stay in an available counter's value, also if the journals lose theirs. */
 const RECEIPTS_KEPT = 300;
+
+type Finding = [invariant: string, what: string, excuse?: Excuse];
 
 export class Counter {
   readonly #amounts = new Map<NamedWrite, number>();
@@ -52,7 +55,9 @@ export class Counter {
     const { world, report } = writes.stage;
     const retried = [...this.#with("unknown"), ...someOld(rng, this.#with("done"))];
     await Promise.all(retried.map((write) => writes.demand(rng, write)));
-    for (const found of await lasting(world, () => this.#compare(rng))) report(...found);
+    let findings: Finding[] = [];
+    await lasting(world, async () => (findings = await this.#compare(rng)).filter(([, , excuse]) => !excuse));
+    for (const found of findings) report(...found);
     const refused = this.#claims.filter(({ outcome }) => outcome === "refused");
     if (refused.length === 0) return;
     // Their condition holds from now on.
@@ -63,25 +68,37 @@ export class Counter {
     for (const claim of someOld(rng, refused)) await writes.demand(rng, claim);
   }
 
-  async #compare(rng: Rng): Promise<[invariant: string, what: string][]> {
+  async #compare(rng: Rng): Promise<Finding[]> {
     const { writes, place } = this;
     const { world } = writes.stage;
     const { versions } = await writes.readAll(rng, place);
     const merge = versions.length === 0 ? undefined : mergeVersions(versions, RULES, world.primitives);
     const { n = 0 } = (merge?.value ?? {}) as { n?: number };
+    const name = `${place.bucket}/${place.key}`;
+    if (merge !== undefined && merge.open.length > 0) return [["a-sum-is-exact", `${name} has a conflict`]];
+    const [least, most] = this.#bounds(false);
+    if (least <= n && n <= most) return [];
     const mayRunAgain = place.bucket !== TOTALS && this.#amounts.size > RECEIPTS_KEPT && mayHaveLostReceipts(world);
+    const [leastAgain, mostAgain] = this.#bounds(mayRunAgain);
+    return [
+      [
+        n > most ? "nothing-takes-effect-twice" : "no-acknowledged-write-lost",
+        `${name} counts ${n} instead of ${least} to ${most}`,
+        leastAgain <= n && n <= mostAgain && "increment-receipt-dropped",
+      ],
+    ];
+  }
+
+  /** The least and the most that the increments can add up to. */
+  #bounds(mayEachAttemptCount: boolean): [number, number] {
     let [least, most] = [0, 0];
     for (const [{ outcome, attempts }, amount] of this.#amounts) {
       if (outcome === "not-done") continue;
-      const bounds = [outcome === "done" ? amount : 0, mayRunAgain ? attempts * amount : amount];
+      const bounds = [outcome === "done" ? amount : 0, amount, mayEachAttemptCount ? attempts * amount : amount];
       least += Math.min(...bounds);
       most += Math.max(...bounds);
     }
-    const name = `${place.bucket}/${place.key}`;
-    if (merge !== undefined && merge.open.length > 0) return [["a-sum-is-exact", `${name} has a conflict`]];
-    const what = `${name} counts ${n} instead of ${least} to ${most}`;
-    if (n > most) return [["nothing-takes-effect-twice", what]];
-    return n < least ? [["no-acknowledged-write-lost", what]] : [];
+    return [least, most];
   }
 
   #increment(amount: number): NamedWrite {

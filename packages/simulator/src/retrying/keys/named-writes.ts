@@ -188,10 +188,11 @@ export class NamedWrites {
     if (hasLost && write.outcome !== "done") write.outcome = "refused";
     else if (hasLost) report("nothing-takes-effect-twice", `${described(write)} is done, and was told to run again`);
     if (code === "idempotency-mismatch") report("a-retry-is-the-same-write", `${described(write)} was told ${code}`);
-    if (code === "outcome-unknown" && !mayHaveLostReceipts(world))
+    if (code === "outcome-unknown")
       report(
         "no-outcome-is-needlessly-unknown",
         `${described(write)}, attempt ${number}, although no receipt was lost`,
+        mayHaveLostReceipts(world) && "receipts-lost",
       );
     return hasLost || code === "exists" || code === "outcome-unknown";
   }

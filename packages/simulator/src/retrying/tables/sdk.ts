@@ -80,8 +80,8 @@ export class Sdk {
     const { error = "done", message = "" } = (answer ?? { error: "no answer" }) as { error?: string; message?: string };
     const text = `${id} (${operation}), attempt ${attempt} through ${member}: ${error} ${message}`;
     tell(text);
-    if ((error === "outcome-unknown" || message.includes("not remembered")) && !mayHaveLostReceipts(world))
-      report("no-outcome-is-needlessly-unknown", text);
+    if (error === "outcome-unknown" || message.includes("not remembered"))
+      report("no-outcome-is-needlessly-unknown", text, mayHaveLostReceipts(world) && "receipts-lost");
     return answer;
   }
 

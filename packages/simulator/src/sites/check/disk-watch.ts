@@ -63,10 +63,12 @@ export class DiskWatch {
     // An expired value is reaped itself, and may come back as an echo.
     for (const version of valued(state).filter(({ expiresAtMs }) => expiresAtMs === undefined)) {
       const all = this.reapingsOf(key, version);
-      if (all.some((each) => each.site === site && !each.isUndone) && !ledger.mayReturn(all[0]?.atMs))
+      const own = all.filter((each) => each.site === site);
+      if (own.length > 0)
         ledger.report(
           "nothing-replaced-comes-back",
           `${where} stores ${tagIn(version)} of ${key} at ${Math.round(site.nowMs)} ms, after its site has reaped the tombstone`,
+          own.every(({ isUndone }) => isUndone) ? "site-went-back" : ledger.ifMerged(all[0]?.atMs),
         );
     }
     if (reaped !== true || before?.reaped === true) return;

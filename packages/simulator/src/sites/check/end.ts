@@ -1,5 +1,6 @@
 /** After the healing, the sites become equal, reap their tombstones, fall silent, and hold what the clients were told (I666). */
 import { limits, valued, type LinkMessage, type Sibling } from "@kvorum/core";
+import type { Excuse } from "../../excuses.js";
 import { EPOCH_MS } from "../../world/wall-clock.js";
 import { described, tagIn, type SiteWrite } from "../ledger.js";
 import type { LinkedWorld } from "../linked-world.js";
@@ -28,7 +29,7 @@ export function judgeSites(world: LinkedWorld, limitMs = REST_MS): void {
     ["settles", () => sites.find(({ settled }) => !settled)?.name],
     ["links-become-live", () => linkProblems(world)[0]],
     ["sites-become-equal", () => firstKey(world, (key) => !isEqual(world, key))],
-    ["tombstones-are-reaped", () => firstKey(world, (key) => sites.some((site) => hasDead(site, key)))],
+    ["tombstones-are-reaped", () => firstKey(world, (key) => sites.some((site) => hasDead(site, key, hasLeapt(site))))],
     ["links-fall-silent", () => (timeline.nowMs - spokeAtMs < SILENCE_MS ? "more than heartbeats cross" : undefined)],
   ];
   // The cheapest first.
@@ -37,7 +38,12 @@ export function judgeSites(world: LinkedWorld, limitMs = REST_MS): void {
     const what = unmet();
     if (what !== undefined) ledger.report(invariant, what);
   }
-  for (const key of ledger.keys) judgeKey(world, key);
+  for (const key of ledger.keys) {
+    for (const site of sites.filter(hasLeapt))
+      if (hasDead(site, key, false) && !hasDead(site, key, true))
+        ledger.report("tombstones-are-reaped", `${site.name} keeps the expired ${key}`, "expired-by-leap");
+    judgeKey(world, key);
+  }
 }
 
 export function linkProblems({ lines }: LinkedWorld): string[] {
@@ -68,9 +74,14 @@ function isEqual({ sites, timeline }: LinkedWorld, key: string): boolean {
   return new Set(copies.map((copy) => (copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest))).size === 1;
 }
 
-/** After its time has leapt, a site keeps expired values for a day (decision 29). Tombstones of unnamed writes are due from 0. */
-function hasDead(site: Site, key: string): boolean {
-  const dueMs = site.chronicle.hasBegun("skew") ? 1 : EPOCH_MS + site.nowMs - limits.clockSkewMaxMs / 2;
+/** After its time has leapt, a site keeps expired values for a day (decision 29). */
+function hasLeapt(site: Site): boolean {
+  return site.chronicle.hasBegun("skew");
+}
+
+/** Tombstones of unnamed writes are due from 0. */
+function hasDead(site: Site, key: string, onlyTombstones: boolean): boolean {
+  const dueMs = onlyTombstones ? 1 : EPOCH_MS + site.nowMs - limits.clockSkewMaxMs / 2;
   return site.copiesOf(key).some(({ body }) => (site.nodes[0]?.states.reapableFromMs(body) ?? 0) < dueMs);
 }
 
@@ -83,14 +94,27 @@ function judgeKey(world: LinkedWorld, key: string): void {
     const tags = key.startsWith("papers/") ? editsIn(paperOf(ledger, site, key, values)) : values.map(tagIn);
     for (const write of writes.filter(({ kind }) => kind !== "delete")) {
       const later = writes.filter(({ replaces, outcome }) => outcome !== "not-done" && replaces.includes(write.tag));
-      const [version, by] = [disks.versionOf(key, write.tag), later.find(({ outcome }) => outcome === "done")];
+      const version = disks.versionOf(key, write.tag);
+      const by = later.find(({ outcome }) => outcome === "done") ?? later.find(wasAcknowledged);
       if (!tags.includes(write.tag)) {
-        if (write.outcome === "done" && later.length === 0 && !mayHaveEnded(world, write, version))
-          ledger.report("no-acknowledged-write-lost", `${site.name} lacks ${described(write)}`);
-      } else if (by !== undefined && !ledger.mayReturn(version && disks.reapingsOf(key, version)[0]?.atMs))
-        ledger.report("nothing-replaced-comes-back", `${site.name} has ${described(write)} after ${described(by)}`);
+        if (wasAcknowledged(write) && later.length === 0 && !mayHaveEnded(world, write, version))
+          ledger.report("no-acknowledged-write-lost", `${site.name} lacks ${described(write)}`, ifUndone(write));
+      } else if (by !== undefined) {
+        const what = `${site.name} has ${described(write)} after ${described(by)}`;
+        const excuse = ifUndone(by) || ledger.ifMerged(version && disks.reapingsOf(key, version)[0]?.atMs);
+        ledger.report("nothing-replaced-comes-back", what, excuse);
+      }
     }
   }
+}
+
+function wasAcknowledged({ outcome, isUndone }: SiteWrite): boolean {
+  return outcome === "done" || isUndone === true;
+}
+
+/** For an acknowledged write. One that was synced stays `done` when its site goes back. */
+function ifUndone({ outcome }: SiteWrite): Excuse {
+  return outcome !== "done" && "site-went-back";
 }
 
 /** It has expired by the true time, or lost under last-write-wins. */

@@ -20,22 +20,24 @@ export function* watchStatus(line: Line, ledger: Ledger, disks: DiskWatch): Erra
       for (const { node, state, reason, syncedAtMs } of site.viewsOf(otherOf(site))) {
         if (state === "diverged")
           return ledger.report("no-link-diverges-needlessly", `${line.name} at ${site.name}.${node.self}: ${reason}`);
-        if (!site.chronicle.hasBegun("skew"))
-          syncedMs = Math.max(syncedMs, site.nowMs - (node.links.nowMs() - syncedAtMs) - TOLERANCE_MS);
+        if (site.chronicle.hasBegun("skew")) ledger.skip("synced-at-by-wrong-clock");
+        else syncedMs = Math.max(syncedMs, site.nowMs - (node.links.nowMs() - syncedAtMs) - TOLERANCE_MS);
       }
     for (const write of ledger.writes) {
       const { site, outcome, endMs } = write;
       if (outcome !== "done" || endMs < checkedMs || endMs >= syncedMs || (site !== caller && site !== host)) continue;
       write.isSynced = true;
       ledger.mark("syncedAt was checked");
-      if (write.isUndone !== true && !hasArrived(write, otherOf(site), disks))
+      if (!hasArrived(write, otherOf(site), disks))
         ledger.report(
           "synced-at-is-true",
           `at ${Math.round(site.nowMs)} ms, ${line.name} is synced until ${Math.round(syncedMs)} ms without ${described(write)}`,
+          write.isUndone === true && "site-went-back",
         );
     }
     checkedMs = syncedMs;
   }
+  ledger.skip("link-may-diverge");
 }
 
 function hasArrived({ kind, key, tag, replaces }: SiteWrite, site: Site, disks: DiskWatch): boolean {

@@ -2,6 +2,7 @@
 import type { InjectedBug, LinkMessage } from "@kvorum/core";
 import type { Violation } from "../../run/result.js";
 import type { RunOptions } from "../../run/runner.js";
+import type { SceneOptions } from "../../scenarios/scene.js";
 import { calmShape, type WorldShape } from "../../world/shape.js";
 import { healSites, judgeSites, linkProblems } from "../check/end.js";
 import { SiteClient } from "../client.js";
@@ -60,7 +61,11 @@ export class LinkedScene extends LinkOperator {
   }
 }
 
-export function playLinked(scenario: LinkedScenario, seed: number, options: RunOptions): readonly Violation[] {
+export function playLinked(
+  scenario: LinkedScenario,
+  seed: number,
+  options: RunOptions & Pick<SceneOptions, "excused">,
+): readonly Violation[] {
   const { sites: shapes = [{}, {}], keepDeletesMs = 500 } = scenario;
   const world = new LinkedWorld(seed, options);
   const { timeline, ledger } = world;
@@ -73,5 +78,6 @@ export function playLinked(scenario: LinkedScenario, seed: number, options: RunO
     ledger.report("comes-to-rest", `the scenario waits in vain. ${linkProblems(world).join("; ")}`);
   healSites(world);
   judgeSites(world, REST_MS);
+  options.excused?.add(ledger.excused);
   return ledger.list;
 }

@@ -12,6 +12,7 @@ import {
 } from "@kvorum/core";
 import type { Ends } from "../../check/ends.js";
 import { judgeReadings, type ItemHistory, type Reading, type Shown } from "../../check/ranges.js";
+import type { Report } from "../../excuses.js";
 import { BY_COLOUR, colourAt, orderedBuckets, stepIn, valueAt, type OrderedBucket } from "../../world/ordered.js";
 import type { SimulatedWorld } from "../../world/simulated-world.js";
 import { createBucket } from "../create-bucket.js";
@@ -131,7 +132,7 @@ export class Collections {
     page(0, undefined);
   }
 
-  judge(report: (invariant: string, what: string) => void): void {
+  judge(report: Report): void {
     judgeReadings(
       { items: [...this.#items.values()], readings: this.readings, ends: this.ends, lostAtMs: this.#lostAtMs },
       report,

@@ -1,5 +1,6 @@
 /** Clients that write items and read ranges, scans, lists and indexes of the ordered buckets while the faults strike. */
 import type { Rng } from "@kvorum/core";
+import type { Report } from "../../excuses.js";
 import type { RunConfig } from "../../run/config.js";
 import { colourAt, COLOURS, type OrderedBucket } from "../../world/ordered.js";
 import type { Company } from "../company.js";
@@ -59,9 +60,8 @@ export class Collectors {
   }
 
   /** Call it when all faults are healed. Lets time pass. */
-  judge(report: (invariant: string, what: string) => void): void {
+  judge(report: Report): void {
     const { world, lens } = this.all;
-    // Known gap: a damaged record without another owner stays unreadable.
     const mayFail = (): boolean =>
       world.standing.some((name) => (world.node(name)?.healing ?? 0) > 0) && lens.ownersOf(0).length === 1;
     const rng = world.rng("collector/last");
@@ -73,12 +73,12 @@ export class Collectors {
       let isOver = false;
       const attempt = (left: number): void =>
         this.#read(rng, { ...asked, limit: 100 }, (failure) => {
-          // For a day after the time has leapt, members refuse items that have expired only by the leap (I83).
-          if (this.collections.ends.wasAClockWrong && failure?.startsWith("clock-skew") === true)
-            return void (isOver = true);
-          if (failure !== undefined && left > 0) return void world.after(LAST_READ.pauseMs, () => attempt(left - 1));
-          if (failure !== undefined && !mayFail())
-            report("ranges-recover", `after healing, ${JSON.stringify(asked)}: ${failure}`);
+          const ifLeapt = this.collections.ends.excuseOfRefusal(failure);
+          if (failure !== undefined && !ifLeapt && left > 0)
+            return void world.after(LAST_READ.pauseMs, () => attempt(left - 1));
+          const excuse = ifLeapt || (mayFail() && "sole-copy-damaged");
+          if (failure !== undefined)
+            report("ranges-recover", `after healing, ${JSON.stringify(asked)}: ${failure}`, excuse);
           isOver = true;
         });
       attempt(LAST_READ.tries);

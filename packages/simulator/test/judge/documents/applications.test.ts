@@ -6,6 +6,8 @@
 import { describe, expect, it } from "vitest";
 import { count } from "../../../../core/test/counts.js";
 import { DocumentKey } from "../../../../core/test/merging/document-key.js";
+import { type ExcuseName, excuses } from "../../../src/excuses.js";
+import { Tally } from "../../../src/tally.js";
 import { Applications, type Setting } from "./applications.js";
 
 const HISTORIES = Number(process.env["HISTORIES"] ?? count(20, 300));
@@ -13,11 +15,13 @@ const HISTORIES = Number(process.env["HISTORIES"] ?? count(20, 300));
 /** Returns the share of merges with a needless question. */
 function run(histories: number, setting: Setting): number {
   const found: string[] = [];
+  const excused = new Tally<ExcuseName>();
   const sums = { merges: 0, asking: 0, needless: 0, repeats: 0 };
   for (let seed = 1; seed <= histories; seed++) {
     const played = new Applications(seed, setting).play();
     found.push(...played.found.slice(0, 1));
     for (const name of ["merges", "asking", "needless"] as const) sums[name] += played.oracle.counts[name];
+    excused.add(played.excused);
     sums.repeats += played.oracle.repeats.size;
   }
   const { merges, asking, needless, repeats } = sums;
@@ -25,6 +29,8 @@ function run(histories: number, setting: Setting): number {
     `${merges} merges: ${asking} with a question, ${needless} with a needless one ` +
       `(${((100 * needless) / merges).toFixed(2)} %); ${repeats} changes yielded to a writer that had seen their value\n`,
   );
+  for (const [name, times] of excused.counts)
+    process.stdout.write(`  excused: ${name} ${times} SPEC.md#${excuses[name].anchor}\n`);
   expect(found).toEqual([]);
   expect(merges).toBeGreaterThan(histories * 5);
   expect(repeats).toBeLessThanOrEqual(2 + merges / 100);

@@ -13,6 +13,8 @@ import { merge as reconcile } from "../../../../core/src/versions/merge.js";
 import { DocumentKey, type Editing } from "../../../../core/test/merging/document-key.js";
 import { hashing, type Read } from "../../../../core/test/merging/support.js";
 import type { Writes } from "../../../src/check/path-history.js";
+import type { Excuse, ExcuseName } from "../../../src/excuses.js";
+import { Tally } from "../../../src/tally.js";
 import { byOlderProgram } from "./older-program.js";
 import { DocumentOracle, type View } from "./oracle.js";
 import { edit, firstList, timeOf, type TodoList } from "./todo-list.js";
@@ -34,6 +36,7 @@ const REPLICAS = 3;
 
 export class Applications {
   readonly found: string[] = [];
+  readonly excused = new Tally<ExcuseName>();
   readonly oracle: DocumentOracle;
   readonly #rng: Rng;
   readonly #key: DocumentKey;
@@ -210,7 +213,8 @@ export class Applications {
       this.#report("readers-agree", "the order of the versions makes a difference");
   }
 
-  #report(invariant: string, what: string): void {
+  #report(invariant: string, what: string, excuse: Excuse = false): void {
+    if (excuse !== false) return this.excused.mark(excuse);
     this.found.push(`${invariant}: seed ${this.seed}, after write ${this.oracle.next - 1}: ${what}`);
   }
 }

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { OpenPath } from "../../../../core/src/checks.js";
 import { type Change, has, isWithin, PathHistory, valuesOf, type Writes } from "../../../src/check/path-history.js";
+import type { Report } from "../../../src/excuses.js";
 import { leavesOf } from "../../../src/workload/documents.js";
 import type { TodoList } from "./todo-list.js";
 
@@ -39,7 +40,7 @@ export class DocumentOracle {
   #settingCounter: Writes = 0n;
 
   constructor(
-    private readonly report: (invariant: string, what: string) => void,
+    private readonly report: Report,
     private readonly how: { readonly isTimeRuled: boolean; readonly isAllRecorded: boolean },
   ) {}
 
@@ -140,12 +141,10 @@ export class DocumentOracle {
       if (offered.includes(value) || (winner !== undefined && value !== winner)) continue;
       const replacesValue = (other: Change): boolean =>
         has(past & ~seen, other.write) && other.value !== value && this.#shown[other.write]?.get(path) === value;
-      if (this.#values.of(path).some(replacesValue)) this.repeats.add(head);
-      else
-        this.report(
-          "no-change-is-lost",
-          `${path} has ${JSON.stringify(offered)}, without ${String(value)} of ${write}`,
-        );
+      const excuse = this.#values.of(path).some(replacesValue) && "same-value-replaced";
+      if (excuse) this.repeats.add(head);
+      const what = `${path} has ${JSON.stringify(offered)}, without ${String(value)} of ${write}`;
+      this.report("no-change-is-lost", what, excuse);
     }
     const written = valuesOf(this.#values.of(path).filter(({ write }) => has(past, write)));
     for (const value of offered)
@@ -155,8 +154,14 @@ export class DocumentOracle {
 
   #judgeSum({ past, value }: View, isAsked: boolean): void {
     const sum = this.#added.reduce((all, added, write) => all + (has(past, write) ? added : 0), 0);
-    if (isAsked ? this.how.isAllRecorded : value.count !== sum && (past & this.#settingCounter) === 0n)
-      this.report("a-sum-is-exact", `${isAsked ? "a question" : value.count} instead of ${sum}`);
+    if (isAsked)
+      this.report("a-sum-is-exact", `a question instead of ${sum}`, !this.how.isAllRecorded && "sum-in-conflict");
+    else if (value.count !== sum)
+      this.report(
+        "a-sum-is-exact",
+        `${value.count} instead of ${sum}`,
+        (past & this.#settingCounter) !== 0n && "sum-resolved",
+      );
   }
 
   /** Compares the todos that every writer had in its list. The others have no place in some of the orders. */
