@@ -20,6 +20,7 @@ import { registers } from "./registers.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
+import { secondDots } from "./second-dots.js";
 import { settings } from "./settings.js";
 import { streams } from "./streams.js";
 import { touches } from "./touches.js";
@@ -48,6 +49,7 @@ export const scenarios: readonly Scenario[] = [
   ...registers,
   ...repair,
   ...rings,
+  ...secondDots,
   ...settings,
   ...streams,
   ...touches,

@@ -130,4 +130,22 @@ export const documents: readonly Scenario[] = [
         scene.report("no-acknowledged-write-lost", "a title has gone without a decision");
     },
   },
+  {
+    name: "a member that restarts before it has heard a new member's facts still takes writes of documents",
+    finds: [],
+    play: (scene) => {
+      const { world } = scene;
+      // Without gossip from n4, nothing says which release it runs.
+      const unheard = scene.hold({ from: "n4", kind: "gossip" });
+      world.start("n4");
+      scene.until("n1 knows of n4", () => world.node("n1")?.membership.memberTable.instanceOf("n4") !== undefined);
+      world.crash("n4", "kill");
+      unheard.drop();
+      world.run(1_000);
+      scene.restart("n1");
+      world.run(1_000);
+      const said = send(scene, "n1", { action: "update" }, { n: 1 }, read(scene, "n1"));
+      if (said !== undefined) scene.report("documents-stay-writable", `an update was told ${said}`);
+    },
+  },
 ];
