@@ -373,8 +373,10 @@ export class Member {
     if (message.kind === "get") return starter.receive(envelope, link);
     const { id } = message;
     // A node that only forwarded the write repeats its coordinator's answer. Only the coordinator's own answer counts as the acknowledgement.
-    const coordinates = (): boolean =>
-      message.hops > 0 || this.#node?.ownsPartition(this.#node.keyOfId(id).partition) === true;
+    const isOwner = (): boolean => this.#node?.ownsPartition(this.#node.keyOfId(id).partition) === true;
+    // An owner stays the coordinator if it loses the key meanwhile.
+    const hasBegunHere = message.hops > 0 || isOwner();
+    const coordinates = (): boolean => hasBegunHere || isOwner();
     starter.receive(envelope, {
       hello: link.hello,
       protocol: link.protocol,
