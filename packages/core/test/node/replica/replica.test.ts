@@ -41,6 +41,7 @@ function replicaOn(readDelayMs: number) {
   const states = new States(testPrimitives, new Uint8Array(32));
   const actors = new Actors(INSTANCE, 1, { boot: 1, birth: 0 });
   const found: number[] = [];
+  const toRepair: Uint8Array[] = [];
   const replica = new Replica({
     feedNumbers: { next: () => undefined },
     hasFastPath: true,
@@ -62,7 +63,7 @@ function replicaOn(readDelayMs: number) {
     onDamage: () => void found.push(timeline.nowMs),
     onWrite: () => {},
     onChange: (_key, _before, _body, _digest, done) => done,
-    onDoubtful: () => {},
+    onDoubtful: ({ id }) => void toRepair.push(id),
     onFull: () => {},
     onDamageReplaced: () => {},
   });
@@ -93,7 +94,7 @@ function replicaOn(readDelayMs: number) {
     const now = held();
     return now.kind === "state" ? states.parse(now.record.body).state.siblings.length : 0;
   };
-  return { timeline, storage, states, actors, replica, batches, found, decideWrite, held, valuesHeld };
+  return { timeline, storage, states, actors, replica, batches, found, toRepair, decideWrite, held, valuesHeld };
 }
 
 describe.each([
@@ -182,6 +183,18 @@ describe.each([
     held();
     expect(found).toHaveLength(2);
     expect(replica.damagedRecords).toBe(2);
+  });
+
+  it("names a damaged record for repair when it is read, after a scan has reported only its hash", () => {
+    const { replica, timeline, storage, found, toRepair, decideWrite, held } = replicaOn(readDelayMs);
+    replica.modify(key, decideWrite("v"), () => {});
+    timeline.run(100);
+    storage.damage({ partition: key.partition, hash: key.hash, key: key.id });
+    replica.reporting(key.partition, () => {})({ damaged: 1, hashes: [key.hash] });
+    expect([found.length, toRepair]).toEqual([1, []]);
+    // The repair gives up if no other owner knows the hash, but a hint may have brought them the key since.
+    held();
+    expect([found.length, toRepair]).toEqual([1, [key.id]]);
   });
 
   it('answers "unknown" for a damaged record until the states of all other owners were merged, and keeps what was merged before', () => {
