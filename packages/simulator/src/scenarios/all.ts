@@ -5,6 +5,7 @@ import { clocks } from "./clocks.js";
 import { copies } from "./copies.js";
 import { damage } from "./damage.js";
 import { documents } from "./documents.js";
+import { fallbacks } from "./fallbacks.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
@@ -34,6 +35,7 @@ export const scenarios: readonly Scenario[] = [
   ...clocks,
   ...copies,
   ...damage,
+  ...fallbacks,
   ...hints,
   ...liveness,
   ...losses,

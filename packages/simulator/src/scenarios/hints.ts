@@ -96,6 +96,69 @@ export const hints: readonly Scenario[] = [
     },
   },
   {
+    name: "a hint whose renewal finds the disk full is still delivered",
+    finds: [],
+    shape: { ...five, nodes: 4 },
+    play: (scene) => {
+      const { left } = killOwners(scene, "k");
+      mustBeDone(scene.put(left, "k", { quorum: 1, ...SLOPPY }));
+      scene.world.fillDisk(left, true);
+      scene.put(left, "k", { by: "c2", quorum: 1, ...SLOPPY });
+    },
+  },
+  {
+    name: "an old hint that a write has renewed goes to no other owner while that write may count it",
+    finds: [],
+    shape: { ...five, nodes: 4, hintRedirectAfterMs: 4_000 },
+    play: (scene) => {
+      const { world } = scene;
+      const [owner = "", , down = ""] = scene.owners("k");
+      const fallback = world.names.find((name) => !scene.owners("k").includes(name)) as string;
+      world.crash(down, "kill");
+      mustBeDone(scene.put(owner, "k", { quorum: "all", ...SLOPPY }));
+      world.run(3_500);
+      // The hint grows old while the fallback's reply is on its way. If it ended now, three replies would stand for two disks.
+      const reply = scene.hold({ from: fallback, kind: "stored" });
+      const write = scene.begin("put", owner, "k", { by: "c2", quorum: "all", timeoutMs: 5_000, ...SLOPPY });
+      scene.until("the fallback has renewed the hint", () => reply.count > 0);
+      world.run(2_000);
+      reply.release();
+      scene.until("the write is acknowledged", () => write()?.outcome === "done");
+    },
+  },
+  {
+    name: "a hint brings a deleted value to an owner that has just told the reaper that it has nothing",
+    finds: [],
+    shape: { ...five, nodes: 4 },
+    play: (scene) => {
+      const { world } = scene;
+      const [first = "", second = "", lacking = ""] = scene.owners("k");
+      const fallback = world.names.find((name) => !scene.owners("k").includes(name)) as string;
+      const delivery = scene.hold({ from: fallback, kind: "store" });
+      world.crash(lacking, "kill");
+      mustBeDone(scene.put(first, "k", { quorum: "all", ...SLOPPY }));
+      world.start(lacking);
+      scene.settle();
+      // The delete misses that owner too, and its coordinator restarts before it has stored a hint.
+      const tombstones = (["store", "stores"] as const).map((kind) => scene.hold({ from: second, to: lacking, kind }));
+      const early = scene.hold({ kind: "reaped" });
+      mustBeDone(scene.delete(second, "k", { context: "last" }));
+      scene.restart(second);
+      for (const hold of tombstones) hold.drop();
+      // The reaper gets nowhere until the frames that the restart has cut off no longer count as in flight.
+      world.run(4_000);
+      early.drop();
+      const answer = scene.hold({ from: lacking, to: first, kind: "reaped" });
+      scene.until("the owner says that it has nothing", () => answer.count > 0);
+      answer.release();
+      // The reaper waits for the hint, and must then ask again.
+      delivery.release();
+      scene.until("the hint has arrived", () => world.flushed(lacking, "carts", "k") !== undefined);
+      world.run(10_000);
+      mustBeDone(scene.get(first, "k", { quorum: "all" }));
+    },
+  },
+  {
     name: "a strict write counts no fallback",
     finds: ["fallback-counts-as-primary"],
     shape: five,

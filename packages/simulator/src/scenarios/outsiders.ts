@@ -84,6 +84,21 @@ export const outsiders: readonly Scenario[] = [
     },
   },
   {
+    name: "a new instance whose disk is full when it has merged its last partition reports that once it has space",
+    finds: [],
+    play: (scene) => {
+      const { world } = scene;
+      const pages = scene.hold({ to: "n3", kind: "indexed" });
+      scene.replace("n3");
+      scene.until("n3 merges", () => pages.count > 0);
+      world.run(500);
+      world.fillDisk("n3", true);
+      pages.release();
+      scene.until("n3 has merged all", () => world.node("n3")?.cluster().transfers.length === 0);
+      world.run(1_000);
+    },
+  },
+  {
     name: "an author that tells only an outsider of a change, and is removed, leaves one assignment for that epoch",
     finds: ["proposal-ignored"],
     // So that a message can be cut off after it was sent.
