@@ -3,69 +3,20 @@
  * backups, and packs them into `stored/NAME.tar.gz`. `contents.json` in that archive lists them, with what the release
  * itself answered for each key. stored-data.test.ts opens every archive.
  */
-import { execFile, execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { promisify } from "node:util";
+import { pathToFileURL } from "node:url";
 import { features } from "./keep-features.mjs";
+import { sites } from "./keep-sites.mjs";
+import { runRelease, WRITTEN_AT } from "./run-release.mjs";
 
 const [checkout, release] = process.argv.slice(2);
 if (release === undefined) throw new Error("usage: node test/upgrade/keep-data.mjs CHECKOUT NAME");
 const server = resolve(checkout, "packages/server");
-const scratch = mkdtempSync(join(tmpdir(), "kvorum-keep-"));
-const cwd = join(scratch, "stored");
-mkdirSync(cwd);
-
-// The release's clock is years behind, so that the test opens old data from its first day on.
-const WRITTEN_AT = Date.UTC(2024, 0, 1);
+const tools = runRelease(() => join(server, "bin/kvorum.js"));
+const { scratch, cwd, start, call, until, node, kvorum, httpOf, peerOf } = tools;
 const CENTURY = 100 * 365 * 86_400;
-const offsetMs = WRITTEN_AT - Date.now();
-writeFileSync(join(scratch, "clock"), String(offsetMs));
-const preload = new URL("../support/moved-clock.mjs", import.meta.url).href;
-const env = { PATH: process.env.PATH, NODE_OPTIONS: `--import=${preload}`, KVORUM_TEST_CLOCK: join(scratch, "clock") };
-const bin = join(server, "bin/kvorum.js");
-const node = (...args) => execFileSync(process.execPath, args, { cwd, env, encoding: "utf8" });
-const kvorum = (...args) => node(bin, ...args);
-const kvorumBeside = (...args) => promisify(execFile)(process.execPath, [bin, ...args], { cwd, env });
-
-const running = new Set();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-  rmSync(scratch, { recursive: true, force: true });
-});
-
-// Folders remember these addresses, and no test listens on them.
-const [httpOf, peerOf, dynamodbOf] = [9600, 9601, 9602].map((port) => (n) => `127.0.60.${n}:${port}`);
-
-async function start(n, data, ...flags) {
-  const args = ["start", "--name", `n${n}`, "--data", data, "--http", httpOf(n), "--listen", peerOf(n), ...flags];
-  const child = spawn(process.execPath, [bin, ...args], { cwd, env, stdio: ["ignore", "pipe", "inherit"] });
-  running.add(child);
-  await once(child.stdout, "data");
-  return async (signal = "SIGTERM") => {
-    child.kill(signal);
-    await once(child, "exit");
-  };
-}
-
-async function call(method, path, { n = 1, body, headers } = {}) {
-  const reply = await fetch(`http://${httpOf(n)}/v1/${path}`, {
-    method,
-    ...(body !== undefined && { body }),
-    headers: { connection: "close", ...headers },
-  });
-  const text = await reply.text();
-  if (reply.status >= 400 && reply.status !== 404) throw new Error(`${method} ${path}: ${text}`);
-  return text === "" ? undefined : JSON.parse(text);
-}
-
-async function until(isTrue) {
-  while (!(await isTrue())) await sleep(100);
-}
 
 const read = (path) => call("GET", `kv/${path}`, { headers: { accept: "application/vnd.kvorum+json" } });
 const contextOf = async (path) => ({ "kvorum-context": (await read(path)).context });
@@ -205,9 +156,7 @@ async function cluster() {
 
 const singles = [await single("log"), await single("lmdb")];
 const contents = { writtenAt: WRITTEN_AT, singles, embedded: await embedded(), ...(await cluster()) };
-if (kvorum("start", "--help").includes("--dynamodb"))
-  contents.features = await features({ start, call, contextOf, until, httpOf, peerOf, dynamodbOf, kvorumBeside });
-writeFileSync(join(cwd, "contents.json"), JSON.stringify({ ...contents, endedAt: Date.now() + offsetMs }));
-const archive = fileURLToPath(new URL(`stored/${release}.tar.gz`, import.meta.url));
-const plain = ["--owner=0", "--group=0", "--numeric-owner", "--sort=name", "--hard-dereference"];
-execFileSync("tar", ["-czf", archive, ...plain, "-C", cwd, "."]);
+if (kvorum("start", "--help").includes("--dynamodb")) contents.features = await features({ ...tools, contextOf });
+if (/^ +link /m.test(kvorum("--help"))) contents.sites = await sites(tools);
+writeFileSync(join(cwd, "contents.json"), JSON.stringify({ ...contents, endedAt: tools.nowMs() }));
+tools.pack(new URL(`stored/${release}.tar.gz`, import.meta.url));

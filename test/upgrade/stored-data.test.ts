@@ -3,13 +3,13 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { open, text } from "kvorum";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { Clocks } from "../support/clocks.js";
+import { describe, expect, it } from "vitest";
 import type { ClusterView } from "../support/cluster.js";
 import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
 import {
   byDot,
+  clockAt,
   expectContent,
   nodeOn,
   releases,
@@ -63,17 +63,12 @@ describe.each(releases)("what %s stored", (release) => {
 
   it("a stopped cluster starts with its members and their shares, and delivers its hints", async () => {
     const { root, cluster, writtenAt } = unpack(release);
-    const clocks = new Clocks();
-    onTestFinished(() => clocks.destroy());
     // An hour later, so that no hint has expired. Nothing but hints can bring the last member what it missed.
+    const clock = clockAt(writtenAt + 3_600_000);
     const flags = ["--no-anti-entropy", "--no-read-repair", "--handoff-interval", "200ms"];
     const nodes = await started(
       cluster.folders.map((folder) => join(root, folder)),
-      (name) => {
-        const env = clocks.env(name);
-        clocks.prepare(name, writtenAt + 3_600_000 - Date.now());
-        return { env, flags: [...flags, "--zone", `zone-${name.slice(1)}`] };
-      },
+      (name) => ({ ...clock(name), flags: [...flags, "--zone", `zone-${name.slice(1)}`] }),
     );
     const [first, last] = [nodes[0], nodes.at(-1) as KvorumNode];
     expect(await first.http.json("/v1/cluster")).toMatchObject({

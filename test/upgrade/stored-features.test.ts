@@ -1,22 +1,14 @@
 // tier: more
 /** Registers, open transactions, collections, change records, tables, indexes and streams of each release open whole (I210). */
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { Clocks } from "../support/clocks.js";
+import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
 import { ask, balancesOf, featuresOf, order, transfer } from "./features.mjs";
-import { releases, started, succeeds, unpack } from "./stored.js";
+import { clockAt, releases, started, succeeds, unpack } from "./stored.js";
 
 /** Starts the members at the time of their end, so that streams and receipts have not expired. */
 async function doorsOf(folders, endedAt) {
-  const clocks = new Clocks();
-  onTestFinished(() => clocks.destroy());
-  const offsetMs = endedAt - Date.now();
-  const members = await started(folders, (name) => {
-    const env = clocks.env(name);
-    clocks.prepare(name, offsetMs);
-    return { env };
-  });
+  const members = await started(folders, clockAt(endedAt));
   return { http: members[0].http.url, dynamodb: members[0].dynamodb, members };
 }
 

@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
+import { Clocks } from "../support/clocks.js";
 import type { ClusterView } from "../support/cluster.js";
 import { ENVELOPE, jsonOf, type Envelope, type Sibling } from "../support/http.js";
 import { freePort, KvorumNode, type NodeOptions } from "../support/node.js";
@@ -29,6 +30,8 @@ export interface Stored {
     readonly moved: Readonly<Record<string, number>>;
     readonly backup: { readonly place: string; readonly moved: Readonly<Record<string, number>> };
   };
+  /** From 0.3.0 on: see keep-sites.mjs. */
+  readonly sites: object;
   readonly singles: readonly { readonly folder: string; readonly engine: string; readonly content: Content }[];
   readonly embedded: { readonly folder: string; readonly content: Content };
   readonly cluster: {
@@ -50,10 +53,10 @@ const ARCHIVES = join(import.meta.dirname, "stored");
 export const releases = readdirSync(ARCHIVES).map((name) => name.replace(".tar.gz", ""));
 
 /** Unpacks a release's archive for the running test. */
-export function unpack(release: string): Stored {
+export function unpack(release: string, archives = ARCHIVES): Stored {
   const root = mkdtempSync(join(tmpdir(), "kvorum-stored-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  execFileSync("tar", ["--no-same-owner", "-xzf", join(ARCHIVES, `${release}.tar.gz`), "-C", root]);
+  execFileSync("tar", ["--no-same-owner", "-xzf", join(archives, `${release}.tar.gz`), "-C", root]);
   return { root, ...(JSON.parse(readFileSync(join(root, "contents.json"), "utf8")) as Omit<Stored, "root">) };
 }
 
@@ -65,6 +68,18 @@ export async function nodeOn(data: string, options: Partial<NodeOptions> = {}): 
     await node.kill();
   });
   return node;
+}
+
+/** The options for nodes whose clocks show `wallMs` now, such as the time at which their folders were written. */
+export function clockAt(wallMs: number): (name: string) => Pick<NodeOptions, "env"> {
+  const clocks = new Clocks();
+  onTestFinished(() => clocks.destroy());
+  const offsetMs = wallMs - Date.now();
+  return (name) => {
+    const env = clocks.env(name);
+    clocks.prepare(name, offsetMs);
+    return { env };
+  };
 }
 
 export async function succeeds(cwd: string, ...args: readonly string[]): Promise<string> {

@@ -1,0 +1,64 @@
+// tier: more
+/** The links, journals and open questions of each release open whole, from folders and from a backup (I210). */
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { until } from "../support/until.js";
+import { contentAt, documentAt, edit, namedWrites } from "./sites.mjs";
+import { clockAt, nodeOn, releases, started, succeeds, unpack } from "./stored.js";
+
+/** Lets the address that the shop has stored lead to a member. */
+async function forward(address, { http, options }) {
+  const server = createServer((socket) => pipeline(socket, connect(options.httpPort, http.host), socket, () => {}));
+  const [host, port] = address.split(":");
+  await once(server.listen(Number(port), host), "listening");
+  onTestFinished(() => void server.close());
+}
+
+/** Neither retry takes effect, although only the journal knows of its first attempt. */
+async function expectContent(office, { content, firstTicket }) {
+  expect(await until("the retry is answered", () => namedWrites.ticket(office))).toEqual(firstTicket);
+  await namedWrites.cart(office);
+  expect(await contentAt(office)).toEqual(content);
+}
+
+const withLinks = releases.filter((release) => !["b8fd16d", "e6a9945", "cddfcbf4"].includes(release));
+
+describe.each(withLinks)("what %s stored", (release) => {
+  it("two linked sites that were killed start, send what the other lacks, and resolve their conflict", async () => {
+    const { root, sites, endedAt } = unpack(release);
+    const clock = clockAt(endedAt);
+    const [first] = await started(
+      sites.folders.map((folder) => join(root, folder)),
+      clock,
+    );
+    await expectContent(first.http.url, sites);
+
+    await forward(sites.calledAt, first);
+    const shop = await nodeOn(join(root, sites.shop), { name: "n4", ...clock("n4") });
+    await shop.start();
+    const synced = () => succeeds(root, "link", "wait", "office", "--url", shop.http.url);
+    const bothRead = async (key, document) => {
+      for (const { http } of [first, shop]) expect(await documentAt(http.url, key), key).toEqual(document);
+    };
+    await synced();
+    await bothRead("shelf/pen", { value: { count: 117 }, questions: [] });
+    await bothRead("shelf/gone", undefined);
+    for (const key of ["shelf/title", "shelf/set"]) await bothRead(key, sites.content[key]);
+
+    await edit(shop.http.url, "shelf/title", { title: "Biro" });
+    await synced();
+    await bothRead("shelf/title", { value: { title: "Biro", price: 3 }, questions: [] });
+  });
+
+  it("the backup of a linked site is restored with its questions, its journal and its link", async () => {
+    const { root, sites, endedAt } = unpack(release);
+    await succeeds(root, "restore", "--from", sites.place, "--data", "restored");
+    const folders = sites.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
+    const [{ http }] = await started(folders, clockAt(endedAt));
+    await expectContent(http.url, sites);
+    expect(await http.json("/v1/links")).toMatchObject({ links: [{ name: "shop", buckets: ["shelf"] }] });
+  });
+});
