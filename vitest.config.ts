@@ -2,7 +2,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { count } from "./packages/core/test/counts.js";
-import { LongestFirst } from "./test/longest-first.js";
+import { FileReporter } from "./test/runner/file-reporter.js";
+import { LongestFirst } from "./test/runner/longest-first.js";
 import { filesInFakeTime, filesOutside } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
@@ -76,9 +77,24 @@ const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, sou
 const inFakeTime = filesInFakeTime(source("."));
 
 /** Tests from outside always run on what `npm run build` made. */
+const outside = {
+  ...built,
+  // Waits have shorter deadlines of their own, which name what did not happen.
+  testTimeout: timeoutMs,
+  hookTimeout: timeoutMs,
+  // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
+  maxWorkers: 3,
+  // After the units, when both are asked for: those have another number of workers.
+  sequence: { groupOrder: 2 },
+};
+
+/** Where test/run.mjs wants to learn the times of the files, and which have failed. */
+const report = process.env["KVORUM_TEST_REPORT"];
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
+    ...(report !== undefined && { reporters: ["default", new FileReporter(report)] }),
     projects: [
       {
         ...code,
@@ -103,21 +119,9 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      {
-        test: {
-          name: "outside",
-          include: ["test/**/*.test.ts"],
-          exclude: otherTier,
-          ...built,
-          // Waits have shorter deadlines of their own, which name what did not happen.
-          testTimeout: timeoutMs,
-          hookTimeout: timeoutMs,
-          // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
-          maxWorkers: 3,
-          // After the units, when both are asked for: those have another number of workers.
-          sequence: { groupOrder: 2 },
-        },
-      },
+      { test: { name: "outside", include: ["test/**/*.test.ts"], exclude: otherTier, ...outside } },
+      // The contract once more, with tokens and TLS.
+      { test: { name: "secure", include: ["test/contract-*.test.ts"], env: { KVORUM_TEST_SECURE: "1" }, ...outside } },
     ],
   },
 });

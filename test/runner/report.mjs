@@ -1,0 +1,31 @@
+/**
+ * What the last runs of both tiers have left in `test-results/`. `failures` prints their failed steps, at the end of `.ci/run`.
+ * `times` (npm run test:times) prints the seconds of the longer files, and keeps them for longest-first.ts.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readResults } from "./steps.mjs";
+import { failuresOf, fileTimesOf } from "./summary.mjs";
+
+/** The order of shorter files makes no difference. */
+const SECONDS_MIN = 3;
+
+const tiers = ["short", "more"].map((tier) =>
+  readResults(join(import.meta.dirname, `../../test-results/${tier}.json`)),
+);
+
+if (process.argv[2] === "failures") {
+  console.error([...tiers.flatMap(failuresOf), "`.ci/run --failed` repeats only these."].join("\n"));
+} else if (tiers.some((results) => results.outside?.files === undefined)) {
+  console.error("The times come from whole runs: run `npm test` and `npm run test:more` first.");
+  process.exitCode = 1;
+} else {
+  const times = tiers
+    .flatMap((results) => Object.entries(fileTimesOf(results)))
+    .filter(([, seconds]) => seconds >= SECONDS_MIN)
+    .sort(([, a], [, b]) => b - a)
+    .map(([file, seconds]) => [file, Math.round(seconds)]);
+  const text = JSON.stringify(Object.fromEntries(times), undefined, 2);
+  writeFileSync(join(import.meta.dirname, "times.json"), `${text}\n`);
+  console.log(text);
+}
