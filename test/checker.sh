@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `bash test/checker.sh NAME` prints the path of a program that tests need. Where it is missing, it is installed for the tests alone,
-# into node_modules: the programs of Kubernetes, SeaweedFS and OpenTofu from conda-forge, by micromamba, and nginx and promtool from Debian's packages. Ends with another code than 0 if that fails.
+# into node_modules: the programs of Kubernetes, SeaweedFS, OpenTofu and actionlint from conda-forge, by micromamba, and nginx and promtool from Debian's packages. Ends with another code than 0 if that fails.
 set -euo pipefail
 name=$1
 command -v "$name" && exit 0
@@ -19,7 +19,7 @@ if [[ ! -x $tools/$name ]]; then
     helm) from_conda kubernetes-helm ;;
     kubectl) from_conda kubernetes-client ;;
     kube-apiserver) from_conda kubernetes-server ;;
-    etcd) from_conda etcd ;;
+    etcd | actionlint) from_conda "$name" ;;
     weed) from_conda seaweedfs ;;
     tofu) from_conda opentofu ;;
     terraform-provider-aws) from_conda "$name" && mkdir -p usr/bin && mv usr/plugins "usr/bin/$name" ;;

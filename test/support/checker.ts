@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
 type Name =
+  | "actionlint"
   | "helm"
   | "nginx"
   | "promtool"
