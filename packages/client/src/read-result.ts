@@ -11,7 +11,7 @@ import {
   VersionVector,
   stampMs,
   valued,
-  withSites,
+  withWriters,
   type Got,
   type MergeSettings,
   type Stamp,
@@ -190,7 +190,7 @@ export class ReadResult {
       const state = decodeState(new Reader(this.#text, body));
       this.#vector = state.vector;
       // The member that answered has removed expired versions, so the clock of this process does not matter.
-      this.#versions = withSites(valued(state), this.#answer.merging);
+      this.#versions = withWriters(valued(state), this.#answer.merging);
       this.#siblings = this.#versions.map((sibling) => new RawSibling(sibling));
     }
     this.#isDecoded = true;

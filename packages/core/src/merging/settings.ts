@@ -1,5 +1,6 @@
 /** The settings of a bucket that say how its values are merged, and what their change records keep. */
 import type { Sibling } from "../versions/sibling.js";
+import { withReleases } from "./release-0.2.js";
 import type { ChangesSetting, MergeRules } from "./rules.js";
 import type { MergeVersion } from "./types.js";
 
@@ -20,9 +21,15 @@ export function mergeSettingsOf(json: string | undefined): MergeSettings {
   return last.settings;
 }
 
-/** The versions of an answer with the names of sites that came with it (`Got.merging`), so that each merge of them can name its candidates. */
-export function withSites(versions: readonly Sibling[], json: string | undefined): readonly Sibling[] {
-  const { sites } = mergeSettingsOf(json) as Pick<MergeVersion, "sites">;
+/** What `Got.merging` says about the writers of the versions, beside the bucket's settings. */
+interface Writers extends Pick<MergeVersion, "sites"> {
+  readonly upgradedAtMs?: number | undefined;
+}
+
+/** The versions of an answer with what it says about their writers: the release, which a sum depends on, and the names of sites. */
+export function withWriters(given: readonly Sibling[], json: string | undefined): readonly Sibling[] {
+  const { sites, upgradedAtMs } = mergeSettingsOf(json) as Writers;
+  const versions = withReleases(given, upgradedAtMs);
   if (sites === undefined) return versions;
   return versions.map((each) => ({
     ...each,

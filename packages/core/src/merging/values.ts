@@ -9,6 +9,7 @@ import { parseJson, type Json } from "./json.js";
 import { assignedTally } from "./record/assignments.js";
 import { decodeRecord } from "./record/codec.js";
 import { boundOf, creationOf, leafOf, type ChangeNode, type Entry } from "./record/record.js";
+import { isBlindPut } from "./release-0.2.js";
 import type { MergeVersion } from "./types.js";
 
 /** `reason` continues a sentence that begins with the value's name. */
@@ -36,8 +37,7 @@ export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
   const { dot, stamp } = version;
   const own = [dot];
   const root = isFirst(version) ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
-  // An update or a patch that has found no value has a record, so this is a put.
-  if (version.origin?.context === false) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
+  if (isBlindPut(version)) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
   return root;
 }
 

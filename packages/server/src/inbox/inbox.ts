@@ -1,7 +1,7 @@
 /**
  * The conflict inbox: the keys with several versions, and the information that a person needs to resolve one of them.
  */
-import { EMPTY_STATE, contentKindOf, conflictStory, live, withSites } from "@kvorum/core";
+import { EMPTY_STATE, contentKindOf, conflictStory, live, withWriters } from "@kvorum/core";
 import type {
   ConflictQuery,
   ConflictStory,
@@ -135,7 +135,7 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
   const story = conflictStory(name.bucket, state, keys.nowMs());
   const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
   // If an undo has restored all versions, they are shown with their original writers, times and reason.
-  const shown = originals === undefined ? story : storyOf(name.bucket, withSites(originals, merging), keys.nowMs());
+  const shown = originals === undefined ? story : storyOf(name.bucket, withWriters(originals, merging), keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
   return {
     // A value for a key that had expired already is a first value, and no decision for an expired one.

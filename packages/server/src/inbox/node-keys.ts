@@ -7,7 +7,7 @@ import {
   WRITE_SIBLINGS,
   decodeState,
   limits,
-  withSites,
+  withWriters,
   type Clock,
   type Computation,
   type MergeRules,
@@ -159,7 +159,7 @@ export class NodeKeys {
       node.get(request, { kind: "get", id, r: undefined, sloppy: true, local: false, hops: 0 }, reply);
     });
     const { siblings, vector } = this.stateOf(body);
-    const state = { siblings: withSites(siblings, merging), vector };
+    const state = { siblings: withWriters(siblings, merging), vector };
     return { state, body, context, merging, hasExpired: expiredStamp !== undefined };
   }
 

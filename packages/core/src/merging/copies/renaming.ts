@@ -12,6 +12,7 @@ import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { eachEntry, type ChangeNode, type Entry } from "../record/record.js";
 import { forgetValues } from "../recording.js";
+import { isBlindPut } from "../release-0.2.js";
 import type { Hashing, MergeVersion } from "../types.js";
 import { mayBeShortened, recordOf } from "../values.js";
 import { isBeforeAllWrites } from "./clocks.js";
@@ -48,7 +49,7 @@ export function renamed(
   const common = clocks.reduce((a, b) => a.intersection(b));
   const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
   // A put that has read nothing sets its counters, which is known without a record.
-  const isPlain = ({ changes, origin }: MergeVersion): boolean => changes === undefined && origin?.context !== false;
+  const isPlain = (version: MergeVersion): boolean => version.changes === undefined && !isBlindPut(version);
   if (haveAncestor && versions.every(isPlain)) return undefined;
   const roots = versions.map((version) => recordOf(version, text));
   const columns = columnsOf(versions, roots);

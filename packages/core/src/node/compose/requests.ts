@@ -25,6 +25,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const { clock, storage, deadlines, budget, placements, fence } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
   const replicaService = new ReplicaService({
+    releases: parts.releases,
     journalCopies: parts.receipts.journalCopies,
     order: parts.order,
     entryCheck: parts.entryCheck,
@@ -83,6 +84,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     fastWrites,
     dotSearch: parts.receipts.dotSearch,
     stateFormat: parts.stateFormat,
+    releases,
     peers,
     membership,
     placements,
@@ -95,7 +97,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
   const running = {
     injectedBugs,
     self,
-    releases: parts.releases,
+    releases,
     settings,
     clock,
     primitives,
@@ -123,6 +125,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     forwarding,
     fastPath,
     siteNames: parts.siteNames,
+    releases,
     primitives,
     placements,
     membership,

@@ -10,7 +10,8 @@ import { StateFormat } from "./state-format.js";
 
 export class Releases {
   readonly #format: StateFormat;
-  #upgradedAtMs: number | undefined;
+  /** When members saw that all run this release; 0 for a founder. */
+  #times: readonly number[] | undefined;
 
   constructor(
     readonly facts: FactStore,
@@ -18,7 +19,7 @@ export class Releases {
     readonly clock: Pick<Clock, "wallMs">,
   ) {
     this.#format = new StateFormat(facts, memberTable, protocol3Key, allProtocol3Key, () => timed(clock.wallMs()));
-    facts.watch(allProtocol3Key, () => (this.#upgradedAtMs = undefined));
+    facts.watch(allProtocol3Key, () => (this.#times = undefined));
   }
 
   /** Every member, up or down. That stays so, also after a restart. */
@@ -28,12 +29,31 @@ export class Releases {
 
   /** Whether a write may still be retried whose first attempt came before {@link areAllCurrent}. */
   get isUpgrading(): boolean {
-    if (this.#upgradedAtMs === undefined) {
-      const times = this.facts.entries(allProtocol3Key).map(({ value }) => timeIn(value));
-      if (times.length === 0) return true;
-      this.#upgradedAtMs = times.includes(0) ? 0 : Math.max(...times);
-    }
-    return this.#upgradedAtMs > 0 && this.clock.wallMs() < this.#upgradedAtMs + limits.receiptLifeMs;
+    const times = this.#upgradeTimes;
+    if (times.length === 0) return true;
+    return times[0] !== 0 && this.clock.wallMs() < (times.at(-1) as number) + limits.receiptLifeMs;
+  }
+
+  /** Release 0.2 may have written the versions before this time (I902). Undefined if the cluster has never run it. */
+  get upgradedAtMs(): number | undefined {
+    // The earliest, because a member that returns after the upgrade may add a much later one.
+    const [first = limits.wallMsMax] = this.#upgradeTimes;
+    return first === 0 ? undefined : first;
+  }
+
+  /** `Got.merging` with {@link upgradedAtMs}, for readers that merge. */
+  addedTo(merging: string | undefined): string | undefined {
+    const { upgradedAtMs } = this;
+    if (upgradedAtMs === undefined) return merging;
+    // Every read passes here, so the object is not parsed to add one member.
+    return `{"upgradedAtMs":${upgradedAtMs}${merging === undefined ? "}" : `,${merging.slice(1)}`}`;
+  }
+
+  get #upgradeTimes(): readonly number[] {
+    return (this.#times ??= this.facts
+      .entries(allProtocol3Key)
+      .map(({ value }) => timeIn(value))
+      .sort((a, b) => a - b));
   }
 
   isCurrent(name: string): boolean {

@@ -4,6 +4,7 @@
  */
 import { compute, NOT_COMPUTED } from "../../base/computation.js";
 import { limits } from "../../base/limits.js";
+import { withReleases } from "../../merging/release-0.2.js";
 import type { MergeRules } from "../../merging/rules.js";
 import { bytesOfText } from "../../merging/values.js";
 import { WAITING_SINCE } from "../../merging/waiting.js";
@@ -135,12 +136,12 @@ export class ConflictVerdicts {
   }
 
   #merge(disputed: Disputed, done: (verdict: Verdict) => void): void {
-    const { primitives, placements, replica, states, clock, entryCheck } = this.node;
+    const { primitives, placements, replica, states, clock, entryCheck, releases } = this.node;
     const { entry, open, conflict } = disputed;
     const key = placements.keyOf(open.id);
     const isSettled = open.versions.every(({ writtenAtMs }) => Math.abs(clock.wallMs() - writtenAtMs) >= SETTLED_MS);
     replica.read(key, (held) => {
-      const versions = live(states.stateOf(recordOf(held)), clock.wallMs());
+      const versions = withReleases(live(states.stateOf(recordOf(held)), clock.wallMs()), releases.upgradedAtMs);
       if (versions.length < 2) {
         entryCheck.suspect(key, entry);
         return done(null);

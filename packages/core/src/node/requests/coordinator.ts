@@ -246,7 +246,7 @@ export class Coordinator {
   #got(key: KeyId, held: Copy | undefined, counted: Counted, clock: Pick<Clock, "wallMs"> = this.node.clock): Got {
     const { states } = this.node;
     const { needed, received, fallbacks } = counted;
-    let merging = this.node.buckets.mergingOf(key.id);
+    let merging = this.node.releases.addedTo(this.node.buckets.mergingOf(key.id));
     if (held === undefined)
       return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks, merging };
     const { body } = held;

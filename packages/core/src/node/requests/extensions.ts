@@ -2,6 +2,7 @@
 import { computedHere, isOffloaded } from "../../base/computation.js";
 import type { Stamp } from "../../base/hlc.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/patching.js";
+import { withReleases } from "../../merging/release-0.2.js";
 import type { CausalContext } from "../../versions/context.js";
 import type { KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";
@@ -75,7 +76,9 @@ export function versionsRead(
   const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
   // Nothing tells whether a value that has expired by now was still shown to the writer.
   const nowMs = node.clock.wallMs();
-  return read?.some((version) => isExpired(version, nowMs)) === true ? undefined : read;
+  return read?.some((version) => isExpired(version, nowMs)) === true
+    ? undefined
+    : read && withReleases(read, node.releases.upgradedAtMs);
 }
 
 /** The held states, and then those replaced ones that add a version which the writer has seen (I627). */

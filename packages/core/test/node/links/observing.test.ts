@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Reader, Writer } from "../../../src/base/bytes.js";
 import { readLinkMessage, writeLinkMessage } from "../../../src/links/messages.js";
-import { withSites } from "../../../src/merging/settings.js";
+import { withWriters } from "../../../src/merging/settings.js";
 import { decodeState } from "../../../src/versions/state-codec.js";
 import { testPrimitives } from "../../primitives.js";
 import { Sites } from "./sites.js";
@@ -12,7 +12,7 @@ const { text } = testPrimitives;
 /** The site of each value of the key `k`. */
 function named(site, member = "n1") {
   const { body, merging } = site.get(member, "k").value;
-  const versions = withSites(decodeState(new Reader(text, body)).siblings, merging);
+  const versions = withWriters(decodeState(new Reader(text, body)).siblings, merging);
   return Object.fromEntries(versions.map(({ value, origin }) => [Buffer.from(value).toString(), origin.site]));
 }
 

@@ -11,6 +11,7 @@ import type { KeyId } from "../../../base/key-id.js";
 import { limits } from "../../../base/limits.js";
 import { lastExpiry } from "../../../deciding/write-back.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
+import { withReleases } from "../../../merging/release-0.2.js";
 import type { FunctionInput, Made } from "../../../merging/versions-function.js";
 import type { EarlierAttempt } from "../../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../../versions/actor.js";
@@ -97,7 +98,7 @@ export class VersionsRound {
 
   /** What the function would get if it were applied next. */
   inputOf({ call, isPrepared }: Pending): Outcome<FunctionInput<unknown>> {
-    const { buckets, clock, membership, primitives, settings } = this.node;
+    const { buckets, clock, membership, primitives, releases, settings } = this.node;
     const { argument, operation, receipt } = call;
     const state = this.#state;
     // Its bucket may have been deleted while the call waited.
@@ -111,7 +112,7 @@ export class VersionsRound {
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
     const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
-    const versions = versionsOf(withoutExpired(state, nowMs));
+    const versions = withReleases(versionsOf(withoutExpired(state, nowMs)), releases.upgradedAtMs);
     return ok({
       argument,
       versions,
@@ -208,7 +209,7 @@ export class VersionsRound {
     if (this.#state.vector.dominates(vector) && standing.every(({ dot }) => vector.covers(dot))) return standing;
     if (vector.isEmpty) return [];
     const sent = body && this.node.states.receive(body)?.state;
-    if (sent?.vector.equals(vector) === true) return versionsOf(sent);
+    if (sent?.vector.equals(vector) === true) return withReleases(versionsOf(sent), this.node.releases.upgradedAtMs);
     return versionsRead(
       this.writes.node,
       this.key.hash,

@@ -13,7 +13,7 @@ import {
   shownClock,
   stampMs,
   valued,
-  withSites,
+  withWriters,
 } from "@kvorum/core";
 import type { Got, KeyNames, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
 import { valueDocument, type ValueDocument } from "../../../value-document.js";
@@ -58,7 +58,7 @@ export interface EnvelopeDocument {
  */
 export function siblingsOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
-  return siblings.length < 2 ? siblings : withSites(siblings, merging).toSorted(compareAge);
+  return siblings.length < 2 ? siblings : withWriters(siblings, merging).toSorted(compareAge);
 }
 
 export function envelopeOf({ bucket, key, sort }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {
