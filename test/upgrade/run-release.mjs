@@ -39,6 +39,7 @@ export function runRelease(programIn) {
     for (const child of running) child.kill("SIGKILL");
     rmSync(scratch, { recursive: true, force: true });
   });
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const bin = programIn(scratch);
 
   const clock = join(scratch, "clock");

@@ -23,8 +23,8 @@ export class StandIns {
   versionOf(sibling: Sibling<unknown>, place: number, stored: MergeVersion | undefined): MergeVersion {
     const { dot, clock, stamp, origin = sibling.origin } = stored ?? madeUp(sibling, place);
     const value = utf8(printJson(this.#jsonOf(sibling.value, 0)));
-    const { sites, isOfRelease02 } = stored ?? {};
-    return { dot, clock, stamp, origin, sites, isOfRelease02, contentType: "application/json", value };
+    const { sites, release02 } = stored ?? {};
+    return { dot, clock, stamp, origin, sites, release02, contentType: "application/json", value };
   }
 
   valueOf(json: Json): unknown {

@@ -6,18 +6,27 @@
 import { stampMs } from "../base/hlc.js";
 import type { MergeVersion } from "./types.js";
 
-/** `upgradedAtMs`: when the cluster's last member of 0.2 was upgraded; undefined if it never had one. */
+/** When a cluster ran release 0.2, in milliseconds since the epoch. */
+export interface TimeOfRelease02 {
+  /** Before this, either release may have written. */
+  readonly certainFrom: number;
+  readonly until: number;
+}
+
+/** `time`: undefined if the cluster has never run 0.2. */
 export function withReleases<V extends MergeVersion>(
   versions: readonly V[],
-  upgradedAtMs: number | undefined,
+  time: TimeOfRelease02 | undefined,
 ): readonly V[] {
-  if (upgradedAtMs === undefined) return versions;
-  return versions.map((each) =>
-    each.changes === undefined && stampMs(each.stamp) < upgradedAtMs ? { ...each, isOfRelease02: true } : each,
-  );
+  if (time === undefined) return versions;
+  return versions.map((each) => {
+    const writtenAtMs = stampMs(each.stamp);
+    if (each.changes !== undefined || writtenAtMs >= time.until) return each;
+    return { ...each, release02: writtenAtMs < time.certainFrom ? "possibly" : "certainly" };
+  });
 }
 
 /** For a version without a record: whether it has set its counters, instead of adding to them. */
-export function isBlindPut({ origin, isOfRelease02 }: MergeVersion): boolean {
-  return origin?.context === false && isOfRelease02 !== true;
+export function isBlindPut({ origin, release02 }: MergeVersion): boolean {
+  return origin?.context === false && release02 === undefined;
 }

@@ -1,6 +1,6 @@
 /** The settings of a bucket that say how its values are merged, and what their change records keep. */
 import type { Sibling } from "../versions/sibling.js";
-import { withReleases } from "./release-0.2.js";
+import { withReleases, type TimeOfRelease02 } from "./release-0.2.js";
 import type { ChangesSetting, MergeRules } from "./rules.js";
 import type { MergeVersion } from "./types.js";
 
@@ -23,13 +23,13 @@ export function mergeSettingsOf(json: string | undefined): MergeSettings {
 
 /** What `Got.merging` says about the writers of the versions, beside the bucket's settings. */
 interface Writers extends Pick<MergeVersion, "sites"> {
-  readonly upgradedAtMs?: number | undefined;
+  readonly release02?: TimeOfRelease02 | undefined;
 }
 
 /** The versions of an answer with what it says about their writers: the release, which a sum depends on, and the names of sites. */
 export function withWriters(given: readonly Sibling[], json: string | undefined): readonly Sibling[] {
-  const { sites, upgradedAtMs } = mergeSettingsOf(json) as Writers;
-  const versions = withReleases(given, upgradedAtMs);
+  const { sites, release02 } = mergeSettingsOf(json) as Writers;
+  const versions = withReleases(given, release02);
   if (sites === undefined) return versions;
   return versions.map((each) => ({
     ...each,

@@ -22,8 +22,8 @@ export interface MergeVersion {
   readonly origin?: { readonly context: boolean; readonly writer?: string };
   /** In a linked bucket: the names of sites, by instance. */
   readonly sites?: Readonly<Record<number, string>> | undefined;
-  /** Whether release 0.2 has written it (release-0.2.ts). */
-  readonly isOfRelease02?: boolean | undefined;
+  /** Set if release 0.2 has written it, or may have (release-0.2.ts). */
+  readonly release02?: "certainly" | "possibly" | undefined;
 }
 
 /** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */

@@ -36,7 +36,9 @@ export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];
-  const root = isFirst(version) ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
+  // If it is not known whether its counters were set or added to, they count for no sum, and a merge asks.
+  const isCreation = isFirst(version) && version.release02 !== "possibly";
+  const root = isCreation ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
   if (isBlindPut(version)) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
   return root;
 }

@@ -132,6 +132,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.boot.begin();
     this.#parts.catchUp.begin();
     membership.start(addresses);
+    this.#parts.releases.start();
     settleOwnZone(this.#parts);
     this.#parts.order.start();
     keyCount.start(identity.partitions);

@@ -18,6 +18,7 @@ export function isFormatLeftover(name: string): boolean {
 
 /** The format that this version reads and writes. */
 export const FORMAT = 5;
+export const FORMAT_OF_RELEASE_02 = 4;
 /** The format of the first release. Folders from this one on are migrated. */
 const OLDEST = 2;
 

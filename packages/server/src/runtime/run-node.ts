@@ -49,6 +49,7 @@ import { RequestMeter } from "../observability/metrics/request-meter.js";
 import { spanObserver } from "../observability/metrics/spans.js";
 import { watchUsage } from "../observability/metrics/usage.js";
 import { SlowRequests } from "../observability/traffic/slow-requests.js";
+import { FORMAT_OF_RELEASE_02 } from "../data-folder/format-file.js";
 import { openMigrated } from "../migration/migrate-folder.js";
 import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
 import { Catalogue } from "../tables/catalogue.js";
@@ -201,6 +202,7 @@ async function startOn(
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
     ...tableHooks(catalogue),
+    isFromRelease02: folder.format <= FORMAT_OF_RELEASE_02,
     rng: new Rng(randomInt(2 ** 32)),
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,

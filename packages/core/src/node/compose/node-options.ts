@@ -25,6 +25,7 @@ export interface NodeOptions {
   readonly indexesOf: IndexesOf | undefined;
   readonly functions: readonly KeyFunction[];
   readonly recorderOf: RecorderOf | undefined;
+  readonly isFromRelease02?: boolean | undefined;
   /**
    * The record of this start, which is already on disk, and its random number, by which it differs from the start of a
    * copy of the data folder.

@@ -198,7 +198,7 @@ export class NodeParts {
     this.siteNames = new SiteNames(facts, this.linkFacts, membership);
     this.catchUp = new CatchUp(clock, facts, membership);
     this.stateFormat = new StateFormat(facts, memberTable);
-    this.releases = new Releases(facts, memberTable, environment.clock);
+    this.releases = new Releases(facts, memberTable, environment.clock, options.isFromRelease02 === true);
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });

@@ -79,7 +79,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
 /** The change record and the touch of a new version. */
 export interface ExtensionParts extends Pick<Environment, "clock" | "injectedBugs"> {
   readonly stateFormat: StateFormat;
-  readonly releases: Pick<Releases, "upgradedAtMs">;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly buckets: Pick<Buckets, "configOf">;
   readonly replica: Pick<Replica, "recent">;
   readonly states: States;
@@ -95,7 +95,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly stateFormat: StateFormat;
-  readonly releases: Pick<Releases, "upgradedAtMs">;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly dotSearch: DotSearch;
   readonly replica: Pick<Replica, "lifetimeAfter" | "recent" | "read" | "glance">;
@@ -174,7 +174,7 @@ export interface ServiceParts extends Pick<Environment, "settings" | "clock" | "
   readonly replica: Replica;
   readonly states: States;
   readonly buckets: Pick<Buckets, "kinds" | "configOf">;
-  readonly releases: Pick<Releases, "upgradedAtMs">;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly stats: PartitionStats;
   readonly order: OwnOrder;
   readonly journalCopies: JournalCopies;

@@ -141,7 +141,7 @@ export class ConflictVerdicts {
     const key = placements.keyOf(open.id);
     const isSettled = open.versions.every(({ writtenAtMs }) => Math.abs(clock.wallMs() - writtenAtMs) >= SETTLED_MS);
     replica.read(key, (held) => {
-      const versions = withReleases(live(states.stateOf(recordOf(held)), clock.wallMs()), releases.upgradedAtMs);
+      const versions = withReleases(live(states.stateOf(recordOf(held)), clock.wallMs()), releases.timeOfRelease02);
       if (versions.length < 2) {
         entryCheck.suspect(key, entry);
         return done(null);

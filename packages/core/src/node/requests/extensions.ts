@@ -78,7 +78,7 @@ export function versionsRead(
   const nowMs = node.clock.wallMs();
   return read?.some((version) => isExpired(version, nowMs)) === true
     ? undefined
-    : read && withReleases(read, node.releases.upgradedAtMs);
+    : read && withReleases(read, node.releases.timeOfRelease02);
 }
 
 /** The held states, and then those replaced ones that add a version which the writer has seen (I627). */

@@ -33,6 +33,8 @@ export interface StartOptions {
   readonly functions?: readonly KeyFunction[];
   /** Says which buckets have a stream. */
   readonly recorderOf?: RecorderOf;
+  /** Whether release 0.2 or an earlier one was the last to use the data folder. */
+  readonly isFromRelease02?: boolean;
   readonly tables?: TableNames;
   readonly clock: Clock;
   /** Random numbers for all purposes except secrets and ids, which come from `entropy`. */

@@ -333,6 +333,7 @@ export class Starter implements NetworkHandler {
       indexesOf: this.#options.indexesOf,
       functions: this.#options.functions ?? [],
       recorderOf: this.#options.recorderOf,
+      isFromRelease02: this.#options.isFromRelease02,
       dismissClients: this.#options.dismissClients,
       onDeparted: () => this.#options.onDeparted?.(),
       onFatal: (kind, reason) => this.#options.onFatal(kind, reason),

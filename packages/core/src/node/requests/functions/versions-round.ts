@@ -112,7 +112,7 @@ export class VersionsRound {
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
     const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
-    const versions = withReleases(versionsOf(withoutExpired(state, nowMs)), releases.upgradedAtMs);
+    const versions = withReleases(versionsOf(withoutExpired(state, nowMs)), releases.timeOfRelease02);
     return ok({
       argument,
       versions,
@@ -209,7 +209,7 @@ export class VersionsRound {
     if (this.#state.vector.dominates(vector) && standing.every(({ dot }) => vector.covers(dot))) return standing;
     if (vector.isEmpty) return [];
     const sent = body && this.node.states.receive(body)?.state;
-    if (sent?.vector.equals(vector) === true) return withReleases(versionsOf(sent), this.node.releases.upgradedAtMs);
+    if (sent?.vector.equals(vector) === true) return withReleases(versionsOf(sent), this.node.releases.timeOfRelease02);
     return versionsRead(
       this.writes.node,
       this.key.hash,
