@@ -10,7 +10,8 @@ import { EMPTY_STATE } from "../../../core/src/versions/key-state.js";
 import { merge as reconcile } from "../../../core/src/versions/merge.js";
 import type { Sibling } from "../../../core/src/versions/sibling.js";
 import { MergeOracle } from "../../src/check/merge-oracle.js";
-import type { Report } from "../../src/excuses.js";
+import { type ExcuseName, excuses, type Report } from "../../src/excuses.js";
+import { Tally } from "../../src/tally.js";
 import { DOCUMENT_RULES, edited } from "../../src/workload/documents.js";
 
 interface Writers {
@@ -27,10 +28,11 @@ const merged = (versions: readonly Sibling[], rules: MergeRules = DOCUMENT_RULES
   mergeVersions(versions, rules, hashing);
 const STEPS = 60;
 
-function play(seed: number, writers: Writers, found: string[]): MergeOracle["counts"] {
+function play(seed: number, writers: Writers, found: string[], excused = new Tally<ExcuseName>()): MergeOracle["counts"] {
   const rng = new Rng(seed);
   const report: Report = (invariant, what, excuse) => {
-    if (!excuse) found.push(`${invariant}: seed ${seed}: ${what}`);
+    if (excuse) excused.mark(excuse);
+    else found.push(`${invariant}: seed ${seed}: ${what}`);
   };
   const oracle = new MergeOracle(report, writers.plain === 0);
   const key = new Key(DOCUMENT_RULES);
@@ -76,7 +78,10 @@ function play(seed: number, writers: Writers, found: string[]): MergeOracle["cou
 
 function run(histories: number, writers: Writers): { found: string[]; needless: number; ancestors: number } {
   const found: string[] = [];
-  const all = Array.from({ length: histories }, (_, seed) => play(seed + 1, writers, found));
+  const excused = new Tally<ExcuseName>();
+  const all = Array.from({ length: histories }, (_, seed) => play(seed + 1, writers, found, excused));
+  for (const [name, times] of excused.counts)
+    process.stdout.write(`  excused: ${name} ${times} SPEC.md#${excuses[name].anchor}\n`);
   const [merges = 0, needless = 0, ancestors = 0] = (["merges", "needless", "ancestors"] as const).map((name) =>
     all.reduce((sum, counts) => sum + counts[name], 0),
   );
