@@ -28,7 +28,12 @@ const merged = (versions: readonly Sibling[], rules: MergeRules = DOCUMENT_RULES
   mergeVersions(versions, rules, hashing);
 const STEPS = 60;
 
-function play(seed: number, writers: Writers, found: string[], excused = new Tally<ExcuseName>()): MergeOracle["counts"] {
+function play(
+  seed: number,
+  writers: Writers,
+  found: string[],
+  excused = new Tally<ExcuseName>(),
+): MergeOracle["counts"] {
   const rng = new Rng(seed);
   const report: Report = (invariant, what, excuse) => {
     if (excuse) excused.mark(excuse);
