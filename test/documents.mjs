@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
-const SKIPPED = ["node_modules", "dist", "packs", "results", "regressions", "coverage"];
+const SKIPPED = ["node_modules", "dist", "packs", "results", "test-results", "coverage"];
 /** The code whose assertions are listed. */
 const ASSERTING = ["core/src/node", "core/src/quorum", "core/src/replication", "store/src"].map((at) =>
   join("packages", at),
@@ -44,7 +44,6 @@ function pathsOf(enforcedBy) {
     const isPath = token.includes("/") || /\.(ts|mjs|json)$/.test(token);
     if (!isPath) continue;
     if (/^(test|deploy|release)\//.test(token)) paths.push(token);
-    else if (token.startsWith("regressions/")) paths.push(join("packages", "simulator", token));
     else if (token.includes("/")) paths.push(join("packages", token));
     else paths.push(join(dirname(paths.at(-1) ?? "packages"), token));
   }
