@@ -42,6 +42,13 @@ interface State {
   verdict: "open" | "found" | "missed";
 }
 
+interface Rules {
+  readonly writers: ReturnType<typeof writersOf>;
+  readonly owners: readonly string[];
+  readonly readers: readonly string[];
+  readonly sources: Readonly<Record<string, readonly string[]>>;
+}
+
 type Event = (state: State) => void;
 
 const anyone = (): boolean => true;
@@ -50,6 +57,8 @@ const OUTSIDER = "o";
 class Model {
   readonly assignments: Assignment[];
   readonly members: readonly string[];
+  /** What the rules say of each assignment. Every state asks for it, and it never changes. */
+  readonly #rules: readonly Rules[];
 
   constructor(
     { from, to }: Case,
@@ -62,6 +71,12 @@ class Model {
       if (next === undefined) break;
       this.assignments.push(next);
     }
+    this.#rules = this.assignments.map((each) => ({
+      writers: writersOf(each, anyone),
+      owners: [...new Set(writersOf(each, anyone).flat())],
+      readers: readersOf(each, anyone),
+      sources: Object.fromEntries(this.members.map((name) => [name, sourcesOf(each, name, anyone)])),
+    }));
   }
 
   start(): State {
@@ -75,8 +90,9 @@ class Model {
     const events: Event[] = [];
     const add = (event: Event): void => void events.push(event);
     if (state.verdict !== "open") return events;
-    if (this.#step(state).kind === "unaccepted") add((next) => void next.top++);
-    for (const name of this.members) this.#ofMember(state, name, add);
+    const step = this.#step(state);
+    if (step.kind === "unaccepted") add((next) => void next.top++);
+    for (const name of this.members) this.#ofMember(state, step, name, add);
     if (state.write !== null && !state.write.done && this.#isWritten(state)) {
       add((next) => {
         if (next.write !== null) next.write.done = true;
@@ -90,10 +106,10 @@ class Model {
     return this.assignments[index] as Assignment;
   }
 
-  #ofMember(state: State, name: string, add: (event: Event) => void): void {
-    const own = this.#assignmentOf(state, name);
+  #ofMember(state: State, step: Step, name: string, add: (event: Event) => void): void {
+    const own = this.assignment(state.known[name] as number);
     if ((state.known[name] as number) < state.top) add((next) => void (next.known[name] = next.top));
-    for (const source of this.#mayMerge(state, name)) {
+    for (const source of this.#mayMerge(state, step, name)) {
       add((next) => {
         next.has[name] ||= next.has[source] === true;
         next.merged[name] += source;
@@ -101,7 +117,7 @@ class Model {
     }
     const isSwept = own.phase === 3 && own.epoch > 1 && !own.to.includes(name);
     if (isSwept && state.has[name] === true) add((next) => void (next.has[name] = false));
-    const isOwner = this.#all(own).includes(name);
+    const isOwner = this.#isOwner(state, name);
     const mayCoordinate = isOwner || name === OUTSIDER;
     if (state.write === null && mayCoordinate) {
       add((next) => {
@@ -112,7 +128,7 @@ class Model {
     }
     if (state.write?.done === true && state.read === null && mayCoordinate) {
       const plan = state.known[name] as number;
-      add((next) => void (next.read = { by: name, plan, asked: readersOf(own, anyone).join(""), answers: {} }));
+      add((next) => void (next.read = { by: name, plan, asked: this.#at(plan).readers.join(""), answers: {} }));
     }
     if (state.write?.sent[name] !== undefined) add((next) => this.#store(next, name));
     if (state.write?.storing[name] !== undefined) add((next) => this.#stored(next, name));
@@ -121,35 +137,37 @@ class Model {
 
   /** Proposals matter only when authors are removed (succession.test.ts). Here one is in force at once. */
   #step(state: State): Step {
-    const now = this.assignment(state.top);
-    return stepAfter(now, {
-      ...{ members: this.members, isMember: anyone, needsAll: false, proposal: undefined, hasAccepted: anyone },
+    return stepAfter(this.assignment(state.top), {
+      members: this.members,
+      isMember: anyone,
+      needsAll: false,
+      proposal: undefined,
+      hasAccepted: anyone,
       target: this.assignment(this.assignments.length - 1).to,
       hasSeen: (name) => state.known[name] === state.top,
-      hasConfirmed: (name) => this.#hasMerged(state, now, name),
+      hasConfirmed: (name) => this.#hasMerged(state, name),
     });
   }
 
-  #hasMerged(state: State, assignment: Assignment, name: string): boolean {
+  #hasMerged(state: State, name: string): boolean {
     if (this.mistake === "reads-unmerged") return true;
-    const sources = sourcesOf(assignment, name, anyone);
+    const sources = this.#sources(state, name);
     const merged = state.merged[name] as string;
     return this.mistake === "one-source" ? merged.length > 0 : sources.every((source) => merged.includes(source));
   }
 
-  #mayMerge(state: State, name: string): readonly string[] {
-    const now = this.assignment(state.top);
-    if (now.phase !== 1) return [];
-    const isBegun = this.mistake === "merges-early" || this.#step(state).kind !== "unseen";
+  #mayMerge(state: State, step: Step, name: string): readonly string[] {
+    if (this.assignment(state.top).phase !== 1) return [];
+    const isBegun = this.mistake === "merges-early" || step.kind !== "unseen";
     const merged = state.merged[name] as string;
-    return isBegun ? sourcesOf(now, name, anyone).filter((source) => !merged.includes(source)) : [];
+    return isBegun ? this.#sources(state, name).filter((source) => !merged.includes(source)) : [];
   }
 
   /** Sends the write to every replica of the coordinator's present assignment that was not sent it yet. */
   #sendToReplicas({ write, known }: State): void {
     if (write === null) return;
     const newest = known[write.by] as number;
-    for (const name of this.#all(this.assignment(newest))) {
+    for (const name of this.#at(newest).owners) {
       const isDue = !write.acks.includes(name) && (write.sent[name] ?? write.storing[name]) === undefined;
       if (isDue) write.sent[name] = newest;
     }
@@ -159,9 +177,8 @@ class Model {
     const { write } = state;
     if (write === null) return;
     const sentBy = write.sent[name] as number;
-    const own = this.#assignmentOf(state, name);
     delete write.sent[name];
-    if (this.#all(own).includes(name) && this.#serves(state, name, sentBy)) write.storing[name] = sentBy;
+    if (this.#isOwner(state, name) && this.#serves(state, name, sentBy)) write.storing[name] = sentBy;
     else this.#shareNewest(state, name, write.by);
     this.#sendToReplicas(state);
   }
@@ -189,36 +206,39 @@ class Model {
 
   #isWritten({ write, known }: State): boolean {
     if (write === null) return false;
-    const sets = writersOf(this.assignment(known[write.by] as number), anyone);
+    const sets = this.#at(known[write.by] as number).writers;
     return sets.every((set) => set.filter((name) => write.acks.includes(name)).length >= majority(set.length));
   }
 
   #ask(state: State, name: string): void {
     const { read } = state;
     if (read === null) return;
-    const own = this.#assignmentOf(state, name);
     read.asked = read.asked.replace(name, "");
     if (!this.#serves(state, name, read.plan)) {
       // The coordinator repeats the read with the newer assignment.
       this.#shareNewest(state, name, read.by);
       state.read = null;
-    } else if (this.#all(own).includes(name)) {
+    } else if (this.#isOwner(state, name)) {
       read.answers[name] = state.has[name] === true;
     }
   }
 
   #answer(read: NonNullable<State["read"]>, add: (event: Event) => void): void {
     const answers = Object.values(read.answers);
-    if (answers.length < majority(readersOf(this.assignment(read.plan), anyone).length)) return;
+    if (answers.length < majority(this.#at(read.plan).readers.length)) return;
     add((next) => void (next.verdict = answers.includes(true) ? "found" : "missed"));
   }
 
-  #assignmentOf(state: State, name: string): Assignment {
-    return this.assignment(state.known[name] as number);
+  #at(index: number): Rules {
+    return this.#rules[index] as Rules;
   }
 
-  #all(assignment: Assignment): readonly string[] {
-    return [...new Set(writersOf(assignment, anyone).flat())];
+  #sources({ top }: State, name: string): readonly string[] {
+    return this.#at(top).sources[name] as string[];
+  }
+
+  #isOwner({ known }: State, name: string): boolean {
+    return this.#at(known[name] as number).owners.includes(name);
   }
 }
 
