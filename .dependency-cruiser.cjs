@@ -43,13 +43,6 @@ const inNode = (places) => `^packages/core/src/node/(${places.join("|")})`;
 module.exports = {
   forbidden: [
     {
-      name: "no-cycles",
-      comment: "in any package, also of types alone",
-      severity: "error",
-      from: {},
-      to: { circular: true },
-    },
-    {
       name: "everything-resolves",
       comment: "an import that leads nowhere would pass every other rule",
       severity: "error",
@@ -267,8 +260,15 @@ module.exports = {
   options: {
     doNotFollow: { path: "node_modules" },
     exclude: { path: "/dist/|/test/" },
-    // Some packages name their files only in `exports`.
-    enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "node", "default"] },
+    // Above all its search for cycles, which test/structure.mjs does in linear time.
+    skipAnalysisNotInRules: true,
+    enhancedResolveOptions: {
+      // Some packages name their files only in `exports`.
+      exportsFields: ["exports"],
+      conditionNames: ["import", "node", "default"],
+      // Each further extension is tried in vain for every import.
+      extensions: [".ts", ".tsx", ".js"],
+    },
     tsPreCompilationDeps: true,
     // Packages resolve to each other's sources: built files would hide who imports whom.
     tsConfig: { fileName: "tsconfig.test.json" },

@@ -1,6 +1,6 @@
 /**
- * `npm run structure`: who imports whom (.dependency-cruiser.cjs), that the core needs no package, and that
- * references lead somewhere (documents.mjs).
+ * `npm run structure`: who imports whom (.dependency-cruiser.cjs), that imports form no cycle, that the core needs
+ * no package, and that references lead somewhere (documents.mjs).
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -23,7 +23,7 @@ function cruise() {
     maxBuffer: 256 * 1024 * 1024,
   });
   try {
-    return JSON.parse(stdout).summary;
+    return JSON.parse(stdout);
   } catch {
     console.error(
       `structure: depcruise gave no report; run this check in the repository's root, after npm ci\n${stderr}`,
@@ -32,11 +32,25 @@ function cruise() {
   }
 }
 
-const { violations, totalCruised, totalDependenciesCruised } = cruise();
+/** Cycles of imports, also of types alone. The rule `circular` of depcruise searches anew from every import, which doubles its time. */
+function cycles(modules) {
+  const unvisited = new Map(modules.map(({ source, dependencies }) => [source, dependencies]));
+  const found = [];
+  const visit = (source, path) => {
+    if (path.includes(source)) found.push([...path.slice(path.indexOf(source)), source]);
+    const dependencies = unvisited.get(source) ?? [];
+    unvisited.delete(source);
+    for (const { resolved } of dependencies) visit(resolved, [...path, source]);
+  };
+  for (const { source } of modules) visit(source, []);
+  return found.map((cycle) => `no-cycles: ${cycle.join(" → ")}`);
+}
+
+const { modules, summary } = cruise();
+const { violations, totalCruised, totalDependenciesCruised } = summary;
 const problems = [
-  ...violations.map(
-    ({ rule, from, to, cycle }) => `${rule.name}: ${from} → ${cycle?.map(({ name }) => name).join(" → ") ?? to}`,
-  ),
+  ...violations.map(({ rule, from, to }) => `${rule.name}: ${from} → ${to}`),
+  ...cycles(modules),
   ...neededPackages(),
   ...documentProblems(),
   ...(totalCruised < MODULES_MIN ? [`only ${totalCruised} modules were read`] : []),
