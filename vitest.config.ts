@@ -79,6 +79,7 @@ const inFakeTime = filesInFakeTime(source("."));
 /** Tests from outside always run on what `npm run build` made. */
 const outside = {
   ...built,
+  globalSetup: [source("test/support/quick-node.ts")],
   // Waits have shorter deadlines of their own, which name what did not happen.
   testTimeout: timeoutMs,
   hookTimeout: timeoutMs,

@@ -7,9 +7,10 @@ import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import type { KvorumNode } from "./support/node.js";
+import { bin } from "./support/program.js";
 
 const preload = pathToFileURL(join(import.meta.dirname, "support", "break-invariant.mjs")).href;
-const cluster = useCluster({ count: 1 });
+const cluster = useCluster({ count: 1, program: bin });
 
 it("ends the process before the write is answered; earlier writes are there after a restart", async () => {
   const [node] = cluster().nodes as [KvorumNode];

@@ -6,10 +6,11 @@ import { bytes, connect, type Kvorum } from "@kvorum/client";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { bin } from "./support/program.js";
 import { until } from "./support/until.js";
 
 const VALUE = new Uint8Array(1024 * 1024);
-const cluster = useCluster({ count: 1 });
+const cluster = useCluster({ count: 1, program: bin });
 const times = <T>(length: number, make: (at: number) => T): T[] => Array.from({ length }, (_, at) => make(at));
 
 /** Sends the parts over HTTP and reads nothing. */

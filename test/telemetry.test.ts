@@ -11,6 +11,7 @@ import { connect, text } from "@kvorum/client";
 import { expect, it, onTestFinished } from "vitest";
 import { Cluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { bin } from "./support/program.js";
 import { until } from "./support/until.js";
 
 interface Span extends Readonly<Record<"name" | "traceId" | "spanId" | "parentSpanId" | "startTimeUnixNano", string>> {
@@ -51,7 +52,7 @@ it("a request is a span in its caller's trace, with a child for each replica", a
     OTEL_EXPORTER_OTLP_ENDPOINT: await collectInto(spans),
     OTEL_BSP_SCHEDULE_DELAY: "100",
   };
-  const cluster = await Cluster.start({ env: () => env });
+  const cluster = await Cluster.start({ env: () => env, program: bin });
   onTestFinished(() => cluster.destroy());
 
   const traceId = "ab".repeat(16);

@@ -17,11 +17,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { cleanEnvironment, SHORT_LIVED, type ProgramOptions } from "./program.js";
+import { bin, cleanEnvironment, SHORT_LIVED, type ProgramOptions } from "./program.js";
 
-const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
 /** Go compiles its libraries at the first use. */
 const DEADLINE_MS = 300_000;
 /** Commands that succeed where a language can run. Its blocks are left out where it can't. */

@@ -4,7 +4,10 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { isLong } from "../../packages/core/test/counts.js";
 
-const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
+/** The program as it is shipped. */
+export const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
+/** The same code, for nodes: see quick-node.ts. */
+const nodeProgram = process.env["KVORUM_TEST_QUICK_NODE"] ?? bin;
 const RUN_DEADLINE_MS = 60_000;
 
 /**
@@ -34,8 +37,9 @@ export interface ProgramOptions {
 
 /** Starts the program as a child that ends with this process. */
 export function spawnKvorum(args: readonly string[], options: ProgramOptions = {}): ChildProcessWithoutNullStreams {
-  const { env = {}, cwd, wrapper = [], program = bin } = options;
-  const flags = args[0] === "start" ? SHORT_LIVED : [];
+  const isNode = args[0] === "start";
+  const { env = {}, cwd, wrapper = [], program = isNode ? nodeProgram : bin } = options;
+  const flags = isNode ? SHORT_LIVED : [];
   const [command = "", ...rest] = [...TIED, ...wrapper, process.execPath, ...flags, program, ...args];
   const child = spawn(command, rest, { cwd, env: { ...cleanEnvironment(), ...env }, stdio: "pipe" });
   alive.add(child);
