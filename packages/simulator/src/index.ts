@@ -5,7 +5,7 @@ export * from "./check/judge.js";
 export * from "./excuses.js";
 export * from "./faults/all.js";
 export * from "./history.js";
-export * from "./regression.js";
+export * from "./saved-run.js";
 export * from "./run/config.js";
 export * from "./run/large.js";
 export * from "./run/lull.js";

@@ -4,10 +4,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { createPrimitives } from "@kvorum/client/internal";
 import {
-  decodeRegression,
+  decodeSavedRun,
   drawScript,
   MUCH_CONTENTION,
-  encodeRegression,
+  encodeSavedRun,
   excuses,
   firstViolating,
   linkedScenarios,
@@ -51,7 +51,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "story":
       return tell(given, given.links ? undefined : scriptOf(given));
     case "replay":
-      return tell(given, decodeRegression(readFileSync(given.replay, "utf8")).script);
+      return tell(given, decodeSavedRun(readFileSync(given.replay, "utf8")).script);
     case "shrink":
       return saveSmallest(given);
     case "seeds":
@@ -104,10 +104,10 @@ async function saveSmallest(given: Arguments): Promise<number> {
   }
   const { script, invariant, runs } = shrunk;
   const name = `${plant === undefined ? "" : `${plant}-`}${invariant}-seed-${first}`;
-  const regression = { name, invariant, script, ...(plant !== undefined && { plant }) };
+  const saved = { name, invariant, script, ...(plant !== undefined && { plant }) };
   const file = new URL(`${name}.json`, REPLAYS);
   mkdirSync(REPLAYS, { recursive: true });
-  writeFileSync(file, encodeRegression(regression));
+  writeFileSync(file, encodeSavedRun(saved));
   const steps = script.workload.clients.reduce((sum, client) => sum + client.steps.length, 0);
   console.log(`${invariant}: ${script.plan.faults.length} faults and ${steps} steps are left after ${runs} runs`);
   const replay = `npm run sim -- --replay ${fileURLToPath(file)}${plant === undefined ? "" : ` --plant ${plant}`}`;

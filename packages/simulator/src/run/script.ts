@@ -1,4 +1,4 @@
-/** Everything that determines a run, as plain data: drawn from a seed, made smaller by shrinking, saved as a regression. */
+/** Everything that determines a run, as plain data: drawn from a seed, made smaller by shrinking, saved for a replay. */
 import { Rng } from "@kvorum/core";
 import type { FaultFamily } from "../faults/all.js";
 import { REMOVALS_REPLICAS } from "../faults/removals.js";
