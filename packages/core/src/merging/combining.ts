@@ -69,14 +69,15 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
     tally: at.tally,
     clock: version.clock,
   }));
+  const isOfRelease02 = sides.every(({ version }) => version.release02 === "certainly");
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
     // Under this rule only increments count, so writers that set one value count as one, unless that was a reset.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(site, a.clock, b.clock);
     // Equal decisions about one conflict are one decision.
     if (old === "open") return fromEqualStarts(a, b);
-    // Both have created the key, and no record tells any more whether they added to 0.
-    if (isBeforeAllWrites(a.clock.intersection(b.clock))) return fromEqualStarts(a, b);
+    // Both have created the key, and no record tells any more whether they added to 0. In release 0.2 all writes did.
+    if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };

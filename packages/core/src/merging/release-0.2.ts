@@ -21,7 +21,7 @@ export function withReleases<V extends MergeVersion>(
   if (time === undefined) return versions;
   return versions.map((each) => {
     const writtenAtMs = stampMs(each.stamp);
-    if (each.changes !== undefined || writtenAtMs >= time.until) return each;
+    if (writtenAtMs >= time.until) return each;
     return { ...each, release02: writtenAtMs < time.certainFrom ? "possibly" : "certainly" };
   });
 }
