@@ -129,14 +129,17 @@ function spareFor(length: number, isFirst: boolean): number {
   return Math.min(SPARE_BYTES_MAX, Math.max(GROWTH_BYTES, length >>> 2));
 }
 
+/** V8 collects the whole heap when a large buffer is allocated. A store that holds little, or has just started, is spared that. */
+const FIRST_SLAB_BYTES = 2 * 1024 * 1024;
+
 class Generation {
-  readonly #slab: Uint8Array;
-  readonly #view: DataView;
+  #slab: Uint8Array;
+  #view: DataView;
   readonly #places = new PlaceTable();
   used = 0;
 
-  constructor(bytes: number) {
-    this.#slab = new Uint8Array(bytes);
+  constructor(readonly bytesMax: number) {
+    this.#slab = new Uint8Array(Math.min(bytesMax, FIRST_SLAB_BYTES));
     this.#view = new DataView(this.#slab.buffer);
   }
 
@@ -146,7 +149,7 @@ class Generation {
   }
 
   fits(length: number): boolean {
-    return this.memoryBytes + HEAD_BYTES + length <= this.#slab.length;
+    return this.memoryBytes + HEAD_BYTES + length <= this.bytesMax;
   }
 
   /** Returns where the record's head begins, or -1. */
@@ -188,7 +191,6 @@ class Generation {
 
   /** Returns false if there is no room. */
   add(id: RecordId, key: Uint8Array, value: Uint8Array): boolean {
-    const view = this.#view;
     const length = key.length + value.length;
     let at = this.#places.get(id.high, id.low);
     let room = at < 0 ? -1 : this.#room(at);
@@ -197,8 +199,10 @@ class Generation {
       if (!this.fits(room)) return false;
       at = this.used;
       this.used += HEAD_BYTES + room;
+      if (this.used > this.#slab.length) this.#grow();
       this.#places.set(id.high, id.low, at);
     }
+    const view = this.#view;
     this.#setPosition(at, id.segment, id.offset);
     view.setUint32(at + head.valueLength, value.length);
     view.setUint16(at + head.keyLength, key.length);
@@ -217,6 +221,13 @@ class Generation {
   clear(): void {
     this.#places.clear();
     this.used = 0;
+  }
+
+  #grow(): void {
+    const slab = new Uint8Array(this.bytesMax);
+    slab.set(this.#slab);
+    this.#slab = slab;
+    this.#view = new DataView(slab.buffer);
   }
 
   #setPosition(at: number, segment: number, offset: number): void {

@@ -60,3 +60,14 @@ it("is not filled by the scrub of a store that is larger than it", async () => {
   expect(records.filter((key) => storage.peek(key) !== undefined)).toEqual([]);
   await new Promise<void>((done) => storage.close(done));
 });
+
+it("keeps what it holds when it outgrows its first buffer", async () => {
+  const disk = new SimulatedDisk({ rng: new Rng(1), answer: (answer) => void setImmediate(answer) });
+  const storage = await opened(disk, { segmentBytes: 8 * 1024 * 1024, cacheBytes: 8 * 1024 * 1024 });
+  const values = Array.from({ length: 30 }, (_, i) => new Uint8Array(100_000).fill(i + 1));
+  for (const [i, value] of values.entries())
+    await new Promise((done) => storage.apply({ records: [{ ...keyOf(i), value }] }, done));
+  for (const [i, value] of values.entries())
+    expect(Buffer.compare(storage.peek(keyOf(i)) as Uint8Array, value)).toBe(0);
+  await new Promise<void>((done) => storage.close(done));
+});
