@@ -13,8 +13,8 @@ import { opened } from "./log-on.js";
 const KEYS = 60;
 const PARTITIONS = 4;
 
-const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0));
-const text = (value: Uint8Array): string => String.fromCharCode(...value);
+const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"));
+const text = (value: Uint8Array): string => Buffer.from(value).toString("latin1");
 const keyOf = (i: number): { partition: number; hash: bigint; key: Uint8Array } => {
   const key = bytes(`key ${i}`);
   return { partition: i % PARTITIONS, hash: testPrimitives.hash64(key), key };

@@ -1,7 +1,7 @@
 /** A model of the store: a plain map, and the batches that may or may not have become durable. */
 import type { Batch, RecordWrite } from "@kvorum/core";
 
-const text = (bytes: Uint8Array): string => String.fromCharCode(...bytes);
+const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
 /** From `partition/hash/key` or `fact/name` to the value and its marks. */
 export type Content = ReadonlyMap<string, string>;

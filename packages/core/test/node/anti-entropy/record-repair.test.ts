@@ -4,6 +4,7 @@
  * know" (I49).
  */
 import { describe, expect, it } from "vitest";
+import { limits } from "../../../src/base/limits.js";
 import { RecordEncoder, digestOf } from "../../../src/replication/record.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { testPrimitives } from "../../primitives.js";
@@ -198,8 +199,12 @@ describe("an index entry that differs from its record", () => {
       for (let i = 0; i < 10; i++) cluster.begin("n1", `k${i}`, `${round}`, () => {});
       cluster.timeline.run(20);
       if (round % 20 === 19) {
+        // The second look comes a second later, and a restart resets the count.
+        cluster.timeline.run(2_000);
+        expect(stats(cluster, "n1").treeMismatches).toBe(0);
         cluster.stop("n1");
         cluster.restart("n1");
+        cluster.timeline.run(limits.scrubDelayMs - 1_000);
         const hasBegun = (): boolean => (cluster.member("n1").node?.stats().scrubbedRecords ?? 0) > 0;
         cluster.timeline.until(hasBegun, 60_000, "the scrub begins", 20);
       }

@@ -136,9 +136,9 @@ describe("a tombstone", () => {
     ["the deleted value and then the tombstone", ["value", "tombstone"]],
   ])("is not marked if a replica that had nothing gets %s during the check", (_, arrivals) => {
     const { cluster, ...bodies } = deletedWithoutN3();
-    cluster.timeline.until(() => why(cluster).includes("may still arrive"), 60_000, "the check waits");
+    cluster.timeline.until(() => why(cluster).includes("may still arrive"), 60_000, "the check waits", 50);
     for (const each of arrivals) store(cluster, "n3", "k", bodies[each]);
-    cluster.timeline.until(() => why(cluster).includes("n3 holds another state"), 60_000, "n3 stops it");
+    cluster.timeline.until(() => why(cluster).includes("n3 holds another state"), 60_000, "n3 stops it", 50);
     expect(["n1", "n2"].map((name) => onDisk(cluster, name, "k"))).toEqual([{ reaped: false }, { reaped: false }]);
     expect(cluster.values("n3", "k", { r: "all" })).toEqual([]);
   });
