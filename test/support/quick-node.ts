@@ -5,7 +5,8 @@
  * bundle and the packages that a node loads are joined into one script, for which a first cluster records V8's code cache.
  * All other commands, the nodes that the product itself starts, and all nodes of the long run use the program as it is shipped.
  */
-import { copyFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { rmSync } from "node:fs";
+import { copyFile, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -66,20 +67,16 @@ async function recordCache(program: string): Promise<void> {
   }
 }
 
-let folder: string | undefined;
-
 export async function setup(): Promise<void> {
   // Two projects of one run share it.
   if (isLong || process.env["KVORUM_TEST_QUICK_NODE"] !== undefined) return;
-  folder = await mkdtemp(join(tmpdir(), "kvorum-quick-node-"));
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-quick-node-"));
+  // Vitest runs no teardown after Ctrl-C.
+  process.once("exit", () => rmSync(folder, { recursive: true }));
   const program = join(folder, "start.cjs");
   await copyFile(new URL("quick-node-start.cjs", import.meta.url), program);
   await writeFile(join(folder, "shipped.json"), JSON.stringify({ bin, bundle }));
   await writeScript(join(folder, "script.js"));
   await recordCache(program);
   process.env["KVORUM_TEST_QUICK_NODE"] = program;
-}
-
-export async function teardown(): Promise<void> {
-  if (folder !== undefined) await rm(folder, { recursive: true });
 }
