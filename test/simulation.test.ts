@@ -2,10 +2,13 @@
 /** The simulator's command line as developers of Kvorum use it. `test/run.mjs` runs it for longer. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { count } from "../packages/core/test/counts.js";
+import { SHORT_LIVED } from "./support/program.js";
 
 const MAIN = fileURLToPath(new URL("../packages/simulator/cli/dist/main.js", import.meta.url));
+/** As in `npm run sim`, with less optimization, since these runs are short. */
+const V8_FLAGS = [...SHORT_LIVED, "--always-sparkplug", "--max-inlined-bytecode-size-cumulative=300"];
 
 interface Ended {
   readonly code: number;
@@ -21,7 +24,7 @@ interface Report {
 
 function sim(...args: string[]): Promise<Ended> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [MAIN, ...args], { maxBuffer: 1 << 26 }, (error, stdout, stderr) => {
+    execFile(process.execPath, [...V8_FLAGS, MAIN, ...args], { maxBuffer: 1 << 26 }, (error, stdout, stderr) => {
       resolve({ code: typeof error?.code === "number" ? error.code : error === null ? 0 : -1, stdout, stderr });
     });
   });
@@ -30,22 +33,24 @@ function sim(...args: string[]): Promise<Ended> {
 const reportOf = ({ stdout }: Ended): Report => JSON.parse(stdout) as Report;
 
 describe("npm run sim", () => {
-  it("prints the same digest for the same seeds with any number of threads, and another for other seeds", async () => {
-    const seeds = ["--seeds", String(count(2, 12)), "--json"];
-    const [alone, together, others] = [
-      await sim(...seeds, "--workers", "1"),
-      await sim(...seeds, "--workers", "3"),
-      await sim(...seeds, "--first", "7"),
-    ].map(reportOf) as [Report, Report, Report];
-    expect(together.digest).toBe(alone.digest);
-    expect(others.digest).not.toBe(alone.digest);
+  const SEEDS = count(2, 12);
+  const seeds = ["--seeds", String(SEEDS), "--json"];
+  let alone: Ended;
+  beforeAll(async () => {
+    alone = await sim(...seeds, "--workers", "1");
   });
 
-  it("answers --json with one document that has all documented fields", async () => {
-    const ended = await sim("--seeds", "1", "--first", "41", "--json");
-    expect(ended.code).toBe(0);
-    const report: unknown = JSON.parse(ended.stdout);
-    expect(report).toMatchObject({ seeds: 1, violations: [] });
+  it("prints the same digest for the same seeds with any number of threads, and another for other seeds", async () => {
+    const { digest } = reportOf(alone);
+    expect(reportOf(await sim(...seeds, "--workers", "3")).digest).toBe(digest);
+    // One thread compiles the code once.
+    expect(reportOf(await sim(...seeds, "--first", "7", "--workers", "1")).digest).not.toBe(digest);
+  });
+
+  it("answers --json with one document that has all documented fields", () => {
+    expect(alone.code).toBe(0);
+    const report: unknown = JSON.parse(alone.stdout);
+    expect(report).toMatchObject({ seeds: SEEDS, violations: [] });
     for (const name of ["steps", "virtualSeconds", "digest", "acknowledged", "unknown", "faults"]) {
       expect(report).toHaveProperty(name);
     }
@@ -54,7 +59,7 @@ describe("npm run sim", () => {
   it("lists its plants, finds one, exits 1, and prints the command that replays the failure", async () => {
     const plants = JSON.parse((await sim("--plants", "--json")).stdout) as { name: string; what: string }[];
     expect(plants.map(({ name }) => name)).toContain("ack-before-flush");
-    const found = await sim("--plant", "ack-before-flush", "--seeds", "10", "--json");
+    const found = await sim("--plant", "ack-before-flush", "--seeds", "10", "--workers", "1", "--json");
     const [violation] = reportOf(found).violations;
     expect(found.code).toBe(1);
     expect(violation?.replay).toBe(`npm run sim -- --seed ${violation?.seed} --plant ack-before-flush --trace`);
