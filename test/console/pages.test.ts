@@ -7,6 +7,7 @@ import { beforeAll, expect, test } from "vitest";
 import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
+import { DEADLINE_MS } from "../support/until.js";
 import { testDataPage } from "./data-page.js";
 import { fillSample } from "./sample.js";
 import { scenes } from "./scenes.js";
@@ -30,15 +31,27 @@ const allLooks = Object.keys(looks) as Look[];
 const takesPictures = process.env["KVORUM_SCREENSHOTS"] !== undefined;
 const all = scenes
   .filter(({ isExtra = false }) => takesPictures || !isExtra)
-  .flatMap((scene) => allLooks.map((look) => ({ ...scene, look })));
+  .flatMap((scene) => [
+    { ...scene, look: "light" as const, title: "light and dark" },
+    { ...scene, look: "phone" as const, title: "phone" },
+  ]);
 
-test.each(all)("$name, $look", async ({ name, at, shows, look, first }) => {
+test.each(all)("$name, $title", async ({ name, at, shows, look, first }) => {
   if (at === "/traffic") await browse();
   const opened = await openConsole(cluster().node(0), at, look);
   await opened.page.getByText(shows).first().waitFor();
   await first?.(opened.page, cluster());
   await opened.picture(`${name}-${look}`);
   await opened.check();
+  // Only the style sheet knows the colour scheme, so the page need not be opened again.
+  if (look === "light") {
+    const background = () => opened.page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor);
+    const light = await background();
+    await opened.page.emulateMedia({ colorScheme: "dark" });
+    await expect.poll(background, { timeout: DEADLINE_MS }).not.toBe(light);
+    await opened.picture(`${name}-dark`);
+    await opened.check();
+  }
   await opened.page.context().close();
 });
 

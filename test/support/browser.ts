@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import type { AxeResults } from "axe-core";
+import type { Result } from "axe-core";
 import { chromium, type Browser, type BrowserContextOptions, type Page } from "playwright-core";
 import { afterAll, expect } from "vitest";
 import type { KvorumNode } from "./node.js";
@@ -12,7 +12,9 @@ import type { KvorumNode } from "./node.js";
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 /** Chromium without windows. With them, a page takes six times as long to open. */
 export const BROWSER = "/usr/bin/chromium-headless-shell";
-const FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"];
+/** A page is closed before optimized code has paid for its compilation. */
+const V8_FLAGS = "--no-opt --no-maglev --single-threaded-gc";
+const FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", `--js-flags=${V8_FLAGS}`];
 /** Long, since the machine may be busy. */
 const PATIENCE_MS = 20_000;
 
@@ -85,7 +87,10 @@ export function useBrowser(): void {
 }
 
 async function accessibilityMistakes(page: Page): Promise<string[]> {
-  const { violations } = await page.evaluate<AxeResults>(`${AXE}; axe.run({ resultTypes: ["violations"] })`);
+  // To load axe takes longer than to run it.
+  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(`${AXE}; undefined`);
+  const run = 'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)';
+  const violations = await page.evaluate<Result[]>(run);
   return violations.flatMap(({ id, help, nodes }) =>
     nodes.map(({ html, failureSummary }) => `${id}: ${help}\n${html}\n${failureSummary ?? ""}`),
   );
