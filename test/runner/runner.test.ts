@@ -33,7 +33,7 @@ function project() {
     mend: (name) => rmSync(join(cwd, `${name}.fails`)),
     steps: (repeatsFailed) => new Steps({ file, repeatsFailed, cwd, env: { PATH: process.env.PATH }, write: () => {} }),
     /** What has run since the last call. */
-    ran() {
+    ran: () => {
       const names = readFileSync(join(cwd, "ran"), "utf8").split(" ").filter(Boolean);
       put("ran", "");
       return names.sort();

@@ -83,9 +83,9 @@ describe("a single node", () => {
     const { kv, bucket } = await bucketOf(today, node, "stock");
     const waiting = [];
     for await (const { key } of kv.documents("stock").conflicts()) waiting.push(key);
-    expect(waiting.sort()).toEqual(["different-today"]);
+    expect(waiting).toEqual(["different-today"]);
     const { conflicts } = await node.http.json("/v1/conflicts?bucket=stock&merges=false");
-    expect(conflicts.map(({ key }) => key).sort()).toEqual(waiting);
+    expect(conflicts.map(({ key }) => key)).toEqual(waiting);
     const ruledHere = await bucketOf(today, node, "unruled", { rules: { "/count": "sum" } });
     expect((await ruledHere.bucket.get("k")).value).toEqual({ count: 2 });
 
