@@ -1,9 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Reader, Writer } from "../../src/base/bytes.js";
+import { limits } from "../../src/base/limits.js";
 import { decodeOrigin, encodeOrigin } from "../../src/gossip/codec.js";
 import type { Ack, Ack2, Delta, GossipMessage, OriginSnapshot } from "../../src/gossip/messages.js";
-import { GossipState } from "../../src/gossip/state.js";
+import { GossipState, START_KEY } from "../../src/gossip/state.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
 import { bytesOf, decoded, encoded, exchange, newState, textOf } from "./world.js";
@@ -56,6 +57,29 @@ describe("what a member has passed on falsely", () => {
     const entries = [entry("address", "true", 1), entry("ring", "r", 3)];
     a.receive({ kind: "ack2", deltas: [{ ...head, entries }] }, 2);
     expect(textOf(a.get(2, "address"))).toBe("true");
+  });
+
+  test("is dropped also if the true entry of that version has been replaced since", () => {
+    const a = newState(1);
+    const head = { instance: 2, boot: 1, heartbeat: 0, base: 0, after: 0 };
+    const entries = [entry("invented", "x", 1), entry("zone", "new", 2)];
+    a.receive({ kind: "ack2", deltas: [{ ...head, entries }] }, 3);
+    a.receive({ kind: "ack2", deltas: [{ ...head, entries: [entry("zone", "old", 1)] }] }, 2);
+    expect([a.get(2, "invented"), textOf(a.get(2, "zone"))]).toEqual([undefined, "new"]);
+  });
+
+  test("about the instance itself is noticed in any entry, and outranked by a new incarnation", () => {
+    const judge = { entry: () => undefined, isPossibleBoot: () => true, start: () => "own" as const };
+    const [a, b] = [newState(1), newState(2, { judge })];
+    b.set("address", bytesOf("true"));
+    b.set("zone", bytesOf("true"));
+    const entries = [entry("address", "true", 1), entry("zone", "true", 2), entry("address", "false", 9)];
+    const claim: Ack2 = { kind: "ack2", deltas: [{ instance: 2, boot: 1, heartbeat: 0, base: 0, after: 0, entries }] };
+    a.receive(claim, 3);
+    expect(b.receive(claim, 1).claimedBoot).toBe(1);
+    b.reincarnate(2, bytesOf("mark"));
+    exchange(a, b);
+    expect(["address", "zone", START_KEY].map((key) => textOf(a.get(2, key)))).toEqual(["true", "true", "mark"]);
   });
 
   test("is not corrected by a third member", () => {
@@ -406,4 +430,38 @@ describe("a state that claims version v of an origin has exactly the entries tha
     expect(b.origins()[0]).toMatchObject({ instance: 1, boot: 1, version: 1 });
     expect(b.receive(cut(1, 3)).changes).toHaveLength(2);
   });
+});
+
+describe("the limits of what one member publishes", () => {
+  test("let others take changes of its entries, but no further entry", () => {
+    const value = bytesOf("v");
+    const entries = Array.from({ length: limits.gossipEntriesMax }, (_, at) => ({
+      key: `k${at}`,
+      value,
+      version: at + 1,
+    }));
+    const a = newState(1);
+    const receive = (after: number, entries: Delta["entries"]) =>
+      a.receive({ kind: "ack2", deltas: [{ instance: 2, boot: 1, heartbeat: 0, base: 0, after, entries }] }).problem;
+    const { length } = entries;
+    expect(receive(0, entries)).toBeUndefined();
+    expect(receive(length, [{ key: "k0", value: bytesOf("w"), version: length + 1 }])).toBeUndefined();
+    expect(receive(length + 1, [{ key: "new", value, version: length + 2 }])).toContain("too much");
+    expect([textOf(a.get(2, "k0")), a.get(2, "new")]).toEqual(["w", undefined]);
+  });
+
+  test("are near when it is nearly full", () => {
+    const a = newState(1);
+    expect(a.fullness).toBe(0);
+    const value = new Uint8Array(limits.gossipValueBytesMax);
+    for (let at = 0; a.hasRoom(`k${at}`, value); at++) a.set(`k${at}`, value);
+    expect(a.fullness).toBeCloseTo(1, 1);
+  });
+});
+
+test("the highest 48-bit number is an instance like any other", () => {
+  const [a, b] = [newState(1), newState(2 ** 48 - 1)];
+  b.set("address", bytesOf("b"));
+  exchange(a, b);
+  expect(textOf(a.get(2 ** 48 - 1, "address"))).toBe("b");
 });

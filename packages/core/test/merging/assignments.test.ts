@@ -1,5 +1,7 @@
 /** A put that has read nothing sets a counter (I628). */
 import { expect, test } from "vitest";
+import { joinAssignments } from "../../src/merging/record/assignments.js";
+import { dotAt } from "../versions/support.js";
 import { Key, NOTHING_READ, type Read } from "./support.js";
 
 const stock = (n: number, more?: object): object => ({ lines: [{ sku: "pen", n }], ...more });
@@ -52,4 +54,26 @@ test("puts that replace one number on two sides are a question, and counting goe
   key.put(stock(15));
   key.race([stock(14), stock(14)]);
   expect(shown(key)).toBe(13);
+});
+
+test("a put that brings back a removed counter with its old number is in conflict with an increment", () => {
+  const key = new Key({ "/c/n": "sum" });
+  const start = key.put({ c: { n: 1 } });
+  key.put({ c: { n: 2 } }, start);
+  key.put({ c: { n: 1 } }, key.put({}, start), { isBlind: true });
+  expect(key.result()).toEqual({ open: { "/c/n": "conflict" } });
+});
+
+test("an increment counts beside puts that end at the number from which it began", () => {
+  const key = counter();
+  const start = key.put(stock(10));
+  key.series(start, 2, (at) => stock(at === 1 ? 12 : 10), { isBlind: true });
+  key.put(stock(11), start);
+  expect(shown(key)).toBe(11);
+});
+
+test("a counter remembers only a few of the puts that have set it at once", () => {
+  const puts = Array.from({ length: 100 }, (_, at) => ({ marks: [dotAt(at + 1, 1)], stamp: at }));
+  const [some, all] = [puts.slice(0, 50), puts].map((each) => each.reduce(joinAssignments, undefined));
+  expect([all?.marks.length, all?.stamp]).toEqual([some?.marks.length, 99]);
 });

@@ -1,8 +1,8 @@
 /** Carried candidates meet concurrent writes (I622). Random histories of applications have found most of these cases. */
 import { expect, it } from "vitest";
-import type { MergeRules } from "../../src/checks.js";
+import { mergeVersions, type MergeRules } from "../../src/checks.js";
 import { DocumentKey } from "./document-key.js";
-import type { Read } from "./support.js";
+import { hashing, Raw, type Read } from "./support.js";
 
 class Asking extends DocumentKey {
   readonly first: Read;
@@ -122,4 +122,28 @@ it("remembers the decision to keep an object after a merge with an edit of it", 
   key.save({ other: 1 });
   key.save({ stale: 1 }, form);
   expect(key.candidates).toEqual([]);
+});
+
+it("stores nothing for the retry of an edit that is done", () => {
+  const key = new Asking({ a: 0 }, [{ a: 1 }, { a: 2 }]);
+  const before = key.state;
+  key.edit("put", { a: 3 }, { attempt: "done" });
+  expect(key.state).toBe(before);
+});
+
+it("does not take the site that has imported candidates for the site that has set them", () => {
+  const key = new DocumentKey();
+  key.put(new Raw("a", "image/png"));
+  key.race([new Raw("b", "image/png"), new Raw("c", "image/png")]);
+  const sitesOf = (): unknown => {
+    const versions = key.state.siblings.map((each) => ({
+      ...each,
+      origin: { ...each.origin, context: false },
+      sites: { [each.dot.actor.instance]: "hq" },
+    }));
+    return mergeVersions(versions, {}, hashing).open[0]?.candidates.map(({ site }) => site);
+  };
+  expect(sitesOf()).toEqual(["hq", "hq"]);
+  key.replaceByCopy();
+  expect(sitesOf()).toEqual([undefined, undefined]);
 });

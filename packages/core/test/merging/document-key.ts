@@ -16,6 +16,7 @@ export interface Editing {
   readonly isForgotten?: boolean;
   readonly contentType?: string;
   readonly node?: number;
+  readonly attempt?: "first" | "done";
 }
 
 export class DocumentKey extends Key {
@@ -35,18 +36,19 @@ export class DocumentKey extends Key {
 
   /** Returns the versions that the context in the answer covers, or the code of the refusal. */
   edit(action: DocumentAction, value: unknown, how: Editing = {}): Read | string {
-    const { read, isForgotten = false, contentType = "application/json", node = 1 } = how;
+    const { read, isForgotten = false, contentType = "application/json", node = 1, attempt = "first" } = how;
     const held = this.read();
     const input = {
       argument: { action, value: bytesOf(JSON.stringify(value)), contentType, ifAbsent: false, operation: undefined },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
-      ...{ attempt: "first" as const, isFromQuorum: true, isPrepared: false, nowMs: 0 },
+      ...{ attempt, isFromQuorum: true, isPrepared: false, nowMs: 0 },
       ...{ operation: undefined, receipt: undefined, settled: undefined, valueBytesMax: 2 ** 20 },
     };
     const made = EDIT_DOCUMENT.run(input, hashing);
     if (!made.ok) return made.failure.code;
     const { versions } = made.value;
+    if (versions.length === 0) return held;
     return versions
       .map((version) => this.store(version, version.replaces ?? held.context, node))
       .filter((_, at) => versions[at]?.replaces === versions.at(-1)?.replaces)

@@ -11,6 +11,7 @@ const open = (paths: Record<string, string>): unknown => ({ open: paths });
 const id = (n: number): { id: string } => ({ id: `7f3a-${n}-9c1e` });
 const point = (x: number, y: number): object => ({ at: { x, y } });
 const twoPens = (...amounts: number[]): object => ({ l: amounts.map((qty, uuid) => ({ uuid, sku: "pen", qty })) });
+const keyedPens = (...amounts: number[]): object => ({ l: amounts.map((qty, key) => ({ sku: "pen", key, qty })) });
 
 // prettier-ignore
 const cases: [name: string, base: unknown, sides: unknown[], result: unknown, rules?: MergeRules][] = [
@@ -28,6 +29,8 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
   ["an edited and removed line", [pen, book], [[pens, book], [book]], open({ "/sku=pen": "conflict" })],
   ["a new order", [pen, book, lamp], [[lamp, pen, book], [pens, book, cup, lamp]], [lamp, pens, book, cup]],
   ["a new order of the second", [pen, book, lamp], [[pens, book, lamp], [lamp, pen, book]], [lamp, pens, book]],
+  ["one new order, and one new line in two places", [pen, book], [[lamp, book, pen], [book, pen, lamp]], [lamp, book, pen]],
+  ["a key, beside a sku that repeats", keyedPens(1, 1), [keyedPens(1, 3), { ...keyedPens(1, 1), n: 1 }], { ...keyedPens(1, 3), n: 1 }],
   ["two new orders", [pen, book, lamp], [[lamp, pen, book], [book, pen, lamp]], open({ "": "conflict" })],
   ["identities that look like secrets", [id(1), id(2)], [[id(2)], [id(1), id(2), id(3)]], [id(2), id(3)]],
   ["a list without identities", { at: [3, 4] }, [{ at: [5, 4] }, { at: [3, 6] }], open({ "/at": "conflict" })],
@@ -57,6 +60,8 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
   ["min of dates", { d: "2030-03" }, [{ d: "2030-01" }, { d: "2030-02" }], { d: "2030-01" }, { "/d": "min" }],
   ["newest for all but one", { a: 1, b: 1 }, [{ a: 2, b: 2 }, { a: 3, b: 3 }], open({ "/b": "conflict" }), { "": "newest", "/b": "ask" }],
   ["text in JSON", { s: "a\nb\nc" }, [{ s: "A\nb\nc" }, { s: "a\nb\nC" }], { s: "A\nb\nC" }, { "/s": "text" }],
+  ["a removed text", { s: "a\nb", n: 1 }, [{ n: 1 }, { s: "a\nb", n: 2 }], { n: 2 }, { "/s": "text" }],
+  ["a rule whose path is no pointer", { n: 10 }, [{ n: 9 }, { n: 7 }], { n: 6 }, { n: "max", "/n": "sum" }],
   ["a text", plainText("a\nb\nc\n"), ["A\nb\nc\n", "a\nB\nc\n", "a\nb\nC\n"].map(plainText), "A\nB\nC\n"],
   ["one line twice", plainText("a\nb\n"), ["x\nb\n", "y\nb\n"].map(plainText), open({ "": "conflict" })],
 ];
@@ -89,6 +94,34 @@ describe("long histories", () => {
     const { open: paths, value } = key.merge();
     expect(paths).toMatchObject([{ path: "/status", kind: "conflict", ancestor: { value: "new" } }]);
     expect(value).toEqual({ total: 25, visits: 1_000 });
+  });
+
+  it("compares each two of three texts with their own common ancestor", () => {
+    const key = new Key();
+    const start = key.put(plainText("a\nb\nc"));
+    key.put(plainText("A\nb\nc"), start);
+    const later = key.put(plainText("a\nB\nc"), start);
+    for (const text of ["a\nB\nC", "a\nBB\nc"]) key.put(plainText(text), later);
+    expect(key.result()).toBe("A\nBB\nC");
+  });
+
+  it("merges a text that was edited twice with an edit that has no record", () => {
+    const key = new Key();
+    const start = key.put(plainText("a\nb\nc"));
+    key.put(plainText("A\nB\nc"), key.put(plainText("A\nb\nc"), start));
+    key.put(plainText("a\nb\nC"), start, { plain: true });
+    expect(key.result()).toBe("A\nB\nC");
+  });
+
+  it("remembers who changed a field after a merge has taken it from one of two new objects", () => {
+    const key = new Key();
+    const empty = key.put({});
+    const created = key.put({ o: { a: 1 } }, empty);
+    key.put({ o: { a: 1, c: 1 } }, created);
+    key.put({ o: { b: 1 } }, empty);
+    key.put({ o: { a: 1, b: 2, c: 1 } });
+    key.put({ o: { a: 1, c: 2 } }, created);
+    expect(key.result()).toEqual(open({ "/o/c": "conflict" }));
   });
 
   it("lets a change win over the result of a rule", () => {

@@ -2,7 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { Rng } from "../../src/base/rng.js";
 import { mergeVersions, recordChanges, type ChangesSetting, type MergeRules } from "../../src/checks.js";
-import { checksumOf } from "../../src/merging/record/codec.js";
+import { checksumOf, decodeRecord, encodeRecord } from "../../src/merging/record/codec.js";
+import type { ChangeNode } from "../../src/merging/record/record.js";
 import type { Sibling } from "../../src/versions/sibling.js";
 import { count } from "../counts.js";
 import { Key, bytesOf, forked, hashing, mergeText, plainText, textOf } from "./support.js";
@@ -65,6 +66,15 @@ describe("an overwritten or removed secret", () => {
     expect(recordsOf(key).includes(SECRET)).toBe(isKept);
     expect(key.result()).toEqual({ a: "x", b: 1, c: 1 });
   });
+});
+
+it("the setting paths also drops the first value of a field that was added later", () => {
+  const key = new Key({}, "values");
+  for (const value of [{ n: 1 }, { n: 1, a: SECRET }, { n: 1, a: "x" }]) key.put(value);
+  expect(recordsOf(key)).toContain(SECRET);
+  key.changes = "paths";
+  key.put({ n: 2, a: "x" });
+  expect(recordsOf(key)).not.toContain(SECRET);
 });
 
 describe("a record", () => {
@@ -147,6 +157,19 @@ describe("a record", () => {
         Uint8Array.of(9, 9, 9, 9, 9),
       ]) {
         expect(use(damaged)).toEqual(use(undefined));
+      }
+    });
+
+    it("throws nothing if the entry of any one path is missing", () => {
+      const root = decodeRecord(first, hashing.text) as ChangeNode;
+      const below = (node: ChangeNode): ChangeNode[] => [node, ...[...(node.children?.values() ?? [])].flatMap(below)];
+      const encoding = { newest: first.stamp, valueBytes: first.value.length, text: hashing.text };
+      expect(below(root).length).toBeGreaterThan(5);
+      for (const node of below(root)) {
+        const { entry } = node;
+        node.entry = undefined;
+        expect(() => use(encodeRecord(root, encoding))).not.toThrow();
+        node.entry = entry;
       }
     });
 

@@ -94,3 +94,8 @@ describe("patches", () => {
     expect(patchRulesProblem(parsed.patch, { "/*/n": "sum", "/a/n": "max" }, "b")).toContain('"sum" at "/a/n"');
   });
 });
+
+it.each(["\n", "\r\n"])("a value is printed with the indentation and the line ends of its model: %j", (end) => {
+  const layout = (value: unknown): string => JSON.stringify(value, null, 2).replaceAll("\n", end);
+  expect(printJson({ a: [1, 2], b: true }, layout({ a: [] }))).toBe(layout({ a: [1, 2], b: true }));
+});

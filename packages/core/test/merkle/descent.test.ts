@@ -184,6 +184,12 @@ describe("a descent", () => {
     expect(descent.isIncomplete).toBe(true);
   });
 
+  it("is complete when all its trees have stayed", () => {
+    const descent = new Descent(new Side(new Map([[1n, 1n]])).forest, ALL);
+    expect(descent.next()).toHaveLength(1);
+    expect(descent.isIncomplete).toBe(false);
+  });
+
   it("does not answer questions for all keys, or about a partition whose tree was discarded", () => {
     const side = new Side(new Map([[1n, 1n]]));
     expect(answerTo(side.forest, ALL, { level: 0, path: 0, keys: true })).toBeUndefined();

@@ -212,3 +212,27 @@ test("I591: a damaged horizon is written anew", () => {
   member.cutPower();
   expect(member.volume.horizon).toBeDefined();
 });
+
+test("the slots that a start finds leave the disk with their receipts", () => {
+  const member = new Member(undefined, "ballot").fill(10);
+  member.cutPower();
+  expect(member.records).not.toEqual([]);
+  member.timeline.run(limits.operationMemoryMs + 3 * 60_000);
+  expect(member.records).toEqual([]);
+});
+
+test("a damaged record is removed, so that later starts do not raise the horizon again", () => {
+  const member = new Member().fill(10);
+  member.storage.damage(member.records[0]!, 8);
+  member.cutPower();
+  const raisedMs = member.volume.horizon?.atMs;
+  member.timeline.run(1_000);
+  member.cutPower();
+  expect([typeof raisedMs, member.volume.horizon?.atMs]).toEqual(["number", raisedMs]);
+});
+
+test("it keeps within its memory, and knows of every receipt that it has given up for that", () => {
+  const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 200_000 }).fill(20_000);
+  expect(member.denied).toEqual([]);
+  expect(member.journal.memoryBytes).toBeLessThanOrEqual(200_000);
+});

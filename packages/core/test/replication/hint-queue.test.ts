@@ -50,6 +50,17 @@ const batches = fc.array(
 );
 
 describe("the queue of hints", () => {
+  it("makes the tombstones of a partition wait until the removal of its hint is durable", () => {
+    const queue = new HintQueue({ hintsMax: 100, bytesMax: 10_000 }, { current: 5 });
+    const hint = queue.take(1n, hintOf(1, 1)) as QueuedHint;
+    queue.stored(hint);
+    expect([queue.hasHintUpTo(1, 5), queue.hasHintUpTo(1, 4), queue.hasHintUpTo(2, 5)]).toEqual([true, false, false]);
+    queue.drop(hint);
+    expect(queue.hasHintUpTo(1, 5)).toBe(true);
+    queue.dropStored(hint);
+    expect(queue.hasHintUpTo(1, 5)).toBe(false);
+  });
+
   it("never loses a hint that is on the disk, whichever batches fail", () => {
     fc.assert(
       fc.property(batches, (plan) => {

@@ -27,10 +27,16 @@ test.for([
   [{ state: "diverged", reason: "resync" }, /is diverged .*: resync$/],
   [{ state: "waiting", syncedAtMs: 0, lagMs: 1e6 }, /^$/],
   [{ state: "waiting", syncedAtMs: 0, lagMs: 1e6, buckets: ["dead"] }, /holds tombstones.*link remove hq/],
+  [{ state: "syncing", syncedAtMs: 0, lagMs: 120_000 }, /has had no complete copy for 2 min/],
 ])("%j", ([link, line]) => expect(risksOf(link).join()).toMatch(line));
 
 test("of many links, those that need a person are named", () => {
   const risks = risksOf(...Array.from({ length: 500 }, () => ({ state: "offline" })), { state: "diverged" });
   expect(risks).toHaveLength(11);
   expect(risks[0]).toContain("diverged");
+});
+
+test("of many links that hold tombstones as planned, those that are not named are counted", () => {
+  const links = Array.from({ length: 13 }, (_, at) => ({ ...LIVE, name: `shop${at}` }));
+  expect(linkFindings(links, ['["b"]'], 900_000).notes.join()).toContain("shop9 and 3 more hold");
 });

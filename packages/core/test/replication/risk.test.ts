@@ -66,6 +66,22 @@ describe("risk", () => {
     expect(view.lines).toContain("n2 is no replica of 1 partition until it has caught up with all their other owners");
   });
 
+  it("does not count the partitions that a syncing member does not own", () => {
+    const owners = [names, ["n1", "n3"]];
+    const view = assess({ ...all, n2: { ...(all["n2"] as MemberRisk), filling: [0, 1] } }, { owners });
+    expect(view.lines.join()).toContain("n2 is no replica of 1 partition until");
+  });
+
+  it("names large collections, and no small ones", () => {
+    const collections = [
+      { bucket: "chats", key: "lobby", items: 5_000 },
+      { bucket: "chats", key: "pair", items: 3 },
+    ];
+    const text = assess({ ...all, n3: { ...healthy, collections } }).lines.join();
+    expect(text).toContain("chats/lobby");
+    expect(text).not.toContain("chats/pair");
+  });
+
   it("says when a cluster has fewer members than replicas", () => {
     const view = assess(
       { n1: healthy },

@@ -213,6 +213,12 @@ describe("adjacent assignments", () => {
   }
 });
 
+it("a write waits for no set of owners of which all have been removed", () => {
+  const moving: Assignment = { epoch: 7, from: ["a", "b"], to: ["c", "d"], phase: 1 };
+  expect(writersOf(moving, isMember("a", "c", "d"))).toEqual([["a"], ["c", "d"]]);
+  expect(writersOf(moving, isMember("c", "d"))).toEqual([["c", "d"]]);
+});
+
 const assignment: fc.Arbitrary<Assignment> = fc.record({
   epoch: fc.nat(),
   from: fc.uniqueArray(fc.constantFrom(...names), { maxLength: 3 }),

@@ -180,6 +180,16 @@ describe("the encoding of a state", () => {
     expect(() => decoded(change(encoded(workedExample())))).toThrow(MalformedError);
   });
 
+  it("refuses a version whose clock does not cover its own dot", () => {
+    const [a, b] = [new Replica(1), new Replica(2)];
+    a.put({ value: "a" });
+    b.put({ value: "b" });
+    a.receive(b.state);
+    const [one, other] = a.state.siblings;
+    const siblings = [{ ...one!, clock: other!.clock }, other!];
+    expect(() => decoded(encoded({ ...a.state, siblings }))).toThrow("does not cover its own dot");
+  });
+
   it("refuses text that is not UTF-8", () => {
     const a = new Replica(1);
     a.put({ contentType: "\u00ff" });

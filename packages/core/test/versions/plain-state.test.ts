@@ -2,12 +2,15 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MalformedError, Writer } from "../../src/base/bytes.js";
 import type { Stamp } from "../../src/base/hlc.js";
+import { COUNTER_MAX } from "../../src/versions/actor.js";
 import { contextOf, EMPTY_CONTEXT } from "../../src/versions/context.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../src/versions/key-state.js";
 import { merge } from "../../src/versions/merge.js";
 import { isEarlierOfClient } from "../../src/versions/operation.js";
 import { encodePast } from "../../src/versions/past-operation.js";
 import { reapableFromMs } from "../../src/versions/reapable.js";
+import { Cursor } from "../../src/versions/plain/cursor.js";
+import { PlainVector } from "../../src/versions/plain/plain-vector.js";
 import { PlainState } from "../../src/versions/plain/plain-state.js";
 import { VersionVector } from "../../src/versions/version-vector.js";
 import { lifetimeAfterMerge, stampFloor, write } from "../../src/versions/write.js";
@@ -234,6 +237,36 @@ it.each([{}, { expiresAtMs: 5_000 }, { deleted: true }, { changes: bytes("r") },
     expect(accepted).toBeGreaterThan(0);
   },
 );
+
+it("leaves a state to the general path or knows its whole vector, however many nodes have written it", () => {
+  let state = EMPTY_STATE;
+  const known = Array.from({ length: 20 }, (_, at) => {
+    const replica = new Replica(at + 1);
+    replica.receive(state);
+    replica.put({ context: replica.read() });
+    state = replica.state;
+    return plain(state)?.hasVector(state.vector);
+  });
+  expect(new Set(known)).toEqual(new Set([true, undefined]));
+});
+
+it.each([
+  [{}, true],
+  [{ counter: 0 }, false],
+  [{ counter: COUNTER_MAX + 1 }, false],
+  [{ boot: COUNTER_MAX + 1 }, false],
+  [{ birth: COUNTER_MAX + 1 }, false],
+])("takes a vector only if its numbers are in range: %o", (numbers, isTaken) => {
+  const { boot, birth, counter } = { boot: 1, birth: 1, counter: 1, ...numbers };
+  const writer = new Writer(testPrimitives.text);
+  writer.uvarint(1);
+  writer.u48(7);
+  // One lifetime, with one run of one chain.
+  for (const number of [1, boot, birth, 1, 1, counter]) writer.uvarint(number);
+  const cursor = new Cursor();
+  cursor.begin(writer.take(), 0);
+  expect(new PlainVector().read(cursor)).toBe(isTaken);
+});
 
 it("represents a missing key after `clear`, and can then write the first version", () => {
   const writer = new Writer(testPrimitives.text);
