@@ -90,6 +90,20 @@ describe("a record", () => {
     }
   });
 
+  it("gives its room to the value that its write has replaced, before those that earlier writes have", () => {
+    const key = new Key({}, "values");
+    const fields = Array.from({ length: 20 }, (_, at) => `f${at}`);
+    const note = "n".repeat(350);
+    const value: Record<string, string> = { note, ...Object.fromEntries(fields.map((name) => [name, "a".repeat(20)])) };
+    key.put(value);
+    for (const name of fields) key.put(Object.assign(value, { [name]: "b".repeat(20) }));
+    key.race(
+      ["x", "y"].map((note) => ({ ...value, note })),
+      { plain: true },
+    );
+    expect(key.merge().open).toMatchObject([{ path: "/note", kind: "conflict", ancestor: { value: note } }]);
+  });
+
   it("is the same whether the values are narrowed or parsed as wholes", () => {
     const rng = new Rng(2);
     const leaf = (): unknown =>

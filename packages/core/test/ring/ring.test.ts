@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Stamp } from "../../src/base/hlc.js";
@@ -54,6 +55,17 @@ describe("the ring is a pure function of the membership facts", () => {
       }),
       { numRuns: count(40, 500) },
     );
+  });
+
+  test("the owners are those that release 0.3.0 computes, so members of two releases agree on them", () => {
+    const events = Array.from({ length: 20 }, (_, i) => join(i, `z${i % 4}`, 1 + (i % 3)));
+    const ring = foldRing(events, { partitions: 256, replicas: 3 });
+    const owners = Array.from({ length: ring.partitions }, (_, p) => ring.owners(p)).join(";");
+    expect(createHash("sha256").update(owners).digest("hex").slice(0, 16)).toBe("baf9fdd914fc3dd6");
+  });
+
+  test("a name has no share of a ring that has no members yet", () => {
+    expect(foldRing([], config).ownership("n1")).toBe(0);
   });
 
   test("different logs have different versions, equal ones the same", () => {
