@@ -1,6 +1,7 @@
 /**
  * Finds the mutants that a test file kills. To run the simulations once for each mutant would take hours, so a file runs
  * with all living mutants at once. When a test fails, the mutants that it reached are halved until it fails with one alone.
+ * A mutant that turns code off hides the mutants in that code, so survivors may be too many; kills are certain.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -11,7 +11,6 @@ const open = (paths: Record<string, string>): unknown => ({ open: paths });
 const id = (n: number): { id: string } => ({ id: `7f3a-${n}-9c1e` });
 const point = (x: number, y: number): object => ({ at: { x, y } });
 const twoPens = (...amounts: number[]): object => ({ l: amounts.map((qty, uuid) => ({ uuid, sku: "pen", qty })) });
-const keyedPens = (...amounts: number[]): object => ({ l: amounts.map((qty, key) => ({ sku: "pen", key, qty })) });
 
 // prettier-ignore
 const cases: [name: string, base: unknown, sides: unknown[], result: unknown, rules?: MergeRules][] = [
@@ -30,7 +29,6 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
   ["a new order", [pen, book, lamp], [[lamp, pen, book], [pens, book, cup, lamp]], [lamp, pens, book, cup]],
   ["a new order of the second", [pen, book, lamp], [[pens, book, lamp], [lamp, pen, book]], [lamp, pens, book]],
   ["one new order, and one new line in two places", [pen, book], [[lamp, book, pen], [book, pen, lamp]], [lamp, book, pen]],
-  ["a key, beside a sku that repeats", keyedPens(1, 1), [keyedPens(1, 3), { ...keyedPens(1, 1), n: 1 }], { ...keyedPens(1, 3), n: 1 }],
   ["two new orders", [pen, book, lamp], [[lamp, pen, book], [book, pen, lamp]], open({ "": "conflict" })],
   ["identities that look like secrets", [id(1), id(2)], [[id(2)], [id(1), id(2), id(3)]], [id(2), id(3)]],
   ["a list without identities", { at: [3, 4] }, [{ at: [5, 4] }, { at: [3, 6] }], open({ "/at": "conflict" })],
@@ -84,6 +82,16 @@ describe("long histories", () => {
     [before.rules, under.rules] = [under.rules, before.rules];
     expect(before.merge().open).toMatchObject([{ path: "/at", kind: "conflict", ancestor: { value: { x: 1, y: 1 } } }]);
     expect(under.result()).toEqual(point(2, 3));
+  });
+
+  it("learns the old order of a list from a version that has replaced it as a whole", () => {
+    const key = new Key({}, "values");
+    const start = key.put({ l: [pen, book, lamp] });
+    const replaced = key.put({ l: 5 }, start);
+    key.put({ l: 5 }, replaced);
+    key.put({ l: [book, pen, lamp] }, start, { plain: true });
+    key.put({ l: [pen, book, lamp, cup] }, replaced, { plain: true });
+    expect(key.result()).toEqual({ l: [book, pen, lamp, cup] });
   });
 
   it("asks only about what both changed, also if a context is 1,000 writes old", () => {

@@ -175,14 +175,20 @@ describe("a record", () => {
     });
 
     it("throws nothing if the entry of any one path is missing", () => {
-      const root = decodeRecord(first, hashing.text) as ChangeNode;
+      const edited = [{ sku: "cup", qty: 2 }, ...lines.slice(0, 2)];
+      const [one, other] = forked(lines, [edited, lines.slice(1)], { plain: true }).state.siblings as [
+        Sibling,
+        Sibling,
+      ];
+      const root = decodeRecord(one, hashing.text) as ChangeNode;
       const below = (node: ChangeNode): ChangeNode[] => [node, ...[...(node.children?.values() ?? [])].flatMap(below)];
-      const encoding = { newest: first.stamp, valueBytes: first.value.length, text: hashing.text };
-      expect(below(root).length).toBeGreaterThan(5);
+      const encoding = { newest: one.stamp, valueBytes: one.value.length, text: hashing.text };
+      expect(below(root).length).toBeGreaterThan(2);
       for (const node of below(root)) {
         const { entry } = node;
         node.entry = undefined;
-        expect(() => use(encodeRecord(root, encoding))).not.toThrow();
+        const versions = [{ ...one, changes: encodeRecord(root, encoding) }, other];
+        expect(() => mergeVersions(versions, {}, hashing).ancestor()).not.toThrow();
         node.entry = entry;
       }
     });

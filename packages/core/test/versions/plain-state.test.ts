@@ -241,7 +241,7 @@ it.each([{}, { expiresAtMs: 5_000 }, { deleted: true }, { changes: bytes("r") },
 it("leaves a state to the general path or knows its whole vector, however many nodes have written it", () => {
   let state = EMPTY_STATE;
   const known = Array.from({ length: 20 }, (_, at) => {
-    const replica = new Replica(at + 1);
+    const replica = new Replica(20 - at);
     replica.receive(state);
     replica.put({ context: replica.read() });
     state = replica.state;
