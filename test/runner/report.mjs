@@ -8,7 +8,7 @@ import { readResults } from "./steps.mjs";
 import { failuresOf, fileTimesOf } from "./summary.mjs";
 
 /** The order of shorter files makes no difference. */
-const SECONDS_MIN = 3;
+const SECONDS_MIN = 8;
 
 const tiers = ["short", "more"].map((tier) =>
   readResults(join(import.meta.dirname, `../../test-results/${tier}.json`)),
