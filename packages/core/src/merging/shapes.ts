@@ -72,7 +72,7 @@ export function putTogether(shape: Shape, parts: readonly (readonly [string, Jso
   return shape === "{}" ? Object.fromEntries(parts) : parts.map(([, part]) => part);
 }
 
-/** All keys in the order of the first list that has them. A new key follows its predecessor, behind other new ones. */
+/** All keys in the order of the first list that has them. A new key follows its predecessor, behind other new ones, unless that one was moved. */
 export function interleaved(lists: readonly (readonly string[])[]): readonly string[] {
   return lists.reduce((all, list) => (all.length === 0 ? list : isStartOf(list, all) ? all : woven(all, list)), []);
 }
@@ -82,19 +82,20 @@ function isStartOf(start: readonly string[], list: readonly string[]): boolean {
 }
 
 function woven(known: readonly string[], list: readonly string[]): string[] {
-  const [isKnown, isListed] = [new Set(known), new Set(list)];
+  const [isKnown, isAnchor] = [new Set(known), new Set(unmoved(known, list))];
   /** The new keys behind each known one, and at the start. */
   const followers = new Map<string | undefined, string[]>();
   let last: string | undefined;
   for (const key of list) {
-    if (isKnown.has(key)) last = key;
+    if (isAnchor.has(key)) last = key;
+    else if (isKnown.has(key)) continue;
     else if (followers.get(last)?.push(key) === undefined) followers.set(last, [key]);
   }
   const all: string[] = [];
   const addFollowers = (): void => followers.get(last)?.forEach((key) => all.push(key));
   last = undefined;
   for (const key of known) {
-    if (isListed.has(key)) {
+    if (isAnchor.has(key)) {
       addFollowers();
       last = key;
     }
@@ -102,6 +103,32 @@ function woven(known: readonly string[], list: readonly string[]): string[] {
   }
   addFollowers();
   return all;
+}
+
+/** As many keys of `list` as possible that are in the order of `known`: a longest increasing subsequence. */
+function unmoved(known: readonly string[], list: readonly string[]): readonly string[] {
+  const places = new Map(known.map((key, at) => [key, at]));
+  interface Run {
+    readonly key: string;
+    readonly place: number;
+    readonly before: Run | undefined;
+  }
+  /** For each length, the run that ends earliest in `known`. */
+  const runs: Run[] = [];
+  for (const key of list) {
+    const place = places.get(key);
+    if (place === undefined) continue;
+    let [low, high] = [0, runs.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((runs[middle] as Run).place < place) low = middle + 1;
+      else high = middle;
+    }
+    runs[low] = { key, place, before: runs[low - 1] };
+  }
+  const keys = [];
+  for (let run = runs.at(-1); run !== undefined; run = run.before) keys.push(run.key);
+  return keys;
 }
 
 /** Whether the keys that both lists have are in the same order. */

@@ -27,6 +27,8 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
   ["a removed and edited line", [pen, book], [[book], [pens, book]], open({ "/sku=pen": "conflict" })],
   ["an edited and removed line", [pen, book], [[pens, book], [book]], open({ "/sku=pen": "conflict" })],
   ["a new order", [pen, book, lamp], [[lamp, pen, book], [pens, book, cup, lamp]], [lamp, pens, book, cup]],
+  ["a line behind a moved one", [pen, book, lamp], [[lamp, pen, book], [pen, book, lamp, cup]], [lamp, pen, book, cup]],
+  ["a line behind one that moves back", [pen, book, lamp], [[pen, cup, book, lamp], [book, lamp, pen]], [cup, book, lamp, pen]],
   ["a new order of the second", [pen, book, lamp], [[pens, book, lamp], [lamp, pen, book]], [lamp, pens, book]],
   ["one new order, and one new line in two places", [pen, book], [[lamp, book, pen], [book, pen, lamp]], [lamp, book, pen]],
   ["two new orders", [pen, book, lamp], [[lamp, pen, book], [book, pen, lamp]], open({ "": "conflict" })],
