@@ -65,7 +65,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     .option(
       "--merge <path=rule>",
       `the merge rule at a path, beside the others: ${mergeRuleNames.join(", ")}, whole:newest, by:FIELD for a list, or none; can be repeated`,
-      (text, earlier: readonly RuleChange[] | undefined) => [...(earlier ?? []), ruleChangeOf(text)],
+      (text, earlier: readonly RuleChange[] | undefined) => [...(earlier ?? []), ...ruleChangesOf(text)],
     )
     .addOption(
       new Option("--changes <what>", "what a version keeps of the values that it replaced").choices(changesSettings),
@@ -112,6 +112,11 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
     ...Object.entries(merge).map(([path, rule]) => ["merge", printable(`${path}=${mergeRuleText(rule)}`)] as const),
   ];
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
+}
+
+/** Several rules may stand in one argument. A separator counts only between a rule and a path, because names may contain it. */
+function ruleChangesOf(text: string): RuleChange[] {
+  return text.split(/(?<==(?:\w+|(?:by|whole)[:=][^=/]+?))(?:\s*[,;]\s*|\s+)(?=\/.*=)/s).map(ruleChangeOf);
 }
 
 function ruleChangeOf(text: string): RuleChange {

@@ -11,7 +11,7 @@ import { documentText, pathName, peekDocument, questionLines, shortened, tellQue
 import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import type { HttpReply } from "../http/messages.js";
 import { formatBytes, plural, printable, printableLines } from "../output.js";
-import { resolveCommand } from "../resolve-command.js";
+import { keyCommand, resolveCommand } from "../resolve-command.js";
 
 export interface GetOptions extends KeyOptions {
   readonly r?: string;
@@ -172,9 +172,23 @@ async function showSiblings(
     cli.say(`Programs that read documents, and --document, get:\n  ${shortened(printable(text), 3 * cli.width)}`);
     for (const line of questionLines(document)) cli.say(line);
   }
+  const advice = adviceFor(cli, envelope, document ?? envelope, options);
   cli.say(
-    `${plural(siblings.length, "sibling")}, whose writers had not seen each other's value. Choose one of these; later writes stay ` +
-      `(--pick N, --value V or --merge):\n${resolveCommand(cli, envelope, "--pick 1", options)}\ncontext ${context ?? "none"}`,
+    `${plural(siblings.length, "sibling")}, whose writers had not seen each other's value. ${advice}\ncontext ${context ?? "none"}`,
   );
   return exitCodes.siblings;
+}
+
+/** The command that loses least. To pick one version discards the changes of the others at all paths. */
+function adviceFor(
+  cli: Cli,
+  shown: Envelope,
+  { merged, unmerged, paths = [] }: Envelope,
+  options: ClientOptions,
+): string {
+  if (merged === undefined || unmerged !== undefined || paths.some(({ path }) => path === ""))
+    return `Choose one of these; later writes stay (--pick N, --value V or --merge):\n${resolveCommand(cli, shown, "--pick 1", options)}`;
+  if (paths.length === 0)
+    return `They merge without a conflict. To store the merge:\n${resolveCommand(cli, shown, "--merge", options)}`;
+  return `This asks about each conflict, and keeps all other changes (in a script, add --merge --prefer newest):\n${keyCommand(cli, "resolve", shown, [], options)}`;
 }
