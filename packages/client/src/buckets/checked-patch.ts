@@ -1,7 +1,14 @@
 /** The cluster knows no schema. So the client applies a patch itself, and lets the schema see the result before it is written (SPEC, I632). */
-import { PATCH_VALUE, sharedLimits, type Outcome, type PatchType, type Primitives } from "@kvorum/core/client";
+import {
+  PATCH_VALUE,
+  replacementProblem,
+  sharedLimits,
+  type Outcome,
+  type PatchType,
+  type Primitives,
+} from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
-import { errorOf } from "../errors.js";
+import { errorOf, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../key.js";
 import { nodeText } from "../primitives.js";
 import { Recent } from "../transports/recent.js";
@@ -16,6 +23,8 @@ type Typed = Pick<Held, "bytes" | "contentType">;
 export interface PatchBody {
   readonly bytes: Uint8Array;
   readonly type: PatchType;
+  /** It would replace the whole value, which its caller may not know. So it is checked against that value first. */
+  readonly isSuspect: boolean;
 }
 
 /** The calls with an idempotency key that have passed. A retry would be checked against its own result. */
@@ -84,6 +93,9 @@ export function patchAsUpdate<T, Result>(
 }
 
 function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {
+  const textOf = ({ bytes }: Pick<Typed, "bytes">): string => nodeText.decode(bytes, 0, bytes.length);
+  const problem = patch.isSuspect ? replacementProblem(textOf(patch), old && textOf(old)) : undefined;
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return PATCH_VALUE.run({ patch, old, valueBytesMax: sharedLimits.clientFrameBytesMax }, {
     text: nodeText,
   } as Primitives);

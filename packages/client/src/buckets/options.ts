@@ -90,7 +90,7 @@ export interface UpdateOptions<T> extends ReadOptions {
 
 /** Options of `patch`. Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
 export interface PatchOptions extends Omit<PutOptions, "context" | "ifAbsent">, Pick<ReadOptions, "r"> {
-  /** `true`: it is a JSON Merge Patch, also if it has a field called `increment`, `add` or `remove`. Set it for patches that your users make. */
+  /** `true`: it is a JSON Merge Patch, also if it has a field called `increment`, `add`, `remove` or `set`, or is no object. Set it for patches that your users make. */
   readonly mergePatch?: boolean | undefined;
 }
 

@@ -1,5 +1,5 @@
 /** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
-import { MERGE_PATCH_TYPE, mergeVersions, patchTypeFor } from "@kvorum/core/client";
+import { MERGE_PATCH_TYPE, mergeVersions, patchTypeFor, replacesWhole } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
 import { withOwnBytes } from "../codecs/own-bytes.js";
@@ -20,8 +20,10 @@ import { rememberSource } from "./sources.js";
 import { decoded, encoded } from "./values.js";
 import type { Versions } from "./versions.js";
 
-/** Changes of counters and sets, by JSON Pointer. An available bucket needs the rule `sum` or `set` at each path. */
+/** Changes by JSON Pointer. In an available bucket, `increment` needs the rule `sum` at its path, and `add` and `remove` the rule `set`. */
 export interface Operations {
+  /** Assigns values, also `null`, before the other operations. */
+  readonly set?: Readonly<Record<`/${string}`, unknown>>;
   /** A missing number counts as 0. */
   readonly increment?: Readonly<Record<string, number | bigint>>;
   readonly add?: Readonly<Record<string, readonly unknown[]>>;
@@ -45,17 +47,18 @@ export async function patched<T>(
   deadline: Deadline,
 ): Promise<Resolved<T>> {
   const { codec, name, transport } = versions;
-  const { bytes, type } = patchBody(codec, patch, options.mergePatch);
+  const body = patchBody(codec, patch, options.mergePatch);
+  const { bytes, type } = body;
   const { r = versions.options.r, w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires } = options;
   const each = { w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires };
-  if (versions.hasSchema) {
+  if (versions.hasSchema || body.isSuspect) {
     const read = await versions.read(key, { r, sloppy, signal, timeout: deadline.left("read") });
     const merge =
       read.versions.length === 0 ? undefined : mergeVersions(read.versions, read.merging.merge ?? NO_RULES, MERGING);
     const old = merge?.bytes && { bytes: merge.bytes, contentType: merge.contentType };
     // The owner refuses siblings that do not merge.
     if (merge === undefined || old !== undefined)
-      await checkPatch(versions, key, { patch: { bytes, type }, old, idempotencyKey }, deadline);
+      await checkPatch(versions, key, { patch: body, old, idempotencyKey }, deadline);
     each.timeout = deadline.left("codec");
   }
   const writing = { ...writingOf(each, versions.options, type), patch: { r } };
@@ -89,7 +92,9 @@ export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = fal
     throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${ownTypeOf(codec)}`);
   }
   const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
-  return { bytes, type: isMergePatch ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes)) };
+  if (isMergePatch) return { bytes, type: MERGE_PATCH_TYPE, isSuspect: false };
+  const text = strictText.decode(bytes);
+  return { bytes, type: patchTypeFor(text), isSuspect: replacesWhole(text) };
 }
 
 /** Decodes the new value. The patch was applied, so no program may take an error for a reason to send it again. */

@@ -162,11 +162,12 @@ export class ConsistentBucket<T> {
   ): Promise<Versioned<T>> {
     const { registers } = this;
     return this.#call("patch", key, options, async (key, each, deadline) => {
-      const { bytes, type } = patchBody(registers.codec, patch, each.mergePatch);
-      if (registers.hasSchema) {
+      const body = patchBody(registers.codec, patch, each.mergePatch);
+      const { bytes, type } = body;
+      if (registers.hasSchema || body.isSuspect) {
         each = copyOfOptions("consistent patch", each);
         const { ifVersion, idempotencyKey, signal } = each;
-        const call = { key, patch: { bytes, type }, options: each };
+        const call = { key, patch: body, options: each };
         if (ifVersion === undefined && fitsUpdate(each))
           return this.#lines.update(
             patchAsUpdate<T, Versioned<T>>(registers, new RegisterRequests(registers), call, deadline),

@@ -88,7 +88,7 @@ export class Documents<T> {
     return this.#call("put", key, options, (editing, each) => editing.put(value, each));
   }
 
-  /** Changes the document at its owner, and returns it. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or else the fields to set. */
+  /** Changes the document at its owner, and returns it. A missing key counts as `{}`. The patch is `{ increment, add, remove, set }`, or else the fields to set. */
   patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
     return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each, this.#lines));
   }

@@ -59,7 +59,7 @@ export class Editing<T> {
     const { steps, key, deadline } = this;
     const patch = patchBody(steps.codec, given, options.mergePatch);
     const edit = { action: "patch", bytes: patch.bytes, contentType: patch.type } as const;
-    if (!this.#hasSchema) return standing(await this.#write(edit, options));
+    if (!this.#hasSchema && !patch.isSuspect) return standing(await this.#write(edit, options));
     const read = await this.#read(options);
     const parsed = parsePatch(patch.type, strictText.decode(patch.bytes));
     const problem = parsed.ok

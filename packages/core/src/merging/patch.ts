@@ -15,6 +15,7 @@ export const patchTypes = [MERGE_PATCH_TYPE, KVORUM_PATCH_TYPE] as const;
 export type PatchType = (typeof patchTypes)[number];
 
 type Operation = { readonly path: string; readonly names: readonly string[] } & (
+  | { readonly verb: "set"; readonly value: Json }
   | { readonly verb: "increment"; readonly by: Decimal }
   | { readonly verb: "add" | "remove"; readonly elements: readonly Json[] }
 );
@@ -40,16 +41,45 @@ export function parsePatch(type: PatchType, text: string): { readonly ok: true; 
   }));
 }
 
-/** For a patch that comes without a type: Kvorum's own if one of its verbs names an object, and else a merge patch. */
+/**
+ * For a patch that comes without a type: Kvorum's own if one of its verbs names an object, and else a merge patch. `set`
+ * is also an ordinary name of a field, so alone it counts only if it names paths.
+ */
 export function patchTypeFor(text: string): PatchType {
   const parsed = parseJson(text);
   const patch = parsed.ok && isJsonObject(parsed.value) ? parsed.value : {};
-  return VERBS.some((verb) => isJsonObject(memberOf(patch, verb))) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
+  const isOperation = (verb: Operation["verb"]): boolean => {
+    const paths = memberOf(patch, verb);
+    return isJsonObject(paths) && (verb !== "set" || Object.keys(paths)[0]?.startsWith("/") === true);
+  };
+  return VERBS.some(isOperation) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
+}
+
+/** Whether a merge patch is no object. By RFC 7396 it then replaces the whole value. */
+export function replacesWhole(text: string): boolean {
+  const parsed = /^\s*\{/.test(text) ? undefined : parseJson(text);
+  return parsed?.ok === true && !isJsonObject(parsed.value);
+}
+
+/**
+ * For a patch without a type that {@link replacesWhole}: why its sender cannot have meant that, as a sentence; undefined
+ * if it may have. `old`: the value as JSON, if the key has one.
+ */
+export function replacementProblem(text: string, old: string | undefined): string | undefined {
+  const parsed = parseJson(text);
+  const patch = parsed.ok ? parsed.value : null;
+  const isStep = (each: Json): boolean => isJsonObject(each) && "op" in each && "path" in each;
+  const advice = 'name the fields to change, as in {"title":"b"}';
+  if (isJsonList(patch) && patch.length > 0 && patch.every(isStep))
+    return `the patch is a JSON Patch (RFC 6902), which Kvorum does not apply, and would become the whole value: ${advice}`;
+  if (old === undefined || !/^\s*\{/.test(old)) return undefined;
+  return `the patch is ${kindOf(patch)}, and would replace the whole object: ${advice}, or use put`;
 }
 
 /** Which rule the patch needs and the bucket lacks, as a sentence; undefined if it has all. */
 export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: string): string | undefined {
   for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
+    if (verb === "set") continue;
     const needed = verb === "increment" ? "sum" : "set";
     const { rule } = names.reduce((at, name) => (isWholeRule(at.rule) ? at : at.below(name)), RulesAt.root(rules));
     if (rule === needed) continue;
@@ -99,14 +129,16 @@ function mergePatched(target: Json | undefined, patch: Json): Json {
 }
 
 /** Removals come first, so that an element which a patch both removes and adds is in the set, as after a merge. */
-const VERBS = ["increment", "remove", "add"] as const;
+const VERBS = ["set", "increment", "remove", "add"] as const;
 
 function operationsOf(patch: Json): Operation[] {
   const example = '{"increment":{"/stock":-3},"add":{"/tags":["a"]},"remove":{"/tags":["b"]}}';
   if (!isJsonObject(patch)) throw new Refusal(`the patch must be an object such as ${example}`);
   const unknown = Object.keys(patch).find((name) => !VERBS.some((verb) => verb === name));
   if (unknown !== undefined) {
-    throw new Refusal(`the patch has ${JSON.stringify(unknown)}, but only "increment", "add" and "remove" are known`);
+    throw new Refusal(
+      `the patch has ${JSON.stringify(unknown)}, but only "increment", "add", "remove" and "set" are known`,
+    );
   }
   return VERBS.flatMap((verb) => {
     const { [verb]: paths = {} } = patch;
@@ -123,6 +155,7 @@ function operationOf(verb: Operation["verb"], path: string, argument: Json): Ope
   if (names.length + depthOf(argument) > limits.jsonDepthMax) {
     throw new Refusal(`${where} would nest the value more than ${limits.jsonDepthMax} levels deep`);
   }
+  if (verb === "set") return { verb, path, names, value: argument };
   if (verb !== "increment") {
     if (!isJsonList(argument)) throw new Refusal(`${where} needs a list of elements, such as ["a"]`);
     return { verb, path, names, elements: argument };
@@ -174,6 +207,7 @@ class Draft {
     const element = list[at];
     if (element === undefined) throw mismatch(operation, depth, `a list without the element ${JSON.stringify(name)}`);
     list[at] = this.operated(element, operation, depth + 1) as Json;
+    if (member === undefined && operation.verb === "set") this.#indexes.delete(list);
     if (member !== undefined && isJsonObject(element)) this.#indexes.get(list)?.changed(at, member);
     return list;
   }
@@ -196,6 +230,7 @@ class Draft {
 
 function operatedHere(value: Json | undefined, operation: Operation): Json | undefined {
   const depth = operation.names.length;
+  if (operation.verb === "set") return operation.value;
   if (operation.verb === "increment") {
     if (value === undefined) return addDecimals(0, operation.by);
     if (!isJsonNumber(value)) throw mismatch(operation, depth, `${kindOf(value)}, not a number`);

@@ -63,6 +63,18 @@ describe("patches", () => {
   }
 
   it.each([
+    [
+      '{"n":1,"at":"a"}',
+      '{"increment":{"/n":2},"set":{"/at":null,"/by/name":"Ada"}}',
+      '{"n":3,"at":null,"by":{"name":"Ada"}}',
+    ],
+    ['{"n":1}', '{"increment":{"/n":2},"set":{"/n":10}}', '{"n":12}'],
+    ['{"l":[{"id":"a"}]}', '{"set":{"/l/id=a":{"id":"b"},"/l/id=b/n":1}}', '{"l":[{"id":"b","n":1}]}'],
+  ])("assigns in %s with %s", (value, patch, result) => {
+    expect(patched(value, KVORUM_PATCH_TYPE, patch)).toBe(result);
+  });
+
+  it.each([
     ['{"a":"b","c":{"d":1,"e":2}}', '{"a":null,"c":{"d":null,"f":{"g":null}}}', '{"c":{"e":2,"f":{}}}'],
     ['{"a":[1]}', '{"a":[null]}', '{"a":[null]}'],
     ["[1]", '{"__proto__":1.10}', '{"__proto__":1.10}'],

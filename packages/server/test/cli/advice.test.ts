@@ -96,3 +96,46 @@ test("get names the option that reaches the items of an ordered bucket", async (
   const [, option = ""] = /(\S+) names its other items/.exec((await kvorum("get", "lines", "k")).err) ?? [];
   expect(await kvorum("get", "lines", "k", option, "1")).toMatchObject({ exit: 0, out: "v" });
 });
+
+test("get advises the merge of siblings, and keeps a pick for those that have none", async () => {
+  const advised = async (key: string, ...values: string[]) => {
+    await kvorum("put", "carts", key, '{"book":1}');
+    const context = (await kvorum("get", "carts", key, "--only-context")).out.trim();
+    for (const value of values) await kvorum("put", "carts", key, value, `--context=${context}`);
+    const [, command = ""] = /^kvorum (resolve .*)$/m.exec((await kvorum("get", "carts", key)).err) ?? [];
+    return command.split(" ");
+  };
+  const merge = await advised("clean", '{"book":1,"pen":1}', '{"book":1,"lamp":1}');
+  expect(await kvorum(...merge)).toMatchObject({ exit: 0 });
+  expect(JSON.parse((await kvorum("get", "carts", "clean")).out)).toEqual({ book: 1, pen: 1, lamp: 1 });
+
+  const dialog = await advised("disputed", '{"book":2,"pen":1}', '{"book":3}');
+  expect(dialog).toEqual(["resolve", "carts", "disputed"]);
+  expect(await kvorum(...dialog, "--merge", "--prefer", "newest")).toMatchObject({ exit: 0 });
+  expect(JSON.parse((await kvorum("get", "carts", "disputed")).out)).toEqual({ book: 3, pen: 1 });
+
+  expect(await advised("whole", "tea", "milk")).toContain("--pick");
+});
+
+test.each([
+  ["/stock=sum,/tags=set", { "/stock": "sum", "/tags": "set" }],
+  ["/lines=by:sku; /size=whole:newest /n=max", { "/lines": { by: "sku" }, "/size": { whole: "newest" }, "/n": "max" }],
+  ["/a,/b=sum", { "/a,/b": "sum" }],
+])("--merge %s", async (text, merge) => {
+  const bucket = `rules${text.length}`;
+  expect((await kvorum("bucket", bucket, "--merge", text, "--json")).json).toEqual(expect.objectContaining({ merge }));
+});
+
+test.each([["plain"], ["register", "--consistent"]])(
+  "patch replaces no object of %s unasked",
+  async (bucket, ...kind) => {
+    await kvorum("bucket", bucket, ...kind);
+    await kvorum("put", bucket, "k", '{"title":"a"}');
+    const causes = { '\ufeff[{"op":"replace","path":"/title","value":"b"}]\r\n': "JSON Patch", "5": "a number" };
+    for (const [patch, cause] of Object.entries(causes))
+      expect(await kvorum("patch", bucket, "k", patch)).toMatchObject({ exit: 2, err: expect.stringContaining(cause) });
+    expect((await kvorum("get", bucket, "k")).out).toBe('{"title":"a"}');
+    expect((await kvorum("patch", bucket, "k", "[1]", "--type", "merge")).out).toBe("[1]\n");
+    expect((await kvorum("patch", bucket, "k", "[2]")).out).toBe("[2]\n");
+  },
+);

@@ -1,7 +1,15 @@
 /** `put`, `patch`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
-import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
+import {
+  KVORUM_PATCH_TYPE,
+  MERGE_PATCH_TYPE,
+  patchTypeFor,
+  printJson,
+  quoted,
+  replacementProblem,
+  replacesWhole,
+} from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import { guessedType } from "../../content-type.js";
 import type { KvorumApi } from "../api.js";
@@ -101,7 +109,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .argument("<bucket>")
     .argument("<key>")
     .addOption(sortOption())
-    .argument("[patch]", "a JSON Merge Patch, or increment, add and remove by path; stdin when none is given")
+    .argument("[patch]", "a JSON Merge Patch, or increment, add, remove and set by path; stdin when none is given")
     .addOption(documentOption())
     .addOption(
       new Option("--type <type>", "which of the two it is (default: what it looks like)").choices(
@@ -265,6 +273,12 @@ async function patchValue(
   options: DataOptions,
 ): Promise<void> {
   const body = await givenOrRead(cli, text, "patch");
+  if (options.type === undefined && replacesWhole(body.toString())) {
+    const { merged, siblings } = (await api.envelope(bucket, key, { ...quorumOf(options), document: true })).envelope;
+    const old = merged === undefined ? siblings.at(-1)?.value : printJson(merged);
+    const problem = replacementProblem(body.toString(), old);
+    if (problem !== undefined) throw usageError(problem);
+  }
   const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
   const {
     value,
