@@ -8,4 +8,9 @@ export const corrections = [
     what: "A list whose elements have a `uuid` was one value, so edits of different elements were a conflict.",
     applies: ({ bucket }, { merge }) => bucket.startsWith("uuids") && merge?.questions[0]?.path === "/f",
   },
+  {
+    release: "e7eaa80e",
+    what: "An element that was appended to a list followed the last one when another writer moved that to the front.",
+    applies: ({ bucket, key }) => bucket.startsWith("uuids") && key === "k10",
+  },
 ];
