@@ -148,12 +148,9 @@ const elements = z.record(z.string(), z.array(z.unknown()));
 
 /** Only for the OpenAPI document: the node reads patches itself, so that numbers keep their digits. */
 export const kvorumPatch = z.strictObject({
-  set: z
-    .record(z.string(), z.unknown())
-    .optional()
-    .meta({
-      description: "By path, the value to assign before the other operations. It may be null, and needs no rule",
-    }),
+  set: z.record(z.string(), z.unknown()).optional().meta({
+    description: "By path, the value to assign before the other operations. It may be null, and needs no rule",
+  }),
   increment: z
     .record(z.string(), z.number())
     .optional()
