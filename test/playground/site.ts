@@ -22,7 +22,9 @@ export interface Site {
 
 export async function servePlayground(): Promise<Site> {
   const built = await mkdtemp(join(tmpdir(), "kvorum-playground-"));
-  const build = ["run", "build", "-w", "@kvorum/playground", "--", "--outDir", built, "--emptyOutDir"];
+  // The site's test may build the playground at the same time. Vite refuses that, although each has a folder of its own.
+  const flags = ["--outDir", built, "--emptyOutDir", "--bypass-lock"];
+  const build = ["run", "build", "-w", "@kvorum/playground", "--", ...flags];
   // Vitest's NODE_ENV would make it another build than the one that readers get.
   await promisify(execFile)("npm", build, { env: { ...process.env, NODE_ENV: "production" } });
   const files = new Map([[FOLDER, await readFile(join(built, "index.html"))]]);
