@@ -85,6 +85,8 @@ export class Releases {
   }
 
   get #earliestFirst(): readonly Upgraded[] {
+    // An empty list is not kept, because no watch reports this node's own fact when it reaches the disk.
+    if (this.#upgrades?.length === 0) this.#upgrades = undefined;
     return (this.#upgrades ??= this.facts
       .entries(allProtocol3Key)
       .map(({ value }) => decodeUpgraded(value))
