@@ -1,7 +1,7 @@
 /**
  * Release 0.2 stored a key's first update without a change record, and its counters added up with those of concurrent
  * creations. Later releases store the same bytes for a put that sets its counters (I628). Only the time of the cluster's
- * upgrade tells the two apart, so whatever merges versions marks the older ones first (I902).
+ * upgrade tells the two apart, so nodes and clients mark the older ones before a merge (I902).
  */
 import { stampMs } from "../base/hlc.js";
 import type { MergeVersion } from "./types.js";

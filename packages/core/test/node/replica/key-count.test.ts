@@ -123,7 +123,7 @@ describe("the number of a bucket in the index", () => {
 
 describe("the scrub", () => {
   it("finds a damaged record in its next round, even if no request reads it", () => {
-    // A whole day passes, and the only member has nobody to gossip with.
+    // A whole day passes, and the cluster has no other member to gossip with.
     const cluster = TestCluster.of(1, 1, { gossipIntervalMs: 10_000 });
     for (const key of named(300)) cluster.put("n1", key, "v");
     const damaged = (): number => cluster.node("n1").stats().damagedRecords;
