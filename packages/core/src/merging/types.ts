@@ -41,6 +41,8 @@ export interface Candidate extends Held {
   readonly stamp: Stamp;
   /** In a linked bucket: the site at which it was set then. */
   readonly site?: string;
+  /** The name of the client that set it then, if that is known. */
+  readonly writer?: string;
 }
 
 export interface Place {
@@ -105,6 +107,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
   /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
   readonly isBlind?: boolean | undefined;
+  /** The writer has found no value, and has started from this one. It is the ancestor of concurrent creations. */
+  readonly initial?: Json | undefined;
   /** Whether a write can have no further attempt than those that were read. Then its receipt may be dropped. */
   readonly isSettled?: ((dot: Dot) => boolean) | undefined;
 }
