@@ -40,7 +40,7 @@ async function completed(data: string, engine: string, content: Content): Promis
   await node.start();
   await expectContent(node, content);
   await node.kill();
-  expect(formatOf(data)).toBe(5);
+  expect(formatOf(data)).toBe(6);
   return Number(/is migrated.*"records":(\d+)/.exec(node.log.join("\n"))?.[1] ?? 0);
 }
 
@@ -67,10 +67,10 @@ describe.each(["log", "lmdb"])("with the engine %s", (engine) => {
         const { converted, held } = await migrate(data, engine);
         expect(held).toEqual(whole.held);
         // Earlier releases must refuse a folder that is half converted.
-        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [5] : [])]).toContain(
+        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [6] : [])]).toContain(
           format,
         );
-        expect(formatOf(data)).toBe(5);
+        expect(formatOf(data)).toBe(6);
         left.add(converted);
         if (code !== null) return expect(code).toBe(0);
       }
@@ -114,7 +114,7 @@ it("a folder on which the earlier release runs is refused, and stays as it is", 
   lock(`${boot} 1`);
   const { code, stderr } = await kvorum(["check", "--data", data, "--migrate"]);
   expect([code, stderr]).toEqual([0, expect.stringContaining("is migrated")]);
-  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([5, ["FORMAT", "log"]]);
+  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([6, ["FORMAT", "log"]]);
 });
 
 it("a backup of a stopped folder of format 2 is restored, and reinstate opens such a folder", async () => {

@@ -109,7 +109,7 @@ it("open() waits for the build; backups and restores leave the order out, and 0.
   const restoring = (from: string): string[] => ["restore", from, "--data", `from-${from}`, "--new-cluster", "x"];
   for (const args of [node.args, restoring("place"), restoring("stopped")])
     expect((await kvorum(args, { cwd: folder, program: release.program })).stderr).toMatch(
-      /has format 5, .*reads up to 4/,
+      /has format 6, .*reads up to 4/,
     );
   for (const from of ["place", "source"]) {
     await succeeds(folder, ...restoring(from));

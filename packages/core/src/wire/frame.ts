@@ -15,7 +15,7 @@ const HTTP_MAGIC = 0x4854; // "HT"
 /** The version of the packages, for messages about other releases. `npm run release` sets it. */
 export const RELEASE = "0.4.0";
 /** Becomes one higher with the first change of any message after a release (decision 47). */
-export const PROTOCOL_VERSION = 3;
+export const PROTOCOL_VERSION = 4;
 /** The kind of `refused`. It is the same in all versions, so that any release can tell any other why they cannot work together. */
 const REFUSED = 2;
 export const FRAME_HEADER_BYTES = 24;

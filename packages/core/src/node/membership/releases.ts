@@ -1,4 +1,4 @@
-/** Says which members know the messages and formats of this release: protocol 3 (decision 47). */
+/** Says which members know the messages and formats of protocol 3 (decision 47). */
 import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
