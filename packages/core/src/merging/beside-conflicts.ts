@@ -24,6 +24,8 @@ export interface BesideOptions extends RecordOptions {
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
   /** The bytes of the other versions. */
   readonly encode?: (value: Json) => Uint8Array;
+  /** The writer was shown the merge of release 0.3, so its value is compared with that. */
+  readonly isOfRelease03?: boolean | undefined;
 }
 
 /** The versions that replace `read`, with their records. The last is `written`; the others lack its changes. */
