@@ -28,6 +28,7 @@ export * from "./merging/computations.js";
 export * from "./merging/copies/copies.js";
 export { historiesOf, withHistories } from "./merging/copies/history.js";
 export { JsonNumber, compareDecimals } from "./merging/decimal.js";
+export { RESTORE_DISCARD } from "./merging/discards.js";
 export { RECORD_CHANGES } from "./merging/patching.js";
 export * from "./merging/paths.js";
 export { inSameOrder, partsOf } from "./merging/shapes.js";

@@ -151,7 +151,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** By how much a write's change record may be larger than its value. Only counters come near it, with their totals and receipts. */
     changesBytesBeyondValue: 288 * 1024,
     /**
-     * Overwritten values of last-write-wins buckets: how long they are kept by default, how many of one key, how many
+     * Overwritten values of last-write-wins buckets, and the candidates that a write has discarded, which count as one value: how long they are kept by default, how many of one key, how many
      * of them from any one minute, how large they are together (the newest may be larger), and how much a node keeps of all keys, in total and per second.
      * Each counts as 1 KiB at least.
      */

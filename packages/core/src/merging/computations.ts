@@ -1,5 +1,6 @@
 /** The work on values that a worker process must know. */
 import type { Computation } from "../base/primitives.js";
+import { FIND_DISCARDS } from "./discards.js";
 import { EDIT_DOCUMENT } from "./document-edits.js";
 import { CHECK_PATCH, PATCH_VALUE, PATCH_VERSIONS, RECORD_CHANGES } from "./patching.js";
 
@@ -9,4 +10,5 @@ export const patchComputations: readonly Computation<unknown, unknown>[] = [
   PATCH_VERSIONS,
   RECORD_CHANGES,
   EDIT_DOCUMENT,
+  FIND_DISCARDS,
 ];

@@ -60,7 +60,8 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     if (input.attempt === "done") return ok({ versions: [] });
     if (hasLost(input)) return UPDATE_LOST;
     const made = new Editor(input, primitives)[input.argument.action]();
-    return made.ok ? ok({ versions: made.value }) : made;
+    const mayDiscard = input.argument.action !== "decide" && input.argument.action !== "touch";
+    return made.ok ? ok({ versions: made.value, mayDiscard }) : made;
   },
 };
 

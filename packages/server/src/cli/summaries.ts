@@ -17,7 +17,7 @@ export const summaries: Readonly<Record<string, string>> = {
   watch: "print changes as they happen",
   buckets: "list the buckets",
   bucket: "show, configure or delete a bucket",
-  history: "show or restore overwritten values",
+  history: "show or restore discarded values",
   import: "load a file or a folder into a bucket or a table",
   export: "write a bucket or a table as JSON lines",
   conflicts: "list the keys that have several versions",

@@ -52,7 +52,7 @@ export interface NodeConfig {
   readonly logLevel: LogLevel;
   readonly reapIntervalMs: number;
   readonly messageLifeMs: number;
-  /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
+  /** How long discarded candidates, and overwritten values of last-write-wins buckets, are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
   /** The budget of all caches and buffers; undefined to follow the container's limit. */
   readonly memoryBytes?: number | undefined;

@@ -78,7 +78,7 @@ export interface NodeOptions {
   readonly antiEntropyInterval?: string | undefined;
   readonly handoffInterval?: string | undefined;
   readonly hintTtl?: string | undefined;
-  /** How long values that were overwritten in last-write-wins buckets can be viewed and restored (default `24h`); `0` keeps none. */
+  /** How long discarded candidates of documents, and overwritten values of last-write-wins buckets, can be viewed and restored (default `24h`); `0` keeps none. */
   readonly lwwHistory?: string | 0 | undefined;
 }
 

@@ -148,7 +148,7 @@ export const settings = {
   },
   "lww-history": {
     argument: interval,
-    help: "how long values that were overwritten in last-write-wins buckets can be viewed and restored; 0 keeps none",
+    help: "how long discarded candidates of documents, and overwritten values of last-write-wins buckets, can be viewed and restored; 0 keeps none",
     fallback: "24h",
   },
   "order-cache-bytes": {

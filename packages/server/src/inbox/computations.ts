@@ -1,5 +1,14 @@
 /** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
-import { areCarried, historiesOf, limits, ok, RECORD_CHANGES, WAITING_SINCE, weightOfVersions } from "@kvorum/core";
+import {
+  areCarried,
+  historiesOf,
+  limits,
+  ok,
+  RECORD_CHANGES,
+  RESTORE_DISCARD,
+  WAITING_SINCE,
+  weightOfVersions,
+} from "@kvorum/core";
 import type { Computation, MergeRules, Sibling } from "@kvorum/core";
 import type { WriteBack } from "@kvorum/core/checks";
 import type { Table } from "../dynamodb/table.js";
@@ -95,4 +104,5 @@ export const inboxComputations: readonly Computation<never, unknown>[] = [
   RECORD,
   ITEM_WRITE,
   HISTORIES,
+  RESTORE_DISCARD,
 ];

@@ -9,5 +9,5 @@ test("--show says that none is kept, not that the key has no value", async () =>
   onTestFinished(() => fake.stop());
   fake.documents.set("/v1/kv/b/k/history", { versions: [] });
   const { exit, err } = await runCli(["history", "b", "k", "--show", "1", "--url", fake.url]);
-  expect([exit, err]).toEqual([exitCodes.notFound, expect.stringContaining("no overwritten value is kept")]);
+  expect([exit, err]).toEqual([exitCodes.notFound, expect.stringContaining("history is empty")]);
 });

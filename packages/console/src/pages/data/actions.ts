@@ -106,7 +106,7 @@ export function deleteKey(shown: StoredKey): Promise<void> {
   });
 }
 
-/** Writes an overwritten version again, in the place of what was shown. */
+/** Writes an overwritten version again, in the place of what was shown, or a discarded candidate at its path. */
 export function restoreVersion(shown: StoredKey, { dot }: Version): Promise<void> {
   return pausingUndo(async () => {
     tellOf(shown, "Restored", await post<Resolved>(keyPath("kv", shown, "restore"), { dot, context: shown.context }));

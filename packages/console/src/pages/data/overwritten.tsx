@@ -1,4 +1,4 @@
-/** What was overwritten in a last-write-wins bucket and is still kept: to view, and to restore. */
+/** The discarded candidates or overwritten values of a key that are still kept: to view, and to restore. */
 import { useState } from "preact/hooks";
 import { get, keyPath } from "../../data/api.js";
 import { idOf } from "../../data/names.js";
@@ -10,11 +10,14 @@ import { clockTime } from "../../parts/time.js";
 import { restoreVersion } from "./actions.js";
 import type { StoredKey, Version } from "./types.js";
 
-type PastVersion = Version & { readonly bytes: number };
+type PastVersion = Version & {
+  readonly bytes: number;
+  readonly discarded?: { readonly path: string; readonly absent: boolean; readonly at: number; readonly by?: string };
+};
 
 const PREVIEW_CHARS = 200;
 
-/** Nothing is shown for a key without such values: most buckets keep none. */
+/** Nothing is shown for a key without such values: most keys have none. */
 export function Overwritten({ shown, changed }: { readonly shown: StoredKey; readonly changed: () => Promise<void> }) {
   const { key, siblings } = shown;
   const history = useResource(
@@ -34,10 +37,15 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
       setError(failure as Error);
     }
   };
+  const hasCandidates = versions.some(({ discarded }) => discarded !== undefined);
   return (
     <section aria-labelledby="overwritten">
-      <h2 id="overwritten">Overwritten values</h2>
-      <p>This bucket keeps only the last write. What it replaced stays here for a while.</p>
+      <h2 id="overwritten">{hasCandidates ? "Discarded values" : "Overwritten values"}</h2>
+      <p>
+        {hasCandidates
+          ? "These were candidates of questions that a write has closed. They stay here for a while, and restoring one changes only its path."
+          : "This bucket keeps only the last write. What it replaced stays here for a while."}
+      </p>
       {error !== undefined && <Trouble error={error} />}
       <ul class="past">
         {versions.map((version) => (
@@ -46,14 +54,23 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
               <summary>
                 <span class="when">{clockTime(version.timestamp)}</span>
                 <span class="by">{version.origin.writer ?? "no name"}</span>
-                <span class="mono">{previewOf(version)}</span>
+                <span class="mono">
+                  {version.discarded?.path ? `${version.discarded.path}: ` : ""}
+                  {previewOf(version)}
+                </span>
               </summary>
-              <Content of={version} name={key} />
+              {version.discarded && (
+                <p>
+                  Discarded at {clockTime(version.discarded.at)}
+                  {version.discarded.by === undefined ? "" : ` by ${version.discarded.by}`}.
+                </p>
+              )}
+              {version.discarded?.absent !== true && <Content of={version} name={key} />}
             </details>
             <button
               type="button"
               class="btn"
-              aria-label={`Restore the value of ${clockTime(version.timestamp)}`}
+              aria-label={`Restore the value of ${clockTime(version.timestamp)}${version.discarded?.path ? ` at ${version.discarded.path}` : ""}`}
               onClick={() => void restore(version)}
             >
               Restore
@@ -65,6 +82,7 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
   );
 }
 
-function previewOf({ value, encoding, contentType, bytes: size }: PastVersion): string {
+function previewOf({ value, encoding, contentType, bytes: size, discarded }: PastVersion): string {
+  if (discarded?.absent === true) return "(removed)";
   return encoding === "utf8" ? value.slice(0, PREVIEW_CHARS) : `${contentType || "binary"}, ${bytes(size)}`;
 }

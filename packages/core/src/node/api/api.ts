@@ -1,7 +1,9 @@
 /** What the doors (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
 import type { MayList } from "../../access/rights.js";
 import type { Outcome } from "../../base/failure.js";
+import type { Stamp } from "../../base/hlc.js";
 import type { KeyId, KeyKind } from "../../base/key-id.js";
+import type { Discard } from "../../merging/discard-codec.js";
 import type { ChangesSetting, MergeRules } from "../../merging/rules.js";
 import type { MergeSettings } from "../../merging/settings.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
@@ -84,10 +86,17 @@ export interface Reports {
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void;
 }
 
-/** What was overwritten in last-write-wins buckets. */
+/** An overwritten version, or a discarded candidate. That has its own value, stamp and writer, and else what the write had that discarded it. */
+export interface PastVersion extends Sibling {
+  /** Identifies it in the key's history. */
+  readonly name: string;
+  readonly discard?: Discard & { readonly byStamp: Stamp; readonly by: string | undefined };
+}
+
+/** What was overwritten in last-write-wins buckets, and what writes have discarded in other available ones. */
 export interface ValueHistory {
-  /** The values of a key that reachable members have overwritten, the newest first. Those that stand now may be among them. */
-  read(id: Uint8Array, timeoutMs: number, reply: Reply<readonly Sibling[]>): void;
+  /** What reachable members have kept of a key, the newest first. Versions that stand now may be among them. */
+  read(id: Uint8Array, timeoutMs: number, reply: Reply<readonly PastVersion[]>): void;
 }
 
 export interface NodeApi {

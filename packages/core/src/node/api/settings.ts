@@ -48,7 +48,7 @@ export interface NodeSettings extends MemoryLimits {
   readonly messageLifeMs: number;
   /** The least `keepDeletes` of a link. Only tests lower it. */
   readonly keepDeletesMinMs: number;
-  /** How long overwritten values of last-write-wins buckets are kept; 0: not at all. */
+  /** How long discarded candidates, and overwritten values of last-write-wins buckets, are kept; 0: not at all. */
   readonly lwwHistoryMs: number;
   /** How many receipts a register's state has. Only tests lower it. */
   readonly receiptsMax: number;

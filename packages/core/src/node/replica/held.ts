@@ -1,7 +1,9 @@
 /** Types for what a replica has of a key, and for changes of it. */
+import type { Replacing } from "../../merging/discards.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
 import type { KeyState } from "../../versions/key-state.js";
+import type { Sibling } from "../../versions/sibling.js";
 
 /**
  * What a replica holds of a key. `unknown`: it may lack writes, because the record is damaged or because the partition
@@ -28,7 +30,15 @@ export interface Change extends Omit<LocalRecord, "digest"> {
   readonly outranked?: Uint8Array | undefined;
   /** The record goes to the end of the feed, although its state stays. */
   readonly isOfferedAgain?: boolean;
+  /** The writes in it that may have discarded candidates. */
+  readonly displacements?: readonly Displacement[] | undefined;
   readonly meta?: readonly MetaWrite[];
+}
+
+export interface Displacement extends Replacing {
+  readonly before: readonly Sibling[];
+  /** The write's last version. */
+  readonly by: Sibling;
 }
 
 /** Removes the record and the key's lifetime on this node (I5). For a copy that other members have on disk. */

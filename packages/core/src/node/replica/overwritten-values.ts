@@ -2,22 +2,30 @@
  * Keeps what last-write-wins buckets overwrite, so that a person can view and restore it (decision 56; bytes in docs/formats/data-folder.md). The node that
  * has taken a value from a client writes it again in the batch that replaces it, into a partition of the store that the ring doesn't have.
  *
+ * In other available buckets, the coordinator of a write keeps there the candidates that the write has discarded (I924).
+ *
  * These values belong to this node alone: they are in no hash tree, and no transfer, read or repair uses them.
  */
 import { high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { compute, isOffloaded } from "../../base/computation.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { lastExpiry } from "../../deciding/write-back.js";
+import { FIND_DISCARDS } from "../../merging/discards.js";
+import type { MergeVersion } from "../../merging/types.js";
 import { HASH_MAX, type IndexEntry, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { OverwrittenList, type OverwrittenEntry } from "../../replication/overwritten-list.js";
-import { bodyIn, decodeRecord, RecordEncoder, type LocalRecord } from "../../replication/record.js";
+import { bodyIn, decodeRecord, digestOf, RecordEncoder, type LocalRecord } from "../../replication/record.js";
 import { holdsDot, live, type ConflictMode } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
+import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
+import type { Displacement } from "./held.js";
 import { PacedScan, type HashWalk } from "./paced-scan.js";
-import { checkOf, type PastOf } from "./past-question.js";
+import { checkOf, type PastKind, type PastOf } from "./past-question.js";
 import type { States } from "./states.js";
 
 export interface OverwrittenOptions {
@@ -29,7 +37,8 @@ export interface OverwrittenOptions {
   readonly placements: Pick<Placements, "actsFor">;
 }
 
-const VERSION = 1;
+/** The first byte of a stored value. */
+const TAGS: Readonly<Record<PastKind, number>> = { overwritten: 1, discarded: 2 };
 const KIB = 1_024;
 /** Partitions have 16 bits in the store, so the largest possible ring leaves no number for this one. */
 const PARTITIONS_MAX = limits.partitionsMax - 1;
@@ -54,6 +63,8 @@ export class OverwrittenValues {
   /** False before {@link start} has read which values are on disk, and if none are kept. */
   #isOpen = false;
   readonly #paced: PacedScan;
+  /** The searches for discarded candidates that run elsewhere, with the reads that wait for them. */
+  readonly #searches = new Set<{ readonly hash: bigint; readonly reads: (() => void)[] }>();
 
   constructor(options: OverwrittenOptions) {
     const { primitives, identity } = options.environment;
@@ -109,15 +120,67 @@ export class OverwrittenValues {
     return this.#write(key, this.#encoder.encode(key.hash, before));
   }
 
-  /** Reads the values that this node has overwritten, and that have not expired since. */
-  read({ hash, check }: PastOf, done: (versions: readonly Sibling[]) => void): void {
+  /** Like {@link keep}, for writes that may have discarded candidates. Those of large values are found later, and get a batch of their own. */
+  keepDiscarded(key: KeyId, displacements: readonly Displacement[]): readonly RecordWrite[] {
+    if (!this.#isOpen) return NOTHING;
+    const { primitives } = this.#options.environment;
+    const found: Sibling[] = [];
+    for (const each of displacements) {
+      if (isOffloaded(primitives, FIND_DISCARDS.weightOf(each))) this.#keepLater(key, each);
+      else this.#search(each, (discards) => found.push(...discards));
+    }
+    return this.#writeDiscards(key, found);
+  }
+
+  #keepLater({ partition, hash, id }: KeyId, displacement: Displacement): void {
+    const key = { partition, hash, id: new Uint8Array(id) };
+    const search = { hash, reads: [] as (() => void)[] };
+    this.#searches.add(search);
+    this.#search(copied(displacement), (discards) => {
+      const records = this.#isOpen ? this.#writeDiscards(key, discards) : NOTHING;
+      if (records.length > 0) this.#options.storage.apply({ records }, () => {});
+      this.#searches.delete(search);
+      for (const read of search.reads) read();
+    });
+  }
+
+  /** Gives the write's version with the discarded candidates as its value, unless there are none. They expire with their document. */
+  #search(displacement: Displacement, done: (discards: readonly Sibling[]) => void): void {
+    const { by, before } = displacement;
+    const { dot, clock, stamp, origin } = by;
+    const values = before.filter(({ deleted }) => !deleted);
+    const expiresAtMs = lastExpiry(values.map((each) => ({ expires: each.expiresAtMs })));
+    compute(this.#options.environment.primitives, FIND_DISCARDS, displacement, (found) => {
+      const value = found.ok ? found.value : undefined;
+      done(value ? [{ dot, clock, stamp, origin, deleted: false, contentType: "", value, expiresAtMs }] : []);
+    });
+  }
+
+  #writeDiscards(key: KeyId, discards: readonly Sibling[]): readonly RecordWrite[] {
+    if (discards.length === 0) return NOTHING;
+    const { states, environment } = this.#options;
+    const body = states.encode(stateOfPast(discards));
+    const digest = digestOf(environment.primitives, key.hash, body);
+    const record = this.#encoder.encode(key.hash, { body, digest, incomplete: false, lifetime: undefined });
+    return this.#write(key, record, "discarded");
+  }
+
+  /** Reads what this node has kept of a key, and what has not expired since. */
+  read(past: PastOf, done: (versions: readonly Sibling[]) => void): void {
+    const search = [...this.#searches].findLast(({ hash }) => hash === past.hash);
+    if (search !== undefined) return void search.reads.push(() => this.#readStored(past, done));
+    this.#readStored(past, done);
+  }
+
+  #readStored(past: PastOf, done: (versions: readonly Sibling[]) => void): void {
     const { storage, environment } = this.#options;
+    const { hash } = past;
     const nowMs = environment.clock.wallMs();
     const versions: Sibling[] = [];
     if (!this.#isOpen) return done(versions);
     const take = ({ value }: { readonly value: Uint8Array }): boolean => {
       try {
-        versions.push(...this.#versionsIn(hash, check, value.slice(), nowMs));
+        versions.push(...this.#versionsIn(past, value.slice(), nowMs));
       } catch (error) {
         // A damaged value is left out: no other member has to repair it.
         if (!(error instanceof MalformedError)) throw error;
@@ -127,7 +190,7 @@ export class OverwrittenValues {
     storage.scan(this.#partition, storedHash(hash), storedHash(hash), take, () => done(versions));
   }
 
-  #write({ hash: keyHash, id }: KeyId, record: Uint8Array): readonly RecordWrite[] {
+  #write({ hash: keyHash, id }: KeyId, record: Uint8Array, kind: PastKind = "overwritten"): readonly RecordWrite[] {
     const hash = storedHash(keyHash);
     const partition = this.#partition;
     const nowMs = this.#options.environment.clock.wallMs();
@@ -136,7 +199,7 @@ export class OverwrittenValues {
     if (entry === undefined) return NOTHING;
     const writer = this.#writer;
     writer.reset();
-    writer.u8(VERSION);
+    writer.u8(TAGS[kind]);
     writer.u48(nowMs);
     writer.blob(id);
     writer.raw(record);
@@ -160,11 +223,11 @@ export class OverwrittenValues {
    *
    * @throws MalformedError
    */
-  #versionsIn(hash: bigint, check: string, value: Uint8Array, nowMs: number): readonly Sibling[] {
+  #versionsIn({ kind, hash, check }: PastOf, value: Uint8Array, nowMs: number): readonly Sibling[] {
     const { environment, states } = this.#options;
     const { primitives, settings } = environment;
     const reader = new Reader(primitives.text, value);
-    if (reader.u8() !== VERSION || reader.u48() < nowMs - settings.lwwHistoryMs) return [];
+    if (reader.u8() !== TAGS[kind] || reader.u48() < nowMs - settings.lwwHistoryMs) return [];
     const id = reader.blob();
     if (checkOf(states, id) !== check) return [];
     const record = decodeRecord(primitives, hash, reader.raw(reader.remaining));
@@ -194,7 +257,7 @@ export class OverwrittenValues {
     const { environment, deleted } = this.#options;
     try {
       const reader = new Reader(environment.primitives.text, value);
-      if (reader.u8() !== VERSION) return false;
+      if (!Object.values(TAGS).includes(reader.u8())) return false;
       reader.u48();
       const id = reader.blob();
       if (!deleted.isUnswept(id)) return false;
@@ -220,6 +283,24 @@ export class OverwrittenValues {
     const pauseMs = records.length < REMOVE_AT_ONCE ? REMOVE_EVERY_MS : 1_000;
     this.#paced.after(pauseMs, () => this.#removeOld());
   }
+}
+
+/** The bytes of versions may be parts of frames, which are used again after the write. */
+function copied(displacement: Displacement): Displacement {
+  const copy = <Version extends MergeVersion>(version: Version): Version => ({
+    ...version,
+    value: new Uint8Array(version.value),
+    changes: version.changes && new Uint8Array(version.changes),
+  });
+  const before = displacement.before.map(copy);
+  const read = displacement.read === displacement.before ? before : displacement.read.map(copy);
+  return {
+    ...displacement,
+    by: { ...displacement.by, value: new Uint8Array() },
+    before,
+    read,
+    after: displacement.after.map(copy),
+  };
 }
 
 /**

@@ -6,20 +6,26 @@ import { kindOfId, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { States } from "./states.js";
 
+/** Members of release 0.3 ask only for overwritten values, so they never take a candidate for a whole value. */
+export const PAST_KINDS = ["overwritten", "discarded"] as const;
+export type PastKind = (typeof PAST_KINDS)[number];
+
 /** The key that is meant: its hash, and a keyed hash of its id, because ids are too long for the name, and keys may share a hash. */
 export interface PastOf {
+  readonly kind: PastKind;
   readonly hash: bigint;
   /** 32 hex digits. */
   readonly check: string;
 }
 
-const PREFIX = `${SYSTEM_BUCKET}/overwritten/`;
+/** Both have the same length. */
+const PREFIXES = { overwritten: `${SYSTEM_BUCKET}/overwritten/`, discarded: `${SYSTEM_BUCKET}/discardedby/` };
 const HASH_DIGITS = 16;
 const CHECK_DIGITS = 32;
-const SIZE = PREFIX.length + HASH_DIGITS + CHECK_DIGITS;
+const SIZE = PREFIXES.overwritten.length + HASH_DIGITS + CHECK_DIGITS;
 
-export function pastQuestion(states: States, { hash, id }: KeyId): Uint8Array {
-  const name = PREFIX + hash.toString(16).padStart(HASH_DIGITS, "0") + checkOf(states, id);
+export function pastQuestion(states: States, { hash, id }: KeyId, kind: PastKind): Uint8Array {
+  const name = PREFIXES[kind] + hash.toString(16).padStart(HASH_DIGITS, "0") + checkOf(states, id);
   const bytes = new Uint8Array(SIZE);
   states.primitives.text.encodeInto(name, bytes, 0);
   return bytes;
@@ -29,9 +35,10 @@ export function pastQuestion(states: States, { hash, id }: KeyId): Uint8Array {
 export function pastAskedBy({ primitives }: States, id: Uint8Array): PastOf | undefined {
   if (id.length !== SIZE || kindOfId(id) !== "plain") return undefined;
   const name = primitives.text.decode(id, 0, id.length);
-  const digits = name.slice(PREFIX.length);
-  if (!name.startsWith(PREFIX) || !/^[0-9a-f]+$/.test(digits)) return undefined;
-  return { hash: BigInt(`0x${digits.slice(0, HASH_DIGITS)}`), check: digits.slice(HASH_DIGITS) };
+  const kind = PAST_KINDS.find((each) => name.startsWith(PREFIXES[each]));
+  const digits = name.slice(PREFIXES.overwritten.length);
+  if (kind === undefined || !/^[0-9a-f]+$/.test(digits)) return undefined;
+  return { kind, hash: BigInt(`0x${digits.slice(0, HASH_DIGITS)}`), check: digits.slice(HASH_DIGITS) };
 }
 
 export function checkOf({ primitives, secret }: States, id: Uint8Array): string {

@@ -46,7 +46,7 @@ export interface RecordWriterOptions {
   readonly entries: EntriesToKeep;
   readonly feedNumbers: Pick<FeedNumbers, "next" | "gaveUp">;
   readonly trees: TreesToKeep;
-  readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing">;
+  readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing" | "keepDiscarded">;
   readonly injectedBugs: ReadonlySet<InjectedBug>;
   /** Called before a state of this partition is stored. */
   readonly onWrite: (partition: number) => void;
@@ -184,7 +184,8 @@ export class RecordWriter {
     // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.#recent.replaced(key.hash, before.body, body);
-    const kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
+    let kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
+    if (change.displacements !== undefined) kept = overwritten.keepDiscarded(key, change.displacements);
     const entries = this.#options.entries.changes(key, before, record);
     const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
     this.#apply(key, record, markOf(summary), entries, kept, receipts, meta, stored);

@@ -128,8 +128,9 @@ export class PutDriver<T> implements StoreListener {
         this.#body = change.body;
         const refusal = this.#keepAsFallback();
         if (refusal !== undefined) return this.#answer(refusal);
-        const { body, state, merged, incomplete, lifetime, reaped } = change;
-        return { body, state, merged, incomplete, lifetime, reaped, meta: this.#spread(this.node.clock.monotonicMs()) };
+        const { body, state, merged, incomplete, lifetime, reaped, displacements } = change;
+        const meta = this.#spread(this.node.clock.monotonicMs());
+        return { body, state, merged, incomplete, lifetime, reaped, displacements, meta };
       },
       (status) => this.#stored(call, status),
     );

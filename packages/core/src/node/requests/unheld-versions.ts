@@ -3,6 +3,7 @@
  * must name that write all the same. Otherwise a second dot of it would come back once the other owners have restarted (I13).
  */
 import { limits } from "../../base/limits.js";
+import type { KeyState } from "../../versions/key-state.js";
 import type { PastOperation } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -13,12 +14,12 @@ import type { WriteParts } from "./collaborators.js";
 /** The question may take this share of a request's time. The rest belongs to the write, which goes on without an answer too. */
 const TIME_SHARE = 1 / 4;
 
-/** If this node's copy lacks something of `seen`, gives the operations that the other owners' copies name. Otherwise none. */
+/** If this node's copy lacks something of `seen`, gives the operations that the other owners' copies name, and the last of these copies. */
 export function findUnheld(
   { clock, membership, peers, replica, self, states }: WriteParts,
   { key, placement, deadlineAtMs }: Request,
   seen: VersionVector,
-  done: (found: readonly PastOperation[]) => void,
+  done: (found: readonly PastOperation[], read?: KeyState) => void,
 ): void {
   replica.read(key, (held) => {
     const found: PastOperation[] = [];
@@ -33,7 +34,7 @@ export function findUnheld(
         const state = reply.kind === "fetched" && reply.body ? states.receive(reply.body)?.state : undefined;
         if (state !== undefined) found.push(...operationsOf(state));
         awaited = state?.vector.dominates(seen) === true ? 0 : awaited - 1;
-        if (awaited === 0) done(found);
+        if (awaited === 0) done(found, state);
       });
     }
   });

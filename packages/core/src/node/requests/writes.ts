@@ -12,6 +12,7 @@ import type { EarlierAttempt } from "../../receipts/earlier-attempt.js";
 import { bodyIn } from "../../replication/record.js";
 import { contextOf, contextOfAdopted, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, live, type KeyState } from "../../versions/key-state.js";
+import { merge } from "../../versions/merge.js";
 import { isEarlierOfClient } from "../../versions/operation.js";
 import type { PastOperation } from "../../versions/past-operation.js";
 import { operationsMissing, operationsOf } from "../../versions/retries.js";
@@ -26,6 +27,7 @@ import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
+import { displacementOf } from "./displacement.js";
 import { comparisonOf, extensionOf, hasExtension, isLongWork, touchOf } from "./extensions.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import { PutDriver } from "./put-driver.js";
@@ -45,6 +47,8 @@ export interface WriteOrder {
   readonly copies: number;
   /** The operations of the versions that a read has found, if the write replaces these. */
   readonly found?: readonly PastOperation[];
+  /** The state that other owners have told of. This node's copy may lack some of the versions that the write replaces. */
+  readonly read?: KeyState | undefined;
   /** What the journals know of earlier attempts. */
   readonly searched?: Searched | undefined;
 }
@@ -145,7 +149,8 @@ export class Writes {
     if (!order.plan.replacesFound) return this.#write(order, undefined, reply);
     const { request, command, plan, copies, searched } = order;
     const context = union(order.context, contextOf(state));
-    this.#write({ request, command, context, plan, copies, searched, found: operationsOf(state) }, undefined, reply);
+    const found = operationsOf(state);
+    this.#write({ request, command, context, plan, copies, searched, found, read: state }, undefined, reply);
   }
 
   /**
@@ -166,7 +171,8 @@ export class Writes {
         return this.node.dotSearch.searchHere(request.key, this.node.dotSearch.idsOf(operation), goOn);
     }
     if (fast === undefined && earlier === undefined && this.#mayReplaceUnheld(order)) {
-      const goOn = (found: readonly PastOperation[]): void => this.#write({ ...order, found }, undefined, reply);
+      const goOn = (found: readonly PastOperation[], read?: KeyState): void =>
+        this.#write({ ...order, found, read }, undefined, reply);
       return findUnheld(this.node, order.request, order.context.vector, goOn);
     }
     const driver = (): PutDriver<Written> =>
@@ -257,7 +263,24 @@ export class Writes {
       const change = { body: record.body, incomplete, lifetime };
       return ok({ change, value: this.#written(order, adopted.value, this.#liveCount(state)) });
     }
-    return this.mint(order, state, { incomplete, lifetime, merged: record && [{ body: record.body, state }] });
+    const minted = this.mint(order, state, { incomplete, lifetime, merged: record && [{ body: record.body, state }] });
+    return minted.ok && order.command.value === undefined ? ok(this.#asDelete(order, state, minted.value)) : minted;
+  }
+
+  /** A put with the context of siblings resolves them. A delete says nothing about them, so their candidates are kept. */
+  #asDelete(
+    { request, command, context, plan, read }: WriteOrder,
+    own: KeyState,
+    { change, value, state, dot }: Decided & Pick<WriteResult, "state" | "dot">,
+  ): Decided {
+    const withRead = (each: KeyState): KeyState => (read === undefined ? each : merge(each, read, plan.mode));
+    const displacement = displacementOf(this.node, request.key.id, {
+      before: withRead(own),
+      after: withRead(state),
+      dot,
+      read: isBlindDelete(command) ? [] : (version) => context.vector.covers(version.dot),
+    });
+    return { change: displacement ? { ...change, displacements: [displacement] } : change, value };
   }
 
   /** Merges a state that was written before with this node's copy. */

@@ -53,7 +53,7 @@ function replicaOn(readDelayMs: number) {
     tags: new BucketTags(testPrimitives),
     entries: { changes: () => undefined },
     trees: { changed: () => {}, doubt: () => {} },
-    overwritten: { keep: () => [], keepMissing: () => [] },
+    overwritten: { keep: () => [], keepMissing: () => [], keepDiscarded: () => [] },
     deleted: new DeletedBuckets(states, { deletedAt: () => NO_STAMP, floorOf: () => NO_STAMP, isDropped: () => false }),
     injectedBugs: NO_INJECTED_BUGS,
     epochs: new InFlightEpochs(1_000, 0),

@@ -1,4 +1,4 @@
-/** `history`: the values of a key that were overwritten in a last-write-wins bucket, to view and to restore. */
+/** `history`: the discarded candidates and overwritten values of a key, to view and to restore. */
 import type { Command } from "commander";
 import { keyPath } from "../http/paths.js";
 import type { KvorumApi } from "../api.js";
@@ -10,44 +10,56 @@ import { formatBytes, formatTime, plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { valueLine } from "../sibling-view.js";
 import { columns } from "../table.js";
-import { refuseTable } from "../table-names.js";
+import { namesMeant, readableName } from "../table-names.js";
 
 interface HistoryOptions extends KeyOptions {
   readonly restore?: string;
   readonly show?: string;
 }
 
+interface PastVersion extends SiblingView {
+  readonly bytes: number;
+  readonly discarded?: { readonly path: string; readonly absent: boolean };
+}
+
 interface HistoryDocument {
   /** The newest first. */
-  readonly versions: readonly (SiblingView & { readonly bytes: number })[];
+  readonly versions: readonly PastVersion[];
 }
 
 const VALUE_CHARS = 50;
 const NONE_KEPT =
-  "no overwritten value is kept: available buckets with --conflicts lww keep them for a while (--lww-history)";
+  "this key's history is empty: it keeps, for a while (--lww-history), the candidates that writes discard, or with --conflicts lww the overwritten values";
 
 export function addHistoryCommand(program: Command, cli: Cli): void {
-  addClientCommand(program, "history", "the overwritten values of a key in a last-write-wins bucket; restore one")
+  addClientCommand(
+    program,
+    "history",
+    "the discarded candidates of a document, or the overwritten values of a last-write-wins key; restore one",
+  )
     .argument("<bucket>")
     .argument("<key>")
     .addOption(sortOption())
     .option("--show <version>", "the bytes of this version, or of the one with this number in the list")
-    .option("--restore <version>", "write this version again, in the place of what stands now")
+    .option(
+      "--restore <version>",
+      "write this version again: a candidate at its path, a value in the place of what stands now",
+    )
     .action((bucket: string, key: string, options: HistoryOptions) =>
       cli.client(options, (api) => history(cli, api, { bucket, key, sort: options.sort }, options)),
     );
 }
 
-async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOptions): Promise<ExitCode> {
+async function history(cli: Cli, api: KvorumApi, typed: Name, options: HistoryOptions): Promise<ExitCode> {
   const { json = false, restore, show } = options;
   if (restore !== undefined && show !== undefined) throw usageError("--show and --restore don't go together");
   refuseNumber(restore);
-  await refuseTable(api, name.bucket);
+  const name = await namesMeant(api, typed);
   const found = await api.json<HistoryDocument>(keyPath(name.bucket, name, "/history"));
   const named = restore ?? show;
   if (named === undefined) {
     if (json) await cli.printJson(found);
-    else await list(cli, found, name, options);
+    else await list(cli, found, readableName(name), options);
     return exitCodes.done;
   }
   if (found.versions.length === 0)
@@ -60,24 +72,41 @@ async function history(cli: Cli, api: KvorumApi, name: Name, options: HistoryOpt
   const path = keyPath(name.bucket, name, "/restore");
   const restored = await api.submit<{ readonly context: string }>("POST", path, { dot: version.dot });
   if (json) await cli.printJson(restored);
-  else cli.say(`restored the value of ${formatTime(version.timestamp)}: ${valueLine(version, VALUE_CHARS)}`);
+  else {
+    const where = version.discarded ? ` at ${pathOf(version)}` : "";
+    cli.say(`restored the value of ${formatTime(version.timestamp)}${where}: ${lineOf(version)}`);
+  }
   return exitCodes.done;
 }
 
 async function list(cli: Cli, { versions }: HistoryDocument, name: Name, options: ClientOptions): Promise<void> {
   const [newest] = versions;
   if (newest === undefined) return cli.say(NONE_KEPT);
+  const hasPaths = versions.some(({ discarded }) => discarded !== undefined);
   const rows = versions.map((version, at) => [
     at + 1,
     version.dot,
     formatTime(version.timestamp),
     printable(version.origin.writer ?? ""),
     formatBytes(version.bytes),
-    valueLine(version, VALUE_CHARS),
+    ...(hasPaths ? [pathOf(version)] : []),
+    lineOf(version),
   ]);
-  await cli.print(columns(cli.colours, ["", "version", "written", "writer", "size", "value"], rows));
+  await cli.print(
+    columns(cli.colours, ["", "version", "written", "writer", "size", ...(hasPaths ? ["path"] : []), "value"], rows),
+  );
   const command = keyCommand(cli, "history", name, [`--restore ${newest.dot}`], options);
-  cli.say(`${plural(versions.length, "overwritten value")}; this writes the newest of them again:\n${command}`);
+  cli.say(
+    `${plural(versions.length, hasPaths ? "discarded value" : "overwritten value")}; this writes the newest of them again:\n${command}`,
+  );
+}
+
+function pathOf({ discarded }: PastVersion): string {
+  return printable(discarded?.path ?? "") || "(the whole value)";
+}
+
+function lineOf(version: PastVersion): string {
+  return version.discarded?.absent === true ? "(removed)" : valueLine(version, VALUE_CHARS);
 }
 
 /** The next write of the key changes the numbers: then the number that a person has seen is that of another version. */
@@ -88,7 +117,7 @@ function refuseNumber(restore: string | undefined): void {
   );
 }
 
-function versionNamed({ versions }: HistoryDocument, name: string): SiblingView {
+function versionNamed({ versions }: HistoryDocument, name: string): PastVersion {
   const version = versions.find(({ dot }, at) => dot === name || String(at + 1) === name);
   if (version !== undefined) return version;
   throw usageError(`there is no value ${JSON.stringify(name)}: kvorum history lists those that are kept`);

@@ -38,11 +38,11 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
     // A write that decides a conflict replaces the whole value, and can't be merged with others. So the decision goes first.
     if (!input.isPrepared && shown.bytes !== undefined && buildsOnConflict(rules.update ?? [], shown)) {
       const decided = deciding(hashing, input, rules, shown, shown.bytes, []);
-      return ok({ versions: decided.map(asTouch), isPreparation: true });
+      return ok({ versions: decided.map(asTouch), isPreparation: true, mayDiscard: true });
     }
     const { stored, written } = applied;
     const versions = stored === undefined ? deletion(input, rules) : replacement(hashing, input, rules, shown, stored);
-    return ok({ versions, result: resultOf(written) });
+    return ok({ versions, result: resultOf(written), mayDiscard: true });
   },
   write(writer, { rules, given, needsItem }) {
     writer.blob(rules);

@@ -21,10 +21,11 @@ import { decodePast, encodePast, type PastOperation } from "../../../versions/pa
 import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
 import type { Searched } from "../../receipts/dot-search.js";
-import { recordOf, type Change, type Held } from "../../replica/held.js";
+import { recordOf, type Change, type Displacement, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../clock-check.js";
 import type { FunctionParts } from "../collaborators.js";
+import { displacementOf } from "../displacement.js";
 import { versionsRead } from "../extensions.js";
 import { kindRefusal } from "../kind-check.js";
 import type { Writes } from "../writes.js";
@@ -67,6 +68,7 @@ export class VersionsRound {
   #last: { readonly dot: Dot; readonly receipts: readonly PastOperation[] } | undefined;
   /** Those that were searched for, and those in the states that the round began with. */
   readonly #receipts: readonly PastOperation[];
+  #displacements: Displacement[] | undefined;
   #mustStore = false;
   #weight = 0;
   readonly #local: Omit<Change, "body">;
@@ -144,8 +146,10 @@ export class VersionsRound {
     const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
     const isRepeat = input.attempt === "done";
     if (!made.ok) return isRepeat ? { ok: false, failure: { ...made.failure, effect: "unknown" } } : made;
+    const before = this.#state;
     const written = isRepeat ? ok(undefined) : this.#write(call, input, made.value);
     if (!written.ok) return written;
+    if (made.value.mayDiscard === true && written.value !== undefined) this.#noteDisplacement(before, input);
     this.#mustStore ||= isRepeat || written.value !== undefined;
     const { result = NOTHING, isPreparation = false, isDraft = false } = made.value;
     if (isPreparation) {
@@ -194,11 +198,19 @@ export class VersionsRound {
 
   /** What to store and send, if anything. For a retry, that is a state which contains its first attempt. */
   change(): Change | undefined {
-    const change = this.#mustStore ? this.#change : undefined;
+    const made = this.#mustStore ? this.#change : undefined;
+    const change = made && this.#displacements ? { ...made, displacements: this.#displacements } : made;
     const last = this.#last;
     if (change === undefined || last === undefined || last.receipts.length === 0) return change;
     const state = withReplaced(this.#state, last.dot, encodePast(last.receipts));
     return { ...change, state, body: this.node.states.encode(state) };
+  }
+
+  #noteDisplacement(before: KeyState, { seen }: FunctionInput<unknown>): void {
+    if (before.siblings.length < 2 || this.#last === undefined) return;
+    const write = { before, after: this.#state, dot: this.#last.dot, read: seen?.versions ?? [] };
+    const displacement = displacementOf(this.writes.node, this.key.id, write);
+    if (displacement !== undefined) (this.#displacements ??= []).push(displacement);
   }
 
   #versionsSeen(

@@ -35,7 +35,8 @@ export const conflictOperations: readonly OperationDescription[] = [
     path: "/v1/kv/{bucket}/{key}/history",
     operationId: "getHistory",
     tags: ["keys"],
-    summary: "What was overwritten in a last-write-wins bucket and is still kept (--lww-history)",
+    summary:
+      "The discarded candidates, or in a last-write-wins bucket the overwritten values, that are still kept (--lww-history)",
     parameters: [...keyInPath, parameters.timeout],
     responses: { "200": json("ValueHistory", "The versions"), ...problems(...read) },
   },
@@ -44,7 +45,8 @@ export const conflictOperations: readonly OperationDescription[] = [
     path: "/v1/kv/{bucket}/{key}/restore",
     operationId: "restoreValue",
     tags: ["keys"],
-    summary: "Write an overwritten version again, in the place of what was shown or stands now; it can be undone",
+    summary:
+      "Write an overwritten version in the place of what was shown or stands now, or a discarded candidate at its path; it can be undone",
     parameters: [...keyInPath, ...parameters.writer, parameters.timeout],
     requestBody: { required: true, content: jsonContent("RestoreOrder") },
     responses: { "200": json("Restored", "It is written"), ...problems(...write, "too-large", "not-found") },

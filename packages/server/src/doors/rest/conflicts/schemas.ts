@@ -222,12 +222,21 @@ export const resolved = z.object({
   }),
 });
 
+const discarded = z
+  .object({
+    path: z.string().meta({ description: "Of its question" }),
+    absent: z.boolean().meta({ description: "The candidate was that nothing stands there, and `value` is empty" }),
+    at: timestamp.meta({ description: "When it was discarded" }),
+    by: z.string().optional().meta({ description: "The writer that discarded it" }),
+  })
+  .meta({ description: "Set for a candidate that a write has discarded. `value` is then the JSON at its path" });
+
 export const valueHistory = z.object({
   bucket: z.string(),
   key: z.string(),
   sort,
   versions: z
-    .array(envelope.shape.siblings.element.extend({ bytes: count }))
+    .array(envelope.shape.siblings.element.extend({ bytes: count, discarded: discarded.optional() }))
     .meta({ description: "The newest first, without the value that stands now" }),
 });
 

@@ -1,4 +1,5 @@
-/** Overwritten values of a key in a last-write-wins bucket: to view, and to restore (decision 56). */
+/** The overwritten values and discarded candidates of a key: to view, and to restore (decision 56). */
+import { stampMs, type PastVersion } from "@kvorum/core";
 import { listOverwritten, restoreVersion } from "../../../inbox/overwritten.js";
 import { resolvedDocument } from "../conflicts/documents.js";
 import { restoreOrder } from "../conflicts/schemas.js";
@@ -21,8 +22,19 @@ function show(exchange: Exchange, target: Target): void {
   const timeoutMs = onlyTimeoutOf(exchange, target);
   work(exchange, listOverwritten(keysOf(exchange, timeoutMs), name), (versions) => ({
     ...name,
-    versions: versions.map((version) => ({ ...siblingDocument(version), bytes: version.value.length })),
+    versions: versions.map(pastDocument),
   }));
+}
+
+function pastDocument(version: PastVersion): object {
+  const { name, value, discard } = version;
+  const discarded = discard && {
+    path: discard.path,
+    absent: discard.value === undefined,
+    at: stampMs(discard.byStamp),
+    by: discard.by,
+  };
+  return { ...siblingDocument(version), dot: name, bytes: value.length, discarded };
 }
 
 function restore(exchange: Exchange, target: Target): void {

@@ -1,0 +1,39 @@
+/** Tells the key's history about a write that may have discarded candidates (I924). */
+import { namesOf } from "../../base/key-id.js";
+import { SYSTEM_BUCKET } from "../../base/names.js";
+import { withReleases } from "../../merging/release-0.2.js";
+import { compareDots, type Dot } from "../../versions/actor.js";
+import { valued, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
+import { isHiddenByDelete } from "../../versions/reading/conflict.js";
+import type { Sibling } from "../../versions/sibling.js";
+import type { Displacement } from "../replica/held.js";
+import type { WriteParts } from "./collaborators.js";
+
+interface Write {
+  readonly before: KeyState;
+  readonly after: KeyState;
+  /** Of the write's last version. */
+  readonly dot: Dot;
+  /** What the writer had read, or whether it had read this standing version. */
+  readonly read: readonly Sibling[] | ((version: Sibling) => boolean);
+}
+
+/** Undefined unless the key may have had a question, and its bucket may keep earlier values. */
+export function displacementOf(node: WriteParts, id: Uint8Array, write: Write): Displacement | undefined {
+  if (write.before.siblings.length < 2) return undefined;
+  const { merge: rules = {}, changes, conflicts } = node.buckets.configOf(id);
+  const { bucket } = namesOf(node.states.primitives, id);
+  if (conflicts === "lww" || changes === "paths" || changes === "off" || bucket === SYSTEM_BUCKET) return undefined;
+  const nowMs = node.clock.wallMs();
+  const standing = withoutExpired(write.before, nowMs);
+  const isHidden = isHiddenByDelete(bucket, standing);
+  const by = write.after.siblings.find(({ dot }) => compareDots(dot, write.dot) === 0);
+  if (by === undefined || valued(standing).length < (isHidden ? 1 : 2)) return undefined;
+  const versionsIn = (state: KeyState): readonly Sibling[] =>
+    withReleases(versionsOf(state), node.releases.timeOfRelease02);
+  const before = versionsIn(standing);
+  const read = typeof write.read === "function" ? before.filter(write.read) : write.read;
+  const isAll = read.length === before.length && read.every(({ dot }, at) => dot === before[at]?.dot);
+  const after = versionsIn(withoutExpired(write.after, nowMs));
+  return { by, before, after, read: isAll ? before : read, isHidden, rules };
+}
