@@ -7,6 +7,7 @@ import { isBeforeAllWrites } from "./copies/clocks.js";
 import { earlierAt, type Old } from "./earlier.js";
 import { canonicalJson, isJsonList, sameJson, type Json } from "./json.js";
 import { coversAll } from "./record/marks.js";
+import type { Earlier } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
 import { identityIn, partsIn, putTogether, type Parts, type Shape } from "./shapes.js";
 import { identitiesIn, type Side, type Site, type Way } from "./site.js";
@@ -67,7 +68,7 @@ class Cut {
 
   oldAt(site: Site): Old {
     if (this.isWitness === undefined) return undefined;
-    if (isBeforeAllWrites(this.events)) return { value: undefined };
+    if (isBeforeAllWrites(this.events) && !hasInitialValue(site)) return { value: undefined };
     if (this.#olds.has(site)) return this.#olds.get(site);
     // A list and its elements may ask for each other. The second question gets no answer.
     this.#olds.set(site, undefined);
@@ -154,6 +155,13 @@ class Cut {
       ),
     };
   }
+}
+
+/** Whether a version has started from an initial value, which no write has made. */
+function hasInitialValue({ way, sides }: Site): boolean {
+  if (way !== undefined) return hasInitialValue(way.parent);
+  const isInitial = ({ since, kept }: Earlier): boolean => since.length === 0 && kept.kind !== "absent";
+  return sides.some(({ at: { entry } }) => entry.marks.length === 0 || entry.earlier.some(isInitial));
 }
 
 /** A part that was removed from the index `at`, or added if that is -1. */

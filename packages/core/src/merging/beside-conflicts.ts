@@ -41,7 +41,7 @@ export function besideConflicts(
   const after = node && contentOf(written, text);
   if (node === undefined || after?.kind !== "json") {
     const { value, contentType } = written;
-    return [{ value, contentType, changes: recordChanges(versions, written, rules, options) }];
+    return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
   }
 
   const trail = Trail.root(RulesAt.root(rules), options);

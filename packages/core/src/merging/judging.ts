@@ -111,6 +111,8 @@ export class Judge {
     if (hasUnseenEntry(side, other.version.clock)) return "changed";
     // A put that sets a counter to its old number is a reset.
     if (this.site.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
+    // Only the other side's initial value has this path.
+    if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
     // Both have seen the same changes and still differ, so they were merged with different rules.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
     const old = this.ancestors.between(this.site, side.version.clock, other.version.clock);

@@ -9,7 +9,7 @@ import { fitted } from "./record/fitting.js";
 import { withoutValues } from "./record/forgetting.js";
 import { addIdleCounters } from "./record/idle-counters.js";
 import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "./record/marks.js";
-import { creationOf } from "./record/record.js";
+import { boundOf, creationOf, leafOf } from "./record/record.js";
 import type { ChangeNode } from "./record/record.js";
 import { thinReceipts } from "./record/receipts.js";
 import { Trail } from "./record/trail.js";
@@ -33,7 +33,7 @@ export function recordChanges(
   // Without its record, the first update of a counter would pass for a put that sets it.
   if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
   const versions = read.filter(({ deleted }) => deleted !== true);
-  const root = changedRecord(versions, written, rules, options);
+  const root = changedRecord(read, versions, written, rules, options);
   return root && encodedRecord(root, versions, written, rules, options);
 }
 
@@ -68,6 +68,7 @@ export function encodedRecord(
 }
 
 function changedRecord(
+  read: readonly MergeVersion[],
   versions: readonly MergeVersion[],
   written: Written,
   rules: MergeRules,
@@ -84,10 +85,15 @@ function changedRecord(
   const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
   if (next.kind === "bytes") return undefined;
   const trail = Trail.root(RulesAt.root(rules), options);
-  if (versions.length === 0) return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
+  if (versions.length === 0 && options.initial === undefined)
+    return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
 
   let base: Cursor | undefined;
-  if (only === undefined) {
+  if (versions.length === 0) {
+    // No write has made the initial value, so each concurrent creation has seen it too. After a delete, the delete has.
+    const since = unionOf(read.map(({ dot }) => [dot]));
+    base = Cursor.root(options.initial, leafOf(boundOf(since, since, OWN_STAMP)));
+  } else if (only === undefined) {
     const merged = mergeForWrite(versions, next.kind, rules, options);
     base = merged?.node && Cursor.root(merged.draft, merged.node);
   } else {
