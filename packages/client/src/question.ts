@@ -8,7 +8,7 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
   readonly kind: "conflict" | "unknown";
   /** What stood there before; undefined if that is not known. */
   readonly ancestor: { readonly value: Value | undefined } | undefined;
-  /** The different values, the oldest first. */
+  /** The different values, the oldest first. A delete of the whole document comes before them. */
   readonly candidates: readonly {
     /** Undefined if these siblings have nothing there. */
     readonly value: Value;
@@ -18,6 +18,8 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
     readonly timestamp: number;
     /** In a linked bucket: the site at which it was set. */
     readonly site?: string;
+    /** The `name` of the client that set it, if that had one. */
+    readonly writer?: string;
   }[];
 }
 
@@ -27,7 +29,11 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
  */
 export type Question<T = unknown> =
   // Without `infer`, the compiler would not take a `ConflictError<T>` for a `ConflictError<unknown>`.
-  [T] extends [infer U] ? (unknown extends U ? UnmergedPath : Extract<Paths<U, "", []>, UnmergedPath>) : never;
+  [T] extends [infer U]
+    ? unknown extends U
+      ? UnmergedPath
+      : Extract<Paths<U | undefined, "", []>, UnmergedPath>
+    : never;
 
 /**
  * The values that shall stand, by path; `undefined` removes what is there. Values inside lists and records are not

@@ -3,6 +3,8 @@
  * does not decode values or resolve siblings; the typed client does that on top of it.
  */
 import {
+  documentBytesMax,
+  editBytesMax,
   bucketChangeProblem,
   bucketProblem,
   clusterIdText,
@@ -121,7 +123,8 @@ export class RawClient implements Transport {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
       const { ttlSeconds, expiresAtMs } = expiryOf(options);
       const address = this.keyOf(bucket, key, options);
-      this.checkSize(value);
+      // The owner compares a document with its merge.
+      this.checkSize(value, options.document && Infinity);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
       const { hash } = address;
       const mayGather = options.group && !this.session.isWriting(writtenKeyOf(hash)) && !this.#batched.has(hash);
@@ -196,9 +199,12 @@ export class RawClient implements Transport {
     return this.session.ask({ message, partition, isRepeatable: true, accept }, options);
   }
 
-  async listConflicts({ bucket, limit, cursor = "" }: ConflictQuery, options: CallOptions = {}): Promise<ConflictPage> {
+  async listConflicts(
+    { bucket, limit, cursor = "", deletes }: ConflictQuery,
+    options: CallOptions = {},
+  ): Promise<ConflictPage> {
     const name = bucket === undefined ? "" : checked(bucket);
-    return this.#askAnyone({ kind: "client-conflicts", bucket: name, limit, cursor }, conflictPageOf, options);
+    return this.#askAnyone({ kind: "client-conflicts", bucket: name, limit, cursor, deletes }, conflictPageOf, options);
   }
 
   async bucketConfig(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
@@ -291,9 +297,10 @@ export class RawClient implements Transport {
   }
 
   /** Applies the members' limit here, because a member closes the connection of a client that exceeds it. */
-  checkSize({ length }: Uint8Array): void {
+  checkSize({ length }: Uint8Array, heldBytes = 0): void {
     const { valueBytesMax } = this.ring;
     if (length <= valueBytesMax) return;
+    if (length <= Math.min(editBytesMax(valueBytesMax, heldBytes), documentBytesMax(valueBytesMax))) return;
     // An operator may have raised the limit in the meantime; the new ring will tell.
     this.session.doubtRing();
     throw tooLarge(length, valueBytesMax);

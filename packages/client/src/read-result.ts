@@ -7,10 +7,12 @@ import {
   decodeState,
   formatDot,
   mergeSettingsOf,
+  racedAmong,
   Reader,
   VersionVector,
   stampMs,
   valued,
+  versionsOf,
   withWriters,
   type Got,
   type MergeSettings,
@@ -83,6 +85,7 @@ export class ReadResult {
   #context: Uint8Array | undefined;
   #contextText: string | undefined;
   #versions: readonly StoredSibling[] = NO_SIBLINGS;
+  #deletes: readonly StoredSibling[] = NO_SIBLINGS;
   #vector = VersionVector.EMPTY;
   #siblings: readonly RawSibling[] = NO_SIBLINGS;
 
@@ -141,6 +144,12 @@ export class ReadResult {
     return this.#versions;
   }
 
+  /** The deletes that have raced these versions. */
+  get deletes(): readonly StoredSibling[] {
+    if (!this.#isDecoded) this.#decode();
+    return this.#deletes;
+  }
+
   /** The versions and the bucket's settings, without a reference to the receive buffer. */
   copy(): ReadResult {
     const { body, needed, received, fallbacks, merging } = this.#answer;
@@ -191,6 +200,8 @@ export class ReadResult {
       this.#vector = state.vector;
       // The member that answered has removed expired versions, so the clock of this process does not matter.
       this.#versions = withWriters(valued(state), this.#answer.merging);
+      if (this.#versions.length < state.siblings.length)
+        this.#deletes = withWriters(racedAmong(versionsOf(state)), this.#answer.merging);
       this.#siblings = this.#versions.map((sibling) => new RawSibling(sibling));
     }
     this.#isDecoded = true;

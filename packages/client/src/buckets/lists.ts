@@ -80,10 +80,11 @@ export async function* conflictsOf(
   transport: Transport,
   bucket: string | undefined,
   options: ListOptions,
+  deletes?: boolean,
 ): AsyncGenerator<Conflict, void, undefined> {
   checkOptions(taken("conflicts", options));
   yield* paged(bucket ?? "conflicts", options, async (page, each) => {
-    const { conflicts, cursor } = await transport.listConflicts({ bucket, ...page }, each);
+    const { conflicts, cursor } = await transport.listConflicts({ bucket, deletes, ...page }, each);
     return [conflicts, cursor];
   });
 }

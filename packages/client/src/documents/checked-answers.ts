@@ -1,6 +1,6 @@
 /** The answers of a decision under a schema (SPEC, I631 and I632). */
-import { applyAnswers, parseJson, printJson, showDocument, valueAt } from "@kvorum/core/client";
-import type { Json, ShownDocument } from "@kvorum/core/client";
+import { applyAnswers, parseJson, printJson, valueAt } from "@kvorum/core/client";
+import type { Json } from "@kvorum/core/client";
 import { accepted } from "../buckets/checked-patch.js";
 import type { Codec } from "../codecs/codec.js";
 import { Part, Rebuilt } from "../codecs/edits/rebuild.js";
@@ -8,11 +8,9 @@ import { run, tried } from "../codecs/edits/steps.js";
 import { same } from "../codecs/edits/trees.js";
 import { schemaOf } from "../codecs/merge-aids.js";
 import { strictText, utf8 } from "../codecs/utf8.js";
-import { MERGING } from "../merging/conflicted.js";
-import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../read-result.js";
 import type { Deadline } from "../waits/deadline.js";
-import type { View } from "./view.js";
+import { shownBy, type View } from "./view.js";
 
 export type Answered = readonly (readonly [path: string, value: unknown])[];
 
@@ -50,8 +48,4 @@ export async function checkDecision<T>(
     .map((each) => ({ ...each, value: asked.get(each.path) }));
   const value = applyAnswers(shown.value, answers);
   if (value !== undefined) await accepted(codec, { ...shown, bytes: utf8(printJson(value)) }, deadline);
-}
-
-function shownBy({ versions, merging }: ReadResult): ShownDocument | undefined {
-  return showDocument(versions, merging.merge ?? NO_RULES, MERGING);
 }

@@ -17,6 +17,7 @@ export interface DocumentCalls<Sort, T> {
   ): Promise<Document<T>>;
   put(sort: Sort, value: T, options?: PutOptions): Promise<Written>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Document<T>>;
+  decide(sort: Sort, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
   decide(sort: Sort, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
   delete(sort: Sort, options?: WriteOptions | PutOptions): Promise<Written>;
   touch(sort: Sort, ttl: number, options?: Omit<DocumentUpdateOptions, "ttl">): Promise<Document<T> | undefined>;
@@ -41,7 +42,8 @@ export function collectionOf<T>(
     update: async (sort, change, options) => await documents.update(itemOf(key, sort), change, options),
     put: async (sort, value, options) => await documents.put(itemOf(key, sort), value, options),
     patch: async (sort, patch, options) => await documents.patch(itemOf(key, sort), patch, options),
-    decide: async (sort, answers, options) => await documents.decide(itemOf(key, sort), answers, options),
+    decide: async (sort: string, answers: object, options?: DecideOptions) =>
+      await documents.decide(itemOf(key, sort), answers as Answers<T>, options),
     delete: async (sort, options) => await documents.delete(itemOf(key, sort), options),
     touch: async (sort, ttl, options) => await documents.touch(itemOf(key, sort), ttl, options),
   };

@@ -5,6 +5,7 @@ import { putEach, runBatch } from "../buckets/bulk-calls.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell, type Written } from "../buckets/found.js";
 import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
+import { conflictsOf } from "../buckets/lists.js";
 import { forEachKey } from "../buckets/many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
@@ -95,9 +96,12 @@ export class Documents<T> {
 
   /**
    * Answers questions by their paths, also with the value that is shown; `undefined` removes what is there. Other questions stay open.
+   * Where a delete has raced a change, `{ "": undefined }` deletes the document, and the result is undefined.
    * @throws ValidationError if a path has no question.
    */
-  decide(key: Key, answers: Answers<T>, options: DecideOptions = NO_OPTIONS): Promise<Document<T>> {
+  decide(key: Key, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
+  decide(key: Key, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
+  decide(key: Key, answers: object, options: DecideOptions = NO_OPTIONS): Promise<Document<T> | undefined> {
     return this.#call("decide", key, options, (editing, each) => editing.decide(answers, each));
   }
 
@@ -162,7 +166,7 @@ export class Documents<T> {
     const each = { signal: options.signal, timeout: options.timeout ?? this.#steps.options.timeout };
     let left = limitOf(options.limit);
     if (left === 0) return;
-    for await (const conflict of this.bucket.conflicts(each)) {
+    for await (const conflict of conflictsOf(this.#steps.transport, this.name, each, true)) {
       const found = await this.get(conflict, each);
       if (found === undefined || found.questions.length === 0) continue;
       yield { ...itemKeyOf(conflict), ...found };

@@ -28,6 +28,8 @@ import { DocumentRequests } from "./update-requests.js";
 
 /** One call on one key. */
 export class Editing<T> {
+  #lastRead: ReadResult | undefined;
+
   constructor(
     readonly steps: DocumentSteps<T>,
     readonly key: Key,
@@ -51,7 +53,10 @@ export class Editing<T> {
       );
     const bytes = draft ? rebased(draft, seen) : seen;
     if (draft) steps.saves.noteWritten(options.context as string, draft.written);
-    const done = writtenOf(options, await this.#save(bytes, options));
+    const read = this.#hasSchema ? (this.#lastRead ?? recentRead(context)?.read) : undefined;
+    // The caller may have been shown one version in the place of a merge that the schema refuses.
+    const only = read && read.siblings.length > 1 ? (await steps.viewOf(read, deadline))?.only : undefined;
+    const done = writtenOf(options, await this.#save(bytes, only, options));
     return draft ? { ...done, context: draftContext(done.context, { ...draft, seen, written: bytes }) } : done;
   }
 
@@ -81,7 +86,7 @@ export class Editing<T> {
     return this.#write({ action: "touch", bytes: new Uint8Array(), contentType: JSON_TYPE, only: view?.only }, options);
   }
 
-  async decide(answers: object, options: DecideOptions): Promise<Document<T>> {
+  async decide(answers: object, options: DecideOptions): Promise<Document<T> | undefined> {
     const isObject = typeof answers === "object" && answers !== null && !Array.isArray(answers);
     const entries: [string, unknown][] = isObject ? Object.entries(answers) : [];
     if (entries.length === 0)
@@ -94,15 +99,18 @@ export class Editing<T> {
     const format = jsonCodec(this.#hasSchema, true);
     const listOf = (all: Answered): unknown =>
       all.map(([path, value]) => (value === undefined ? [path] : [path, value]));
-    const send = async (bytes: Uint8Array): Promise<Document<T>> =>
-      standing(await this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context }));
+    const isDelete = entries.some(([path, value]) => path === "" && value === undefined);
+    const send = async (bytes: Uint8Array): Promise<Document<T> | undefined> => {
+      const found = await this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context });
+      return isDelete ? found : standing(found);
+    };
     const asGiven = encoded(format, listOf(entries), context) as Uint8Array;
     if (!this.#hasSchema) return send(asGiven);
 
     const [given, current] = [copyWithOrigins(entries), await this.#read(options)];
     const seen = recentRead(context)?.read ?? current;
     const view = await steps.viewOf(seen, deadline);
-    if (view === undefined) return send(asGiven);
+    if (view === undefined || (isDelete && seen.deletes.length > 0)) return send(asGiven);
     const stored = await deadline.within("codec", storedAnswers(steps.codec, seen, view, given));
     const bytesOf = (value: unknown): Uint8Array =>
       (aidsOf(format).exact as ExactFormat).encode(value, readWith(context));
@@ -119,14 +127,16 @@ export class Editing<T> {
       );
     const whole = { ...view, only: undefined, bytes: bytesOf(stored[0]?.[1]) };
     await accepted(steps.codec, whole, deadline);
+    // A put would leave the delete standing.
+    if (seen.deletes.length > 0) return send(bytesOf(listOf(stored)));
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
   }
 
-  #save(bytes: Uint8Array, options: PutOptions): Promise<Edited> {
+  #save(bytes: Uint8Array, only: string | undefined, options: PutOptions): Promise<Edited> {
     const { steps, key, deadline } = this;
     const send = (context = writtenContext(options.context)): Promise<Edited> =>
-      steps.write(key, { action: "put", bytes, contentType: JSON_TYPE }, { ...options, context }, deadline);
+      steps.write(key, { action: "put", bytes, contentType: JSON_TYPE, only }, { ...options, context }, deadline);
     if (!steps.saves.isOfOneForm(options)) return send();
     const context = options.context as string;
     return steps.saves.send({ target: steps, context, bytes, contentType: JSON_TYPE, deadline }, send);
@@ -136,8 +146,8 @@ export class Editing<T> {
     return aidsOf(this.steps.codec).schema !== undefined;
   }
 
-  #read({ r, sloppy }: PatchOptions): Promise<ReadResult> {
-    return this.steps.read(this.key, { r, sloppy }, this.deadline);
+  async #read({ r, sloppy }: PatchOptions): Promise<ReadResult> {
+    return (this.#lastRead = await this.steps.read(this.key, { r, sloppy }, this.deadline));
   }
 
   #encodedAfter(value: T, context: string, { sloppy }: PutOptions): Uint8Array | Promise<Uint8Array> {

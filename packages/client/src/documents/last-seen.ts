@@ -73,7 +73,7 @@ export class LastSeen {
 
   #set(name: string, read: ReadResult, doubts: number): void {
     const { contextText: context, body } = read;
-    const isKept = body.length <= STATE_BYTES_MAX && read.versions.length === 1;
+    const isKept = body.length <= STATE_BYTES_MAX && read.versions.length === 1 && read.deletes.length === 0;
     const weight = ENTRY_BYTES + (isKept ? 256 * Math.ceil(body.length / 256) : 0);
     // An entry is weighed only when it is new.
     if (weight > (this.#seen.getYoung(name)?.weight ?? Infinity)) this.#seen.delete(name);

@@ -97,15 +97,14 @@ export class DocumentSteps<T> implements Target<T> {
     trace: Trace | undefined = read.trace,
   ): Document<T> | undefined | Promise<Document<T> | undefined> {
     rememberRead({ read, rules: undefined });
-    return after(
-      this.viewOf(read, deadline),
-      (view) =>
-        view &&
-        after(this.decoded(view, deadline), (value) => {
-          rememberSource(this.codec, view.version, view.bytes, value);
-          return documentOf(value, view, trace);
-        }),
-    );
+    return after(this.viewOf(read, deadline), (view) => view && this.documentOf(view, deadline, trace));
+  }
+
+  documentOf(view: View, deadline: Deadline, trace: Trace | undefined): Document<T> | Promise<Document<T>> {
+    return after(this.decoded(view, deadline), (value) => {
+      rememberSource(this.codec, view.version, view.bytes, value);
+      return documentOf(value, view, trace);
+    });
   }
 
   viewOf(read: ReadResult, deadline: Deadline): View | undefined | Promise<View | undefined> {

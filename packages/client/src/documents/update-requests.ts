@@ -11,12 +11,13 @@ import type { ReadResult } from "../read-result.js";
 import { Outdated, type Base, type Committed, type Held, type Leader, type Requests } from "../updating/target.js";
 import type { Deadline } from "../waits/deadline.js";
 import { draftContext } from "./drafts.js";
-import type { DocumentUpdateOptions } from "./options.js";
+import type { Document, DocumentUpdateOptions } from "./options.js";
 import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { documentOf, type View } from "./view.js";
 
 export class DocumentRequests implements Requests {
   readonly sharing: readonly unknown[];
+  readonly merges = true;
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
   /** Set from a read that holds up other writers, until its write. */
   #turn: { readonly key: Key; readonly context: string } | undefined;
@@ -128,12 +129,25 @@ export class DocumentRequests implements Requests {
       written,
       trace,
       next: this.#baseOf(key, after, view, false),
-      resultOf(value, own, ownTrace) {
-        const version =
-          own === written
-            ? own.version
-            : draftContext(written.version, { seen: own.bytes, written: held.bytes, rules });
-        return documentOf(value, { ...own, version, questions: view?.questions ?? [] }, ownTrace);
+      resultOf(value, own, ownTrace, caller) {
+        const { steps } = caller.requests as DocumentRequests;
+        const isLast = own === written;
+        const version = isLast
+          ? own.version
+          : draftContext(written.version, { seen: own.bytes, written: held.bytes, rules });
+        const alone = { ...own, version, questions: view?.questions ?? [] };
+        // The write has succeeded, also if the schema refuses what others have written since.
+        const asWritten = (): Document<unknown> => documentOf(value, alone, ownTrace);
+        try {
+          // The last one shows the key as a read would, with the versions of other writers (I923).
+          const found =
+            isLast && view !== undefined
+              ? steps.foundOf(after, caller.deadline, ownTrace)
+              : steps.documentOf(alone, caller.deadline, ownTrace);
+          return found instanceof Promise ? found.catch(asWritten) : found;
+        } catch {
+          return asWritten();
+        }
       },
     };
   }

@@ -1,6 +1,15 @@
 /** Turns a read into a document. No conflict makes that fail (SPEC, I633). */
 import { lastExpiry } from "@kvorum/core/checks";
-import { compareAge, printJson, showDocument, siteField, type Json, type Trace } from "@kvorum/core/client";
+import {
+  compareAge,
+  printJson,
+  showDocument,
+  siteField,
+  writerField,
+  type Json,
+  type ShownDocument,
+  type Trace,
+} from "@kvorum/core/client";
 import { decoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { aidsOf } from "../codecs/merge-aids.js";
@@ -26,9 +35,9 @@ export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<Vie
   const [first] = siblings;
   if (first === undefined) return undefined;
   const { received: bytes, contentType, expires } = first;
-  if (siblings.length === 1 && codec.writes?.(contentType) === true)
+  if (siblings.length === 1 && read.deletes.length === 0 && codec.writes?.(contentType) === true)
     return { bytes, contentType, version, expires, questions: [] };
-  const shown = showDocument(read.versions, read.merging.merge ?? NO_RULES, MERGING);
+  const shown = shownBy(read);
   if (shown === undefined)
     throw new ValidationError(
       "bad-value",
@@ -45,10 +54,14 @@ export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<Vie
   return siblings.length > 1 && aidsOf(codec).schema !== undefined ? acceptedView(codec, read, view) : view;
 }
 
+export function shownBy({ versions, deletes, merging }: ReadResult): ShownDocument | undefined {
+  return showDocument([...versions, ...deletes], merging.merge ?? NO_RULES, MERGING);
+}
+
 /** Changes that are valid each may be invalid together. The newest valid version then stands in for their merge. */
 async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View): Promise<View> {
   if (await isAccepted(codec, merged)) return merged;
-  const candidates = [];
+  const candidates = read.deletes.length === 0 ? [] : (merged.questions[0] as UnmergedPath).candidates.slice(0, 1);
   let view = merged;
   let shownAt = -1;
   for (const each of read.siblings.toSorted((a, b) => compareAge(a.stored, b.stored))) {
@@ -61,6 +74,7 @@ async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View):
       siblings: [read.siblings.indexOf(each)],
       timestamp: each.timestamp,
       ...siteField(each.origin.site),
+      ...writerField(each.origin.writer),
     });
   }
   // The last candidate of a question is the one that is shown.

@@ -6,6 +6,7 @@ import {
   printJson,
   siteField,
   stampMs,
+  writerField,
   type Held,
   type Json,
   type Merge,
@@ -106,6 +107,7 @@ export function pathOf({ path, kind, ancestor, candidates }: OpenPath, partOf: (
       siblings: each.versions,
       timestamp: stampMs(each.stamp),
       ...siteField(each.site),
+      ...writerField(each.writer),
     })),
   };
 }
@@ -116,6 +118,7 @@ function wholeOf(siblings: readonly Sibling<unknown>[]): UnmergedPath {
     siblings: [place],
     timestamp,
     ...siteField(origin.site),
+    ...writerField(origin.writer),
   }));
   return {
     path: "",

@@ -31,8 +31,8 @@ export class TransportAround implements Transport {
     return this.inner.closed;
   }
 
-  checkSize(value: Uint8Array): void {
-    this.inner.checkSize(value);
+  checkSize(value: Uint8Array, heldBytes?: number): void {
+    this.inner.checkSize(value, heldBytes);
   }
 
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {

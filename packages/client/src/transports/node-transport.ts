@@ -1,5 +1,6 @@
 /** The transport of a node in the same process: it calls the coordinator directly, without frames or sockets. */
 import {
+  editBytesMax,
   bucketChangeProblem,
   bucketProblem,
   type ItemPage,
@@ -112,9 +113,10 @@ export class NodeTransport implements Transport {
     return this.#end.signal;
   }
 
-  checkSize({ length }: Uint8Array): void {
+  checkSize({ length }: Uint8Array, heldBytes = 0): void {
     const { valueBytesMax = sharedLimits.valueBytesMax } = this.#options;
-    if (length > valueBytesMax) throw tooLarge(length, valueBytesMax);
+    const most = editBytesMax(valueBytesMax, heldBytes);
+    if (length > most) throw tooLarge(length, most);
   }
 
   async get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
@@ -184,9 +186,12 @@ export class NodeTransport implements Transport {
     return rangePageOf(items, cursor);
   }
 
-  async listConflicts({ bucket, limit, cursor }: ConflictQuery, options: CallOptions): Promise<ConflictPage> {
+  async listConflicts(
+    { bucket, limit, cursor, deletes = false }: ConflictQuery,
+    options: CallOptions,
+  ): Promise<ConflictPage> {
     if (bucket !== undefined) checkBucket(bucket);
-    const asked = { limit, ...(bucket !== undefined && { bucket }), ...(cursor !== undefined && { cursor }) };
+    const asked = { limit, deletes, ...(bucket !== undefined && { bucket }), ...(cursor !== undefined && { cursor }) };
     const page = await this.#ask<ConflictPage>(options, (timeoutMs, reply) =>
       this.#options.api.listConflicts(asked, timeoutMs, reply),
     );

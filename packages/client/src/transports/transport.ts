@@ -41,6 +41,8 @@ export interface ChangePage extends Omit<ClientWatched, "kind" | "changes"> {
 export interface ConflictQuery extends PageQuery {
   /** Undefined: all buckets. */
   readonly bucket: string | undefined;
+  /** Also the keys whose one value has raced a delete. */
+  readonly deletes?: boolean | undefined;
 }
 
 export interface RangeQuery
@@ -66,7 +68,7 @@ export interface Transport {
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
   /** For a value that may never be sent, because a later update replaces it. @throws ValidationError if a put would be refused for its size. */
-  checkSize(value: Uint8Array): void;
+  checkSize(value: Uint8Array, heldBytes?: number): void;
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;

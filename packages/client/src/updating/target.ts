@@ -40,6 +40,8 @@ export interface Leader {
 export interface Requests {
   /** Updates share a round if these lists have the same elements. */
   readonly sharing: readonly unknown[];
+  /** Whether a value may have merged to more than the limit. An update may then keep that size. */
+  readonly merges?: boolean;
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
   /** After a refusal: whether the next round will ask in another way. */
   yields?(): boolean;
@@ -65,10 +67,16 @@ export class Outdated extends Error {
   }
 }
 
+/** The updates that share a write may have different codecs. */
+export interface Caller {
+  readonly requests: Requests;
+  readonly deadline: Deadline;
+}
+
 export interface Committed extends Pick<WriteResult, "trace"> {
   readonly written: Held;
   /** Further updates of the round go on from it. */
   readonly next: Base;
   /** What an update returns. `own` is `written` for the last one. */
-  resultOf(value: unknown, own: Held, trace: WriteResult["trace"]): unknown;
+  resultOf(value: unknown, own: Held, trace: WriteResult["trace"], of: Caller): unknown;
 }

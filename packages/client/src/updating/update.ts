@@ -57,7 +57,7 @@ export class Update<T, Result = unknown> {
         throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
       const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
       return after(target.encoded(value, held?.version, deadline, source), (bytes) => {
-        target.transport.checkSize(bytes);
+        target.transport.checkSize(bytes, this.requests.merges ? held?.bytes.length : 0);
         return { value, bytes, contentType };
       });
     };
@@ -78,7 +78,7 @@ export class Update<T, Result = unknown> {
     this.#isSettled = true;
     this.#settle(() => {
       tell(this.options, done.trace);
-      return done.resultOf(value, own, this.options.explain ? done.trace : undefined) as Result;
+      return done.resultOf(value, own, this.options.explain ? done.trace : undefined, this) as Result;
     });
   }
 

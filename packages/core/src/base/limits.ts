@@ -16,6 +16,8 @@ export const sharedLimits = {
   sortKeyBytesMax: 2048,
   /** The size of a value, unless `--value-bytes-max` says otherwise. */
   valueBytesMax: 1024 * 1024,
+  /** The size of a write to a document that has merged to more than a value may have; twice `--value-bytes-max`, if that is more. */
+  sentDocumentBytesMax: 4 * 1024 * 1024,
   /** The length of a content type. An embedded node and the fake also take a longer one in an available bucket. */
   contentTypeBytesMax: 255,
   /** The operations of a transaction, each on a key of its own, and the bytes of the values that it writes, and of those that it reads. */

@@ -54,6 +54,8 @@ export interface Part extends Placed {
   readonly newest?: number;
   /** For a question in JSON: when each version's value was set, in milliseconds since the epoch. Null if it is no candidate. */
   readonly setAt?: readonly (number | null)[];
+  /** For a question in JSON: the name of the client that set each of these values, or null. */
+  readonly writers?: readonly (string | null)[];
   /** For a question in JSON, in a linked bucket: the site at which each of these values was set, or null. */
   readonly sites?: readonly (string | null)[];
   /** For a question about a timestamp: the path at which the rule `newest` would decide it and its like. */

@@ -2,23 +2,26 @@
 import type { TextCodec } from "../base/bytes.js";
 import { weightOfVersions } from "../base/computation.js";
 import type { DocumentAction } from "../base/document-action.js";
+import { editBytesMax } from "../base/document-size.js";
 import { abridged, fail, ok, type Outcome } from "../base/failure.js";
 import type { Computation, Primitives } from "../base/primitives.js";
 import { parseDot } from "../versions/actor.js";
 import type { CausalContext } from "../versions/context.js";
 import { newestStamp } from "../versions/key-state.js";
 import type { Operation } from "../versions/operation.js";
+import { racedAmong } from "../versions/reading/conflict.js";
 import { compareAge, type Sibling } from "../versions/sibling.js";
 import { VersionVector } from "../versions/version-vector.js";
 import { applyAnswers, type Answer } from "./answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
-import { showDocument, type ShownDocument } from "./document.js";
-import { isJsonList, isJsonObject, printJson, type Json } from "./json.js";
+import { showValues, type ShownDocument } from "./document.js";
+import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "./json.js";
 import { mergeForWrite, mergeVersions } from "./merge.js";
 import type { PatchType } from "./patch.js";
 import { expiryAfter, patched } from "./patching.js";
 import { coversAll } from "./record/marks.js";
 import { RulesAt } from "./rules.js";
+import type { OpenPath } from "./types.js";
 import { bytesOfText, contentOf } from "./values.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 
@@ -40,6 +43,8 @@ type Written = Pick<Sibling, "value" | "contentType">;
 interface Base {
   readonly versions: readonly Sibling[];
   readonly replaces?: CausalContext | undefined;
+  /** Otherwise a delete that has raced these versions stays beside the write, and with it its question (I920). */
+  readonly endsDeletes?: boolean;
 }
 
 /** A write that adds siblings merges the others first, if they are so many or so large. */
@@ -99,27 +104,30 @@ class Editor {
       return fail("bad-parameter", `a document is JSON, and this value ${why}${where}`);
     }
     if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
+    const tooLarge = this.#sizeRefusal(value);
+    if (tooLarge !== undefined) return tooLarge;
 
     const [written, expiry] = [
       { value, contentType },
       { ttlSeconds, expiresAtMs },
     ];
-    if (seen === undefined) return ok(this.#write({ versions }, written, expiry, { isBlind: true }));
+    if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, { isBlind: true }));
     const base = this.#seenBase();
     const made = base
       ? this.#write(base, written, expiry)
-      : [{ ...written, ...expiry, writer: argument.writer, replaces: seen.context }];
+      : [{ ...written, ...expiry, writer: argument.writer, replaces: withoutRaced(seen.context, versions) }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
     return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
   }
 
   patch(): Versions {
-    const { argument, versions, valueBytesMax } = this.input;
+    const { argument, versions } = this.input;
     const base = this.#baseOf(versions);
     const old = this.#show(base.versions);
     if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
     const patch = { type: argument.contentType as PatchType, bytes: argument.value };
+    const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
     const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
     return result.ok ? ok(this.#rewrite(base, result.value)) : result;
   }
@@ -143,13 +151,22 @@ class Editor {
     if (asked === undefined)
       return fail("bad-parameter", 'a decision is JSON such as {"/title":"Milk"}, or [["/note"]] to remove a path');
     const current = this.#baseOf(this.input.versions);
-    const base = this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
+    // An answer about the whole value must not undo what was written after its read.
+    const isOfRead = this.input.seen !== undefined && asked.has("") && racedAmong(current.versions).length > 0;
+    const base = !isOfRead && this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
     if (base === undefined) return fail("condition-failed", "the questions have changed since that read; read again");
     const shown = this.#show(base.versions);
     if (shown === undefined) return fail("not-found", "the key has no document");
     const questions = new Map(shown.questions.map((question) => [question.path, question]));
     const answers: Answer[] = [];
+    const endsDeletes = asked.has("") && racedAmong(base.versions).length > 0;
+    const whole = asked.get("");
+    if (endsDeletes && whole === undefined)
+      return ok([{ value: undefined, writer: this.input.argument.writer, replaces: base.replaces }]);
+    const isRewritten = endsDeletes && !sameJson(whole, shown.value);
+    if (isRewritten) answers.push({ steps: [], value: whole });
     for (const [path, value] of asked) {
+      if (endsDeletes && path === "") continue;
       const question = questions.get(path);
       const name = JSON.stringify(abridged(path, 200));
       if (question === undefined) return fail("bad-parameter", `the document has no question at ${name}`);
@@ -158,14 +175,26 @@ class Editor {
       answers.push({ ...question, value });
     }
     // The draft still has the elements that are shown as removed, so one that is kept stays in its place.
-    const removed = shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
+    const removed = isRewritten
+      ? []
+      : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
     const draft =
       removed.length === 0 ? shown.value : mergeVersions(base.versions, this.input.rules, this.#options).draft;
     for (const question of removed) if (!asked.has(question.path)) answers.push({ ...question, value: undefined });
     const value = applyAnswers(draft, answers);
     if (value === undefined) return fail("bad-parameter", "a decision cannot remove the whole document: delete it");
     const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
-    return ok(this.#rewrite(base, { ...shown, bytes }, { decides: ({ path }) => asked.has(path) }));
+    const decides = ({ path, order }: OpenPath): boolean => asked.has(path) && !(endsDeletes && path === "" && order);
+    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides }));
+  }
+
+  /** A document that has merged to more than the limit may keep its size (I922). */
+  #sizeRefusal({ length }: Uint8Array): Outcome<never> | undefined {
+    const { versions, seen, valueBytesMax } = this.input;
+    if (length <= valueBytesMax) return undefined;
+    const sizes = [...new Set([versions, seen?.versions ?? []])].map((each) => this.#show(each)?.bytes.length ?? 0);
+    const most = editBytesMax(valueBytesMax, Math.max(...sizes));
+    return length <= most ? undefined : fail("too-large", `the value is ${length} bytes, and the limit is ${most}`);
   }
 
   #hasSeenCandidates({ versions }: Base, paths: readonly string[]): boolean {
@@ -215,7 +244,7 @@ class Editor {
   }
 
   #show(versions: readonly Sibling[]): ShownDocument | undefined {
-    return showDocument(versions, this.input.rules, this.#options);
+    return showValues(versions, this.input.rules, this.#options);
   }
 
   /** Unless the call says otherwise, the document keeps its expiry. */
@@ -233,13 +262,16 @@ class Editor {
   }
 
   #write(
-    { versions, replaces }: Base,
+    base: Base,
     written: Written,
     { ttlSeconds, expiresAtMs }: Pick<NewVersion, "ttlSeconds" | "expiresAtMs">,
     options?: Partial<BesideOptions>,
   ): NewVersion[] {
     const { rules, argument, seen, versions: standing } = this.input;
     const { receipt, isSettled } = countingOf(this.input);
+    const { versions } = base;
+    const isRaced = base.endsDeletes !== true && racedAmong(versions).length > 0;
+    const { replaces } = isRaced ? exactly(valuesOf(versions)) : base;
     // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
     const isLatest = seen === undefined || versions === standing;
     // Field by field: a spread that adds fields gives each object a layout of its own, for which V8 has no fast code.
@@ -261,6 +293,10 @@ class Editor {
 function exactly(versions: readonly Sibling[]): Base {
   const vector = versions.reduce((sum, { clock }) => sum.union(clock), VersionVector.EMPTY);
   return { versions, replaces: { vector, stamp: newestStamp({ siblings: versions, vector }) } };
+}
+
+function withoutRaced({ vector, stamp }: CausalContext, versions: readonly Sibling[]): CausalContext {
+  return { vector: racedAmong(versions).reduce((rest, { dot }) => rest.before(dot), vector), stamp };
 }
 
 function valuesOf(versions: readonly Sibling[]): Sibling[] {

@@ -41,8 +41,8 @@ export function serveClient(
       return api.listKeys(query, timeoutMs, answered(reply, statesListed));
     }
     case "client-conflicts": {
-      const { limit, cursor } = request;
-      const query = { limit, ...(cursor !== "" && { cursor }) };
+      const { limit, cursor, deletes } = request;
+      const query = { limit, ...(deletes && { deletes }), ...(cursor !== "" && { cursor }) };
       return listConflictsIn(api, request, query, timeoutMs, answered(reply, conflictsListed));
     }
     case "client-bucket":

@@ -59,6 +59,8 @@ export interface ClientConflicts {
   readonly tableBucket?: string | undefined;
   readonly limit: number;
   readonly cursor: string;
+  /** Since protocol 4: also the keys whose one value has raced a delete. */
+  readonly deletes?: boolean | undefined;
 }
 
 export interface ClientConflict {
@@ -211,16 +213,19 @@ export const clientMessages = {
     number: 82,
     size: "small",
     needs: "list",
+    protocol: ({ deletes }) => (deletes === true ? 4 : 2),
     write(writer, message) {
       writer.string(message.bucket);
       writer.uvarint(message.limit);
       writer.string(message.cursor);
+      if (message.deletes === true) writeFlags(writer, true);
     },
-    read: (reader) => ({
+    read: (reader, protocol) => ({
       kind: "client-conflicts",
       bucket: reader.string(),
       limit: reader.uvarint(),
       cursor: reader.string(),
+      ...(protocol > 3 && readFlags(reader, 1)(0) && { deletes: true }),
     }),
   }),
   "client-conflicts-listed": unserved<ClientConflictsListed>({

@@ -16,7 +16,7 @@ import { ConnectionError } from "./http/connection-error.js";
 import type { Entry, Envelope, Question } from "./http/envelope.js";
 import type { ReadOptions } from "./http/request-options.js";
 import type { Name } from "./inbox/inbox-api.js";
-import { plural, printable } from "./output.js";
+import { formatTime, plural, printable } from "./output.js";
 import { keyCommand } from "./resolve-command.js";
 
 export interface DocumentOptions extends ClientOptions {
@@ -113,18 +113,29 @@ export async function tellQuestions(
   if (questions?.length === 0) return;
   cli.say(cli.colours.yellow(plural(questions?.length ?? count, "open question")));
   for (const line of questionLines(document)) cli.say(line);
-  cli.say(`to decide, write another value there, or run: ${keyCommand(cli, "resolve", name, [], options)}`);
+  cli.say(`to decide, run: ${keyCommand(cli, "resolve", name, [], options)}`);
+}
+
+/** In the order in which the candidates are named. A node of release 0.3 tells neither writers nor times. */
+function writersLine({ candidates }: Question): string {
+  const sets = candidates.flatMap(({ writer, timestamp }) =>
+    timestamp === undefined
+      ? []
+      : `${writer === undefined ? "" : `by ${printable(writer)} `}at ${formatTime(timestamp)}`,
+  );
+  return sets.length === 0 ? "" : `\n    set ${sets.toReversed().join(", or ")}`;
 }
 
 export function questionLines({ merged, paths: questions = [] }: Merged = {}): string[] {
-  const valueText = ({ value }: { readonly value?: Json }): string =>
-    value === undefined ? "nothing" : shortened(printable(printJson(value)), CANDIDATE_CHARS_MAX);
   const lines = questions.slice(0, QUESTIONS_MAX).map((question) => {
+    const absent = question.path === "" ? "deleted" : "nothing";
+    const valueText = ({ value }: { readonly value?: Json }): string =>
+      value === undefined ? absent : shortened(printable(printJson(value)), CANDIDATE_CHARS_MAX);
     const [shown, ...others] = question.candidates
       .map((each) => valueText(each) + (each.site === undefined ? "" : ` from ${printable(each.site)}`))
       .toReversed();
     const before = question.ancestor?.value === undefined ? "" : `; it was ${valueText(question.ancestor)}`;
-    return `  ${pathName(question, merged)}: ${[`${shown} (shown)`, ...others].join(" or ")}${before}`;
+    return `  ${pathName(question, merged)}: ${[`${shown} (shown)`, ...others].join(" or ")}${before}${writersLine(question)}`;
   });
   return questions.length > lines.length ? [...lines, `  and ${questions.length - lines.length} more`] : lines;
 }

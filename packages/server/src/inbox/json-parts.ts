@@ -170,10 +170,14 @@ function question(open: OpenPath, values: readonly PartValue[], ancestor: Held |
   const joined = joinedLists(candidates.flatMap(({ value }) => (value === undefined ? [] : [value])));
   const times = new Map(candidates.flatMap(({ versions, stamp }) => versions.map((at) => [at, stampMs(stamp)])));
   const sites = new Map(candidates.flatMap(({ versions, site }) => (site ? versions.map((at) => [at, site]) : [])));
+  const writers = new Map(
+    candidates.flatMap(({ versions, writer }) => (writer ? versions.map((at) => [at, writer]) : [])),
+  );
   return {
     state: kind,
     newest: candidates.at(-1)?.versions.at(-1) ?? 0,
     setAt: values.map((_, at) => times.get(at) ?? null),
+    ...(writers.size > 0 && { writers: values.map((_, at) => writers.get(at) ?? null) }),
     ...(sites.size > 0 && { sites: values.map((_, at) => sites.get(at) ?? null) }),
     ...(ancestor !== undefined && { ancestor: textOf(ancestor.value) }),
     values,

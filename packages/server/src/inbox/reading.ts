@@ -22,7 +22,9 @@ export interface ReadVersions {
 export function readingOf({ versions, rules, isItem }: ReadVersions, { text, keyedHash }: Hashing): Reading {
   const options = { text, keyedHash, mergeText };
   const { kind, open, bytes, contentType } = mergeVersions(versions, rules, options);
-  const questions = open.length + Number(versions.some(({ deleted }) => deleted));
+  // A delete is one more candidate of a question about the whole value.
+  const hasDelete = versions.some(({ deleted }) => deleted);
+  const questions = hasDelete ? 1 + open.filter(({ path }) => path !== "").length : open.length;
   if (isItem) return { value: merged(options, versions).bytes, contentType, isDocument: false, questions };
   const shown = bytes === undefined ? showDocument(versions, rules, options) : undefined;
   if (shown === undefined) return { value: bytes, contentType, isDocument: kind === "json", questions };

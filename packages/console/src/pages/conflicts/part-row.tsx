@@ -119,10 +119,7 @@ function Side(props: Props & Candidate) {
       </span>
       <span class="writers">
         {places.length === 1 && <kbd aria-hidden="true">{letterOf(at)}</kbd>}
-        {names(
-          places.map((place) => writerOf(table.versions, place)),
-          3,
-        )}
+        {names([...new Set(places.map((place) => part.writers?.[place] ?? writerOf(table.versions, place)))], 3)}
       </span>
     </>
   );

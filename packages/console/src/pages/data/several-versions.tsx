@@ -4,6 +4,7 @@ import { linkTo } from "../../app/router.js";
 import type { KeyName } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
 import { count } from "../../parts/text.js";
+import { clockTime } from "../../parts/time.js";
 import { AlwaysNewest } from "../conflicts/always-newest.js";
 import { PartText } from "../conflicts/part-text.js";
 import type { Preview, StoredKey, Version } from "./types.js";
@@ -59,7 +60,11 @@ export function SeveralVersions({ of: stored, ruled }: Props) {
         <Icon shape="open" />
         <span>
           <strong>
-            {rows.length === 0 ? has : `${count(rows.length, "question waits", "questions wait")} for a decision.`}
+            {siblings.some(({ deleted }) => deleted)
+              ? `This ${sort === undefined ? "key" : "item"} was changed and deleted at the same time.`
+              : rows.length === 0
+                ? has
+                : `${count(rows.length, "question waits", "questions wait")} for a decision.`}
           </strong>{" "}
           {reading?.value === undefined ? "Decide which is right." : "Programs read the value below meanwhile."}
         </span>
@@ -85,9 +90,14 @@ export function SeveralVersions({ of: stored, ruled }: Props) {
 
 /** The newest first. */
 function Candidates({ of: part }: { readonly of: Part }) {
-  const { values, setAt, sites, newest = 0 } = part;
+  const { values, setAt, sites, writers, newest = 0 } = part;
   const candidates = new Set([values[newest] as PartValue, ...values.filter((_, at) => setAt?.[at] !== null)]);
-  const siteOf = (value: PartValue) => sites?.find((site, at) => site !== null && values[at] === value);
+  const originOf = (value: PartValue): string => {
+    const of = <Fact,>(facts?: readonly (Fact | null)[]) =>
+      facts?.find((fact, at) => fact !== null && values[at] === value);
+    const [writer, site, time] = [of(writers), of(sites), of(setAt)];
+    return `${writer ? ` by ${writer}` : ""}${site ? ` from ${site}` : ""}${time ? `, ${clockTime(time)}` : ""}`;
+  };
   return [...candidates].map((value, at) => (
     <p key={value}>
       <small>{at === 0 ? "newest" : "or"}</small>
@@ -99,7 +109,7 @@ function Candidates({ of: part }: { readonly of: Part }) {
             <PartText text={labelled(part, value)} isJson />
           </code>
         )}
-        {siteOf(value) && <small> from {siteOf(value)}</small>}
+        <small>{originOf(value).replace(/^,/, "")}</small>
       </span>
     </p>
   ));

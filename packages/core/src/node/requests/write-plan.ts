@@ -30,6 +30,8 @@ export interface WritePlan {
   readonly path: "fast" | "quorum";
   /** Whether the write replaces all that its read finds. */
   readonly replacesFound: boolean;
+  /** Whether the value is above the limit. It is then taken only if the key's siblings together are as large (I922). */
+  readonly isOversize: boolean;
   /** Whether its context is from a read or an answer that the writer has got. Otherwise it sets its counters (I628). */
   readonly followsRead: boolean;
   readonly w: QuorumArg;
@@ -60,10 +62,9 @@ export function planWrite(
   valueBytesMax: number,
 ): WritePlan | RegisterPlan | RefusedWrite {
   const { value, context, ifAbsent, operation, w = bucket.w, expiresAtMs } = command;
-  if (value !== undefined && value.length > valueBytesMax && !hasOwnLimit(command.id, value)) {
-    const { failure } = fail("too-large", `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`);
-    return { path: "refuse", failure };
-  }
+  const isOversize = value !== undefined && value.length > valueBytesMax && !hasOwnLimit(command.id, value);
+  if (isOversize && !mayFollowMerge(command, value))
+    return { path: "refuse", failure: tooLarge(value, valueBytesMax).failure };
   const changesBytesMax = (value?.length ?? 0) + limits.changesBytesBeyondValue;
   if (command.changes !== undefined && command.changes.length > changesBytesMax) {
     const detail = `the change record is ${command.changes.length} bytes, and the limit for this value is ${changesBytesMax}`;
@@ -81,12 +82,23 @@ export function planWrite(
     case "lww": {
       const replacesFound = ifAbsent || isBlindDelete(command) || isCurrentContext(context);
       // A retry looks for its first attempt.
-      const path = replacesFound || operation?.maybeRetry === true ? "quorum" : "fast";
-      return { path, replacesFound, followsRead: followsRead(command), w, mode, ttlSeconds, changes };
+      const path = replacesFound || isOversize || operation?.maybeRetry === true ? "quorum" : "fast";
+      return { path, replacesFound, isOversize, followsRead: followsRead(command), w, mode, ttlSeconds, changes };
     }
     default:
       return unreachable(mode);
   }
+}
+
+export function tooLarge({ length }: Uint8Array, bytesMax: number): ReturnType<typeof fail> {
+  return fail("too-large", `the value is ${length} bytes, and the limit is ${bytesMax}`);
+}
+
+function mayFollowMerge(command: PutCommand, { length }: Uint8Array): boolean {
+  if (isRegister(command.id) || length > limits.valueBytesCeiling) return false;
+  return command.document === undefined
+    ? followsRead(command) && command.patch === undefined
+    : command.document.action !== "patch";
 }
 
 /** With `changes: "off"`, only a key's first update may have a record, which tells its counters from those of a put. */

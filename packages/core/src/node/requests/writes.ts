@@ -3,6 +3,7 @@
  * version with a new dot (SPEC, I6).
  */
 import { unreachable } from "../../base/assert.js";
+import { editBytesMax } from "../../base/document-size.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -36,7 +37,7 @@ import { findUnheld } from "./unheld-versions.js";
 import { recordOf, type Change, type Held } from "../replica/held.js";
 import type { Copy, Parsed } from "../replica/states.js";
 import type { FastWrite } from "../fast-path/fast-writes.js";
-import type { WritePlan } from "./write-plan.js";
+import { tooLarge, type WritePlan } from "./write-plan.js";
 
 export interface WriteOrder {
   readonly request: Request;
@@ -138,7 +139,16 @@ export class Writes {
     const isByLiveness = order.command.ifAbsent || isBlindDelete(order.command);
     const refusal = doubt && isByLiveness ? timedReadRefusal(doubt, state) : undefined;
     if (refusal !== undefined) return reply(refusal);
-    const isLive = live(state, this.node.clock.wallMs()).length > 0;
+    const values = live(state, this.node.clock.wallMs());
+    if (order.plan.isOversize) {
+      const heldBytes = values.reduce((sum, { value }) => sum + value.length, 0);
+      const [value, most] = [
+        order.command.value as Uint8Array,
+        editBytesMax(this.node.settings.valueBytesMax, heldBytes),
+      ];
+      if (value.length > most) return reply(tooLarge(value, most));
+    }
+    const isLive = values.length > 0;
     if (order.command.ifAbsent && isLive) {
       return reply(fail("exists", "the key has a value already"));
     }

@@ -57,13 +57,22 @@ export function isHiddenByDelete(bucket: string, state: KeyState): boolean {
   return isItemsBucket(bucket) && versionsOf(state).toSorted(compareAge).at(-1)?.deleted === true;
 }
 
-/** The deletes that raced an update: the update's writer had read the key, but not the delete. A hidden value always counts. */
+/** As {@link racedAmong}. A delete that hides a value always counts. */
 export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[] {
   if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];
   const versions = versionsOf(state);
-  const isHidden = isHiddenByDelete(bucket, state);
-  const updates = versions.filter((version) => !version.deleted && (isHidden || !pastOf(version).isEmpty));
-  return versions.filter(({ deleted, dot }) => deleted && updates.some(({ clock }) => !clock.covers(dot)));
+  if (!isHiddenByDelete(bucket, state)) return racedAmong(versions);
+  return versions.some(({ deleted }) => !deleted) ? versions.filter(({ deleted }) => deleted) : [];
+}
+
+/** The deletes that raced an update: its writer had read something that they delete. So a new creation races none, nor do its edits. */
+export function racedAmong<Version extends Pick<Sibling, "dot" | "clock"> & { readonly deleted?: boolean }>(
+  versions: readonly Version[],
+): readonly Version[] {
+  const deletes = versions.filter(({ deleted }) => deleted === true);
+  if (deletes.length === 0) return deletes;
+  const read = versions.reduce((all, each) => (each.deleted ? all : all.union(pastOf(each))), VersionVector.EMPTY);
+  return deletes.filter(({ dot, clock }) => !read.covers(dot) && !read.intersection(clock).isEmpty);
 }
 
 export function conflictStory(bucket: string, state: KeyState, nowMs: number): ConflictStory {
@@ -76,7 +85,7 @@ export function conflictStory(bucket: string, state: KeyState, nowMs: number): C
 }
 
 /** Everything that the version's writer had seen of this key. */
-function pastOf({ clock, dot }: Sibling): VersionVector {
+function pastOf({ clock, dot }: Pick<Sibling, "dot" | "clock">): VersionVector {
   return VersionVector.ofLifetimes(clock.before(dot).lifetimes.filter(({ instance }) => instance !== COPIED_INSTANCE));
 }
 

@@ -34,7 +34,12 @@ export interface Question {
   readonly kind: "conflict" | "unknown";
   readonly ancestor?: { readonly value?: Json };
   /** The oldest first. */
-  readonly candidates: readonly { readonly value?: Json; readonly site?: string }[];
+  readonly candidates: readonly {
+    readonly value?: Json;
+    readonly timestamp?: number;
+    readonly site?: string;
+    readonly writer?: string;
+  }[];
 }
 
 /** A key, or an item of an ordered bucket, in a list with values. */

@@ -16,7 +16,7 @@ import {
 } from "@kvorum/core/checks";
 import type { Json, MergeView, Part, PartValue, Picks, Row } from "@kvorum/core/checks";
 import type { Differences } from "../differences.js";
-import { columnsOf, plural, printable } from "../output.js";
+import { columnsOf, formatTime, plural, printable } from "../output.js";
 import type { Version } from "./inbox-api.js";
 
 /** Of each kind. The editor has all. */
@@ -146,8 +146,12 @@ export class MergeDisplay {
   #story(part: Part): string {
     const mark = this.merge.kind === "text" ? "question: " : "";
     const { label } = this.differences.view;
-    const sites = part.sites?.flatMap((site, at) => (site === null ? [] : `${label(at)} from ${printable(site)}`));
-    const where = sites === undefined ? "" : `: ${sites.join(", ")}`;
+    const origins = part.values.flatMap((_, at) => {
+      const [writer, site, setAt] = [part.writers?.[at], part.sites?.[at], part.setAt?.[at]];
+      const who = writer ? ` by ${printable(writer)}${setAt ? ` at ${formatTime(setAt)}` : ""}` : "";
+      return writer || site ? `${label(at)}${who}${site ? ` from ${printable(site)}` : ""}` : [];
+    });
+    const where = origins.length === 0 ? "" : `: ${origins.join(", ")}`;
     if (part.state === "unknown") return `${mark}the versions do not say who changed it${where}`;
     const by = part.changedBy.length === 0 ? "" : ` by ${this.#writers(part, false)}`;
     if (part.state === "conflict") return `${mark}changed${by} in different ways${where}`;

@@ -26,6 +26,8 @@ export interface Call {
   readonly isRemembered?: boolean;
   /** Whether it may run although only fallbacks have answered, and have nothing of the key. */
   readonly isUnprovenFine?: boolean;
+  /** Whether the function judges the size of its values itself, which may be that of a merge. */
+  readonly checksSize?: boolean;
 }
 
 /** The function's result, and the key as the call has left it. */

@@ -53,6 +53,7 @@ export function startDocument(
     copies,
     seen: hasContext || action === "update" ? { context, body: read } : undefined,
     isRemembered,
+    checksSize: true,
     isUnprovenFine: (action === "update" && !isRemembered) || (action === "put" && !ifAbsent),
   };
   const done: WriteDone<Applied> = (outcome) => {

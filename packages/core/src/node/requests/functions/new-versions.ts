@@ -2,11 +2,12 @@
 import { assert } from "../../../base/assert.js";
 import { Writer } from "../../../base/bytes.js";
 import { ok, type Outcome } from "../../../base/failure.js";
+import { limits } from "../../../base/limits.js";
 import type { Primitives } from "../../../base/primitives.js";
 import type { FunctionInput, Made, NewVersion } from "../../../merging/versions-function.js";
 import { CURRENT_CONTEXT } from "../../../versions/context-token.js";
 import { newestStamp, type KeyState } from "../../../versions/key-state.js";
-import { isOfFunction, marked, type Operation } from "../../../versions/operation.js";
+import { isOfFunction, isRestoring, marked, type Operation } from "../../../versions/operation.js";
 import { touchOf } from "../../../versions/touch.js";
 import { encodeVector } from "../../../versions/vector-codec.js";
 import { VersionVector } from "../../../versions/version-vector.js";
@@ -22,7 +23,7 @@ const NOTHING = new Uint8Array();
 /** `input`: what the function was given. `state` also has the call's earlier versions. */
 export function orderOf(
   { buckets, primitives, settings }: FunctionParts,
-  { request, w, sloppy, copies }: Call,
+  { request, w, sloppy, copies, checksSize }: Call,
   version: NewVersion,
   input: FunctionInput<unknown>,
   state: KeyState,
@@ -49,7 +50,9 @@ export function orderOf(
     hops: 0,
   };
   const bucket = buckets.configOf(command.id);
-  const plan = planWrite(command, bucket, settings.valueBytesMax);
+  // An undo brings back versions that the key has held.
+  const mayBeLarger = checksSize === true || isRestoring(operation);
+  const plan = planWrite(command, bucket, mayBeLarger ? limits.valueBytesCeiling : settings.valueBytesMax);
   if (plan.path === "refuse") return { ok: false, failure: plan.failure };
   assert(plan.path !== "register", "a register has no siblings");
   const isRecorded = value !== undefined && (version.isCopy === true || keepsRecord(bucket, command));

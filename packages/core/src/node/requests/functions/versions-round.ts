@@ -239,7 +239,17 @@ export class VersionsRound {
     const { dot, stamp } = earlier.receipt;
     const { siblings } = this.#state;
     const own = siblings.find((each) => compareDots(each.dot, dot) === 0);
-    return own === undefined ? contextOfAdopted(seen, dot, stamp) : { vector: own.clock, stamp };
+    return own === undefined
+      ? contextOfAdopted(seen, dot, stamp)
+      : this.#withSeenDeletes(call, { vector: own.clock, stamp });
+  }
+
+  /** A write of a document leaves a raced delete standing. Its writer has seen that, and must be able to go on or decide (I920). */
+  #withSeenDeletes({ seen }: Call, context: CausalContext): CausalContext {
+    let { vector } = context;
+    for (const { deleted, dot, clock } of this.#state.siblings)
+      if (deleted && seen?.context.vector.covers(dot) === true) vector = vector.union(clock);
+    return vector === context.vector ? context : { vector, stamp: context.stamp };
   }
 
   /** Long work is done before a round, for its first call. */
@@ -270,9 +280,10 @@ export class VersionsRound {
     let [state, change, last] = [this.#state, this.#change, this.#last];
     let unwritten = made.isPreparation === true ? undefined : call.operation;
     let context: CausalContext | undefined;
-    const isBounded =
-      made.versions.length > input.versions.length ||
-      made.versions.some((each) => each.replaces?.vector.dominates(input.vector) === false);
+    const replaced = input.versions.filter(({ dot }) =>
+      made.versions.some((each) => each.replaces?.vector.covers(dot) !== false),
+    );
+    const isBounded = made.versions.length > replaced.length;
     // Encoding the state after each of many siblings would take quadratic time.
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
@@ -302,7 +313,12 @@ export class VersionsRound {
     if (change?.body.length === 0) change = { ...change, state, body: this.node.states.encode(state) };
     [this.#state, this.#change, this.#last] = [state, change, last];
     return ok(
-      context && last && this.node.states.sealContext(this.key, contextOfAdopted(context, last.dot, context.stamp)),
+      context &&
+        last &&
+        this.node.states.sealContext(
+          this.key,
+          this.#withSeenDeletes(call, contextOfAdopted(context, last.dot, context.stamp)),
+        ),
     );
   }
 }

@@ -116,6 +116,7 @@ const mergePart = z.object({
   labels: z.record(z.string(), z.string()).optional().meta({ description: "For an order: labels by identity" }),
   newest: count.optional().meta({ description: "For a question: the place of the value that a document shows" }),
   setAt: z.array(timestamp.nullable()).optional().meta({ description: "For a question: when each candidate was set" }),
+  writers: z.array(z.string().nullable()).optional().meta({ description: "By which client, if that gave a name" }),
   sites: z.array(z.string().nullable()).optional().meta({ description: "In a linked bucket: at which site" }),
   rulePath: z
     .string()

@@ -57,7 +57,6 @@ export function submitDocument(exchange: Exchange, names: KeyNames, write: Write
 
 /** Undefined if they cannot be counted now: the write has succeeded all the same. */
 export async function questionsAfter(door: DoorContext, bucket: string, done: PutDone): Promise<number | undefined> {
-  if (done.siblings < 2) return 0;
   try {
     return (await mergeOf(door, foundIn(door, bucket, done.after as Got), "document", "value"))?.questions ?? 0;
   } catch (error) {

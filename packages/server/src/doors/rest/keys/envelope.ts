@@ -10,9 +10,11 @@ import {
   decodeState,
   entityTag,
   formatDot,
+  racedAmong,
   shownClock,
   stampMs,
   valued,
+  versionsOf,
   withWriters,
 } from "@kvorum/core";
 import type { Got, KeyNames, Origin, Primitives, Sibling, Trace } from "@kvorum/core";
@@ -59,6 +61,12 @@ export interface EnvelopeDocument {
 export function siblingsOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
   return siblings.length < 2 ? siblings : withWriters(siblings, merging).toSorted(compareAge);
+}
+
+/** The deletes that have raced these siblings. */
+export function deletesOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
+  if (body.length === 0) return [];
+  return withWriters(racedAmong(versionsOf(decodeState(new Reader(primitives.text, body)))), merging);
 }
 
 export function envelopeOf({ bucket, key, sort }: KeyNames, got: Got, siblings: readonly Sibling[]): EnvelopeDocument {

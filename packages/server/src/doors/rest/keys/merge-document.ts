@@ -7,6 +7,8 @@ import {
   limits,
   showDocument,
   siteField,
+  stampMs,
+  writerField,
   type Primitives,
   type Computation,
   type Held,
@@ -26,6 +28,8 @@ import type { EnvelopeDocument } from "./envelope.js";
 export interface MergeOrder {
   /** Those with a value, in the order of the answer's siblings. */
   readonly versions: readonly Sibling[];
+  /** Those that have raced them. Only a document asks about these. */
+  readonly deletes?: readonly Sibling[];
   readonly rules: MergeRules;
   readonly form: MergedForm;
   /** `value`: the bytes, or the envelope if there are none. `item`: only `merged` and `paths`. */
@@ -83,9 +87,16 @@ interface Shown extends Pick<MergedRead, "status" | "bytes" | "contentType"> {
 }
 
 /** Undefined if no document is asked for, or no version is JSON. */
-function asDocument({ versions, rules, form, ofTable }: MergeOrder, primitives: Primitives): Shown | undefined {
+function asDocument(
+  { versions, deletes = [], rules, form, ofTable }: MergeOrder,
+  primitives: Primitives,
+): Shown | undefined {
   if (form !== "document" && ofTable === undefined) return undefined;
-  const shown = showDocument(versions, rules, { text: primitives.text, keyedHash: primitives.keyedHash, mergeText });
+  const shown = showDocument([...versions, ...deletes], rules, {
+    text: primitives.text,
+    keyedHash: primitives.keyedHash,
+    mergeText,
+  });
   if (shown === undefined) return undefined;
   const { value, contentType, questions: open } = shown;
   if (ofTable === undefined) return { status: 200, value, bytes: shown.bytes, contentType, open };
@@ -132,7 +143,9 @@ function pathDocument({ path, kind, ancestor, candidates }: OpenPath): Json {
     candidates: candidates.map((candidate) => ({
       ...heldDocument(candidate),
       siblings: candidate.versions,
+      timestamp: stampMs(candidate.stamp),
       ...siteField(candidate.site),
+      ...writerField(candidate.writer),
     })),
   };
 }

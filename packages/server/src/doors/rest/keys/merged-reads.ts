@@ -1,12 +1,12 @@
 /** Merges what a request has read: one key, or each item of a page, a batch or a watch (I636). */
-import { limits, versionsOf, type Got, type Sibling } from "@kvorum/core";
+import { limits, stampMs, versionsOf, type Got, type Sibling } from "@kvorum/core";
 import { stateIn } from "../../../dynamodb/items/merging.js";
 import { RawJson } from "../../../json-pieces.js";
 import { NodeFailure } from "../../../node-failure.js";
 import { computed } from "../../../pacing.js";
 import type { DoorContext } from "../exchange.js";
 import type { MergedForm } from "../parameters.js";
-import { siblingsOf } from "./envelope.js";
+import { deletesOf, siblingsOf } from "./envelope.js";
 import { MERGE_READ, mergedFields, type MergedFields, type MergedRead, type MergeOrder } from "./merge-document.js";
 
 export interface Found {
@@ -24,9 +24,11 @@ export function mergeOf(
 ): Promise<MergedRead> | undefined {
   const isItem = (form === "document" || shows === "item") && tables?.catalogue.ofBucket(bucket)?.isAvailable === true;
   const ofTable = isItem ? versionsOf(stateIn(primitives, got)) : undefined;
-  if (siblings.length === 0 || (shows === "value" && (ofTable ?? siblings).length === 1)) return undefined;
+  const deletes = form === "document" && !isItem ? deletesOf(primitives, got) : [];
+  if (siblings.length === 0 || (shows === "value" && (ofTable ?? siblings).length + deletes.length === 1))
+    return undefined;
   const rules = node.bucketConfig(bucket).merge ?? {};
-  return computed(primitives, MERGE_READ, { versions: siblings, rules, form, shows, ofTable });
+  return computed(primitives, MERGE_READ, { versions: siblings, deletes, rules, form, shows, ofTable });
 }
 
 export interface MergedItem {
@@ -74,7 +76,12 @@ export class ItemMerges {
 
 /** As for versions that are bytes: the whole value is open. */
 function leftOpen({ siblings }: Found, unmerged: string): MergedItem {
-  const candidates = siblings.map(({ origin }, at) => ({ siblings: [at], site: origin.site }));
+  const candidates = siblings.map(({ origin: { site, writer }, stamp }, at) => ({
+    siblings: [at],
+    timestamp: stampMs(stamp),
+    site,
+    writer,
+  }));
   const paths = siblings.length > 1 ? [{ path: "", kind: "unknown", candidates }] : [];
   return { fields: { merged: raw(null), paths: raw(paths), unmerged }, status: siblings.length > 1 ? 300 : 200 };
 }

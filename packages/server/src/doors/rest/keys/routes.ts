@@ -1,5 +1,5 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
-import { isRegister, NO_VERSIONS, patchTypes, shownNames } from "@kvorum/core";
+import { documentBytesMax, isRegister, NO_VERSIONS, patchTypes, shownNames } from "@kvorum/core";
 import type { Got, KeyNames, PutDone } from "@kvorum/core";
 import { guessedType } from "../../../content-type.js";
 import { readBody } from "../../../http/body.js";
@@ -93,7 +93,8 @@ function patch(exchange: Exchange, target: Target): void {
 }
 
 function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written, "value">): void {
-  readBody(exchange, exchange.door.limits.valueBytesMax, (value) =>
+  const { valueBytesMax } = exchange.door.limits;
+  readBody(exchange, what.document?.action === "patch" ? valueBytesMax : documentBytesMax(valueBytesMax), (value) =>
     submitDocument(exchange, write.names, write, { value, ...what }),
   );
 }

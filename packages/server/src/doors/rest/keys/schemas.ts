@@ -47,7 +47,9 @@ export const openPath = z.object({
   ancestor: held.optional().meta({ description: "What the writers had read there; left out if it is not known" }),
   candidates: z.array(
     held.extend({
-      siblings: z.array(count).meta({ description: "Their indexes, from 0" }),
+      siblings: z.array(count).meta({ description: "Their indexes, from 0; none for a delete of the document" }),
+      timestamp: timestamp.meta({ description: "When the value was set, in milliseconds since the epoch" }),
+      writer: z.string().optional().meta({ description: "The name of the client that set it, if that gave one" }),
       site: z.string().optional().meta({ description: "In a linked bucket: the site at which the value was set" }),
     }),
   ),
