@@ -77,6 +77,9 @@ async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { 
 
   const found = foundIn(door, names.bucket, done.after as Got);
   const { got, siblings } = found;
+  // The decision was to delete the document.
+  if (!asEnvelope && document?.action === "decide" && siblings.length === 0)
+    return answerWrite(exchange, { ...done, context: got.context }, 0);
   const merge = await mergeOf(door, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);
   const shown = { ...done, context: got.context, value: merge?.bytes ?? siblings.at(-1)?.value ?? MISSING };
   if (!asEnvelope) return answerWrite(exchange, shown, merge?.questions ?? 0);
