@@ -1,6 +1,7 @@
 // tier: more
-/** What a last-write-wins bucket overwrites can be viewed and restored, also after every node was killed and started again. */
-import { expect, test } from "vitest";
+/** Overwritten values and discarded candidates can be viewed and restored, also after every node was killed and started again. */
+import { connect } from "@kvorum/client";
+import { expect, onTestFinished, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum } from "./support/program.js";
@@ -43,4 +44,26 @@ test("overwritten and deleted values are listed and restored, by the command lin
   expect((await cluster().node(1).http.get(kv("sessions", "s17"))).body.toString()).toBe("third");
   const unknown = await http.send("POST", `${kv("sessions", "s17")}/restore`, headers, '{"dot":"x:1"}');
   expect(unknown.status).toBe(404);
+});
+
+test.each([10, 300_000])("a discarded candidate of a document with %i bytes is listed and restored", async (size) => {
+  const seeds = [cluster().node(0).peer];
+  const [ada, bob] = [await connect(seeds, { name: "ada" }), await connect(seeds, { name: "bob" })];
+  onTestFinished(async () => void (await Promise.all([ada.close(), bob.close()])));
+  const [hers, his] = [ada.documents<object>("trips"), bob.documents<object>("trips")];
+  const [key, pad] = [`k${size}`, "x".repeat(size)];
+  await hers.put(key, { title: "Trip", pad });
+  const [first, second] = [await hers.get(key), await his.get(key)];
+  await hers.put(key, { title: "Rome", pad }, { context: first!.context });
+  await his.put(key, { title: "Paris", pad }, { context: second!.context });
+  await his.update(key, (trip) => ({ ...trip, title: "Oslo" }));
+  await his.patch(key, { budget: 900 });
+
+  const url = ["--url", cluster().node(1).http.url];
+  const listed = await kvorum(["history", "trips", key, ...url]);
+  expect(listed.stdout.toString()).toMatch(/^1 .* ada .* \/title +"Rome"\n$/m);
+  const [, name = ""] = /--restore (\S+)/.exec(listed.stderr) ?? [];
+  const restored = await kvorum(["history", "trips", key, "--restore", name, ...url]);
+  expect(restored.code, restored.stderr).toBe(0);
+  expect(await hers.get(key)).toMatchObject({ value: { title: "Rome", pad, budget: 900 }, questions: [] });
 });

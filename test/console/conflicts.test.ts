@@ -328,6 +328,21 @@ test("an overwritten value and a deleted one come back with their expiry, and th
   expect(await valuesOf(key)).toEqual(["new"]);
 });
 
+test("a candidate that a program's write has discarded comes back, and later changes stay", async () => {
+  const key = kv("lists", "discarded");
+  await race(writer(), key, { title: "Trip" }, { ada: { title: "Rome" }, bob: { title: "Paris" } });
+  await patchDocument(writer(), key, { title: "Oslo", budget: 900 });
+  await visit("/data/lists/discarded");
+  const row = opened.page.getByRole("listitem").filter({ hasText: '/title: "Rome"' });
+  await row.getByText("ada", { exact: true }).click();
+  await row.getByText(/^Discarded .* by cleo-tablet/).waitFor();
+  await opened.check();
+  await opened.picture("discarded");
+  await row.getByRole("button", { name: /^Restore/ }).click();
+  await opened.page.locator(".foot").getByText("Restored lists/discarded").waitFor();
+  expect(await jsonOf(key)).toEqual([{ title: "Rome", budget: 900 }]);
+});
+
 test("an edit keeps line ends, a byte order mark, long numbers and the expiry", async () => {
   const key = kv("files", "mixed");
   const text = '\uFEFF{\r\n "id": 12345678901234567890,\n "n": "old"\r\n}\r\n';

@@ -5,6 +5,7 @@ import { withReleases } from "../../merging/release-0.2.js";
 import { compareDots, type Dot } from "../../versions/actor.js";
 import { valued, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
 import { isHiddenByDelete } from "../../versions/reading/conflict.js";
+import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { Displacement } from "../replica/held.js";
 import type { WriteParts } from "./collaborators.js";
@@ -36,4 +37,12 @@ export function displacementOf(node: WriteParts, id: Uint8Array, write: Write): 
   const isAll = read.length === before.length && read.every(({ dot }, at) => dot === before[at]?.dot);
   const after = versionsIn(withoutExpired(write.after, nowMs));
   return { by, before, after, read: isAll ? before : read, isHidden, rules };
+}
+
+/** The state with those versions of a client's read that have not reached this node. It is never stored. */
+export function withMissed(state: KeyState, read: readonly Sibling[]): KeyState {
+  const missed = read.filter(({ dot }) => !state.vector.covers(dot));
+  if (missed.length === 0) return state;
+  const left = state.siblings.filter(({ dot }) => !missed.some(({ clock }) => clock.covers(dot)));
+  return stateOfPast([...left, ...missed]);
 }

@@ -7,6 +7,7 @@ import type { BucketChange } from "../../../src/node/api/api.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
+import { valueOf } from "../consensus/register-cluster.js";
 import { disputed } from "./disputed.js";
 
 const ROME = '/trip/title "Rome"';
@@ -142,4 +143,18 @@ test("those of a large document are found elsewhere, and a read waits for that",
   expect(lines()).toEqual([ROME]);
   write("put", trip("Bern", pad), read());
   expect(searches).toHaveLength(1);
+});
+
+test("a form keeps the candidates that it has read, also at an owner that never had them", () => {
+  const cluster = clusterWith({}, { hints: false });
+  const [home, second] = cluster.owners("k") as [string, string];
+  for (const name of ["n1", "n2", "n3", "n4"]) if (name !== home) cluster.cut(home, name);
+  const contentType = "application/json";
+  for (const title of ["Rome", "Paris"])
+    cluster.put(second, "k", JSON.stringify(trip(title)), { contentType, sloppy: false });
+  const { context, body } = valueOf(cluster.get(second, "k"));
+  const document = { action: "put", read: body, r: "one" } as const;
+  valueOf(cluster.put(home, "k", JSON.stringify(trip("Oslo")), { contentType, context, document, w: "one" }));
+  const found = cluster.wait((done) => cluster.node(home).valueHistory.read(cluster.id("b", "k"), 1_000, done));
+  expect(found).toMatchObject({ value: [{ value: cluster.bytes('"Rome"') }] });
 });

@@ -25,7 +25,7 @@ import { recordOf, type Change, type Displacement, type Held } from "../../repli
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../clock-check.js";
 import type { FunctionParts } from "../collaborators.js";
-import { displacementOf } from "../displacement.js";
+import { displacementOf, withMissed } from "../displacement.js";
 import { versionsRead } from "../extensions.js";
 import { kindRefusal } from "../kind-check.js";
 import type { Writes } from "../writes.js";
@@ -207,8 +207,9 @@ export class VersionsRound {
   }
 
   #noteDisplacement(before: KeyState, { seen }: FunctionInput<unknown>): void {
-    if (before.siblings.length < 2 || this.#last === undefined) return;
-    const write = { before, after: this.#state, dot: this.#last.dot, read: seen?.versions ?? [] };
+    const read = seen?.versions ?? [];
+    if ((before.siblings.length < 2 && read.length < 2) || this.#last === undefined) return;
+    const write = { before: withMissed(before, read), after: this.#state, dot: this.#last.dot, read };
     const displacement = displacementOf(this.writes.node, this.key.id, write);
     if (displacement !== undefined) (this.#displacements ??= []).push(displacement);
   }
