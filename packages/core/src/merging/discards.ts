@@ -18,8 +18,8 @@ export interface Replacing {
   readonly after: readonly MergeVersion[];
   /** What the writer had read, as far as that is known. */
   readonly read: readonly MergeVersion[];
-  /** In a table, a newer delete hides the item. Then the whole item is a candidate. */
-  readonly isHidden: boolean;
+  /** The value has raced a delete, and the write ends that in favour of the delete. Then the whole value is a candidate. */
+  readonly losesWhole: boolean;
   readonly rules: MergeRules;
 }
 
@@ -32,10 +32,11 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
       showDocument(versions, input.rules, primitives);
     const before = show(input.before);
     if (before === undefined) return ok(undefined);
-    const questions = input.isHidden ? [wholeOf(before.value, input.before), ...before.questions] : before.questions;
+    const questions = amongValues(before.questions);
+    if (input.losesWhole && !questions.some(isOfWhole)) questions.unshift(wholeOf(before.value, input.before));
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
-    const open = new Map(after?.questions.map((question) => [question.path, question]));
+    const open = new Map(amongValues(after?.questions ?? []).map((question) => [question.path, question]));
     const shrunk = questions.filter(
       ({ path, candidates }) => (open.get(path)?.candidates.length ?? 0) < candidates.length,
     );
@@ -53,7 +54,6 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
       const { path, steps, order } = question;
       const lost = question.candidates.filter(
         (candidate) =>
-          (candidate.value !== undefined || steps.length > 0) &&
           !finder.has(after?.value, question, candidate) &&
           !(read !== undefined && finder.has(read.value, question, candidate)) &&
           !isStillAsked(finder, open, question, candidate),
@@ -76,6 +76,19 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     return ok(discards.length === 0 ? undefined : encodeDiscards(discards, text));
   },
 };
+
+function isOfWhole({ path, order }: Place): boolean {
+  return path === "" && order === undefined;
+}
+
+/** A delete of the document is no candidate that could be lost. */
+function amongValues(questions: readonly OpenPath[]): OpenPath[] {
+  return questions.flatMap((question) => {
+    if (!isOfWhole(question)) return [question];
+    const candidates = question.candidates.filter(({ value }) => value !== undefined);
+    return candidates.length < 2 ? [] : [{ ...question, candidates }];
+  });
+}
 
 function wholeOf(value: Json, versions: readonly MergeVersion[]): OpenPath {
   const newest = versions.filter(({ deleted }) => deleted !== true).reduce((a, b) => (b.stamp > a.stamp ? b : a));

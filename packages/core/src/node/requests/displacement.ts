@@ -4,7 +4,7 @@ import { SYSTEM_BUCKET } from "../../base/names.js";
 import { withReleases } from "../../merging/release-0.2.js";
 import { compareDots, type Dot } from "../../versions/actor.js";
 import { valued, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
-import { isHiddenByDelete } from "../../versions/reading/conflict.js";
+import { isHiddenByDelete, racedDeletes } from "../../versions/reading/conflict.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { Displacement } from "../replica/held.js";
@@ -27,16 +27,19 @@ export function displacementOf(node: WriteParts, id: Uint8Array, write: Write): 
   if (conflicts === "lww" || changes === "paths" || changes === "off" || bucket === SYSTEM_BUCKET) return undefined;
   const nowMs = node.clock.wallMs();
   const standing = withoutExpired(write.before, nowMs);
-  const isHidden = isHiddenByDelete(bucket, standing);
+  const left = withoutExpired(write.after, nowMs);
+  // In a table, the next write starts without the item that a delete hides.
+  const losesWhole =
+    isHiddenByDelete(bucket, standing) || (valued(left).length === 0 && racedDeletes(bucket, standing).length > 0);
   const by = write.after.siblings.find(({ dot }) => compareDots(dot, write.dot) === 0);
-  if (by === undefined || valued(standing).length < (isHidden ? 1 : 2)) return undefined;
+  if (by === undefined || valued(standing).length < (losesWhole ? 1 : 2)) return undefined;
   const versionsIn = (state: KeyState): readonly Sibling[] =>
     withReleases(versionsOf(state), node.releases.timeOfRelease02);
   const before = versionsIn(standing);
   const read = typeof write.read === "function" ? before.filter(write.read) : write.read;
   const isAll = read.length === before.length && read.every(({ dot }, at) => dot === before[at]?.dot);
-  const after = versionsIn(withoutExpired(write.after, nowMs));
-  return { by, before, after, read: isAll ? before : read, isHidden, rules };
+  const after = versionsIn(left);
+  return { by, before, after, read: isAll ? before : read, losesWhole, rules };
 }
 
 /** The state with those versions of a client's read that have not reached this node. It is never stored. */

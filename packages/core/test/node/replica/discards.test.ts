@@ -64,6 +64,24 @@ test("only the question that the write closes loses a candidate", () => {
   expect(lines()).toEqual([ROME]);
 });
 
+test("a change that has raced a delete is kept by the next delete, and not by an edit", () => {
+  for (const isDeleted of [true, false]) {
+    const { cluster, write, first, lines } = disputed(clusterWith(), { n: 0 }, {});
+    cluster.put("n1", "k", undefined, first);
+    write("put", { n: 1 }, first);
+    if (isDeleted) cluster.put("n1", "k", undefined);
+    else write("patch", { n: 2 });
+    expect(lines()).toEqual(isDeleted ? [' {"n":1}'] : []);
+  }
+});
+
+test("rewriting disputed lines keeps the other text", () => {
+  const notes = { ada: { text: "a\nB\nc\n" }, bob: { text: "a\nX\nc\n" } };
+  const { write, read, lines } = disputed(clusterWith({ merge: { "/text": "text" } }), { text: "a\nb\nc\n" }, notes);
+  write("put", { text: "a\nY\nc\n" }, read());
+  expect(lines()).toEqual([`/text ${JSON.stringify(notes.ada.text)}`]);
+});
+
 test("a delete of versions that merge keeps nothing", () => {
   const { cluster, lines } = disputed(clusterWith(), {}, { ada: { a: 1 }, bob: { b: 1 } });
   cluster.put("n1", "k", undefined);
