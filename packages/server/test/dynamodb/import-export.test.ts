@@ -268,6 +268,14 @@ it("hints at the table when a command about one key misses or runs at a terminal
   expect(await kvorum("get", name, "a")).toMatchObject({ exit: 0, out: "{}", err: "" });
 });
 
+it("lists the history of a table's item under the table's name", async () => {
+  const name = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  expect(await kvorum("history", name, "a")).toMatchObject({ exit: 2, err: expect.stringContaining("has a sort key") });
+  const { exit, out } = await kvorum("history", name, "a", "--sort", "s", "--json");
+  expect(exit).toBe(0);
+  expect(JSON.parse(String(out))).toMatchObject({ bucket: expect.not.stringMatching(`^${name}$`), versions: [] });
+});
+
 it("does not answer for a table as for an empty bucket of its name", async () => {
   const name = await doors.table();
   const lines = [
@@ -280,7 +288,6 @@ it("does not answer for a table as for an empty bucket of its name", async () =>
     "watch",
     "range a",
     "explain a",
-    "history a",
     "ring a",
   ];
   for (const [command = "", ...more] of lines.map((line) => line.split(" "))) {
