@@ -2,6 +2,7 @@
 import type { SecureContext } from "node:tls";
 import {
   Handshake,
+  isLaterRequest,
   sharedLimits,
   NO_CLUSTER,
   PendingRequests,
@@ -60,6 +61,8 @@ export class MemberConnection {
   readonly #handshake: Handshake;
   #refused = false;
   #greeted = false;
+  /** Set when the member stops: later requests than this one had no effect. */
+  #lastRead: number | undefined;
   #isEarlier = false;
   readonly #dialledMs: number;
   #bytesSeen = 0;
@@ -183,6 +186,10 @@ export class MemberConnection {
   }
 
   #answer(requestId: number, message: Message): void {
+    if (message.kind === "pong" && message.lastRead !== undefined) {
+      this.#lastRead = message.lastRead;
+      return this.destroy("the member stops");
+    }
     // Undefined if the request has already timed out.
     this.#waiters.take(requestId)?.answered(message);
   }
@@ -193,7 +200,8 @@ export class MemberConnection {
     const isForeign = malformed && !this.#greeted;
     this.ended(this.#greeted, waiters.length > 0);
     for (const [requestId] of waiters) {
-      this.#waiters.take(requestId)?.lost(`${this.address}: ${reason}`, reached && !isForeign, isForeign);
+      const isUnread = this.#lastRead !== undefined && isLaterRequest(requestId, this.#lastRead);
+      this.#waiters.take(requestId)?.lost(`${this.address}: ${reason}`, reached && !isForeign && !isUnread, isForeign);
     }
   }
 }

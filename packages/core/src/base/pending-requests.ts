@@ -9,6 +9,11 @@
 const SLOTS_FIRST = 64;
 const ID_END = 0xffff_ffff;
 
+/** Whether the request `id` was made after the request `last`, which is 0 for none. Ids wrap around. */
+export function isLaterRequest(id: number, last: number): boolean {
+  return last === 0 || ((id - last) | 0) > 0;
+}
+
 /** Ids count up to 2^32 - 1 and start again at 1. An id whose slot is still occupied is skipped. */
 export class PendingRequests<T> {
   #waiters = emptySlots<T>(SLOTS_FIRST);

@@ -47,6 +47,7 @@ import { answerRecall } from "./receipts/release-0.2/recall.js";
 import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
+import type { Coordinator } from "./requests/coordinator.js";
 import { forProtocol1, fromProtocol1 } from "./requests/earlier-release.js";
 import { withFirstRecord } from "./requests/first-updates.js";
 import type { ReplicaService } from "./requests/replica-service.js";
@@ -66,6 +67,7 @@ export interface DispatcherOptions {
   readonly environment: Environment;
   readonly api: NodeApi;
   readonly functions: FunctionCalls;
+  readonly coordinator: Pick<Coordinator, "permits">;
   readonly storage: Pick<WatchedStorage, "isBacklogged">;
   readonly states: States;
   readonly buckets: Buckets;
@@ -230,6 +232,8 @@ export class Dispatcher {
         return this.#command(message, link, deadlineMs, answer);
       case "aliased-put":
         return this.#command(unpackAlias(message), link, deadlineMs, answer);
+      case "ask-permit":
+        return this.#options.coordinator.permits.handle(message, link.hello.name, answer);
       case "run-function":
         return this.#runFunction(message, link, deadlineMs, answer);
       case "transact":

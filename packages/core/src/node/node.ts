@@ -461,11 +461,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   stats(): api.NodeStats {
-    const { siblingWarnings, retiredActors } = this.#coordinator;
+    const { siblingWarnings, retiredActors, mergedUpdates } = this.#coordinator;
     return nodeStats(this.#parts, {
       orderBuilt: this.orderProgress()?.share ?? 1,
       requestsInFlight: this.requestsInFlight,
       siblingWarnings,
+      mergedUpdates,
       retiredActors,
       transactions: { ...this.#transactions.stats },
       watch: this.#watch.stats(),
@@ -475,7 +476,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   // ── Connections (NetworkHandler) ──
 
   admit(hello: Hello): string | undefined {
-    if (this.#stopping) return "this node is stopping";
+    // A member that could not ask for its permits would write beside the requests that still run here (I912).
+    const isNeeded = hello.role === "member" && this.#intake.count > 0;
+    if (this.#stopping && !isNeeded) return "this node is stopping";
     if (this.#parts.environment.injectedBugs.has("stale-ring-accepted")) return undefined;
     return this.membership.admit(hello);
   }
@@ -497,8 +500,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     }
   }
 
-  lost(address: Address, sent: boolean): void {
-    this.#parts.calls.lost(address, sent);
+  lost(address: Address, sent: boolean, lastRead?: number): void {
+    const isIgnored = this.#parts.environment.injectedBugs.has("unread-request-doubted");
+    this.#parts.calls.lost(address, sent, isIgnored ? undefined : lastRead);
   }
 
   #refusal(): Outcome<never> | undefined {

@@ -46,9 +46,10 @@ export interface NetworkHandler {
   refused(address: Address, reason: string): void;
   /**
    * Frames to this address were lost. `sent` false: it could not be reached, and none of the waiting frames left this
-   * node. `sent` true: the connection broke, and frames sent on it may or may not have arrived.
+   * node. `sent` true: the connection broke, and frames sent on it may or may not have arrived. `lastRead`: the other
+   * side has stopped, and has read no request after the one with this id.
    */
-  lost(address: Address, sent: boolean): void;
+  lost(address: Address, sent: boolean, lastRead?: number): void;
 }
 
 /**

@@ -58,7 +58,7 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
 
   close(done: () => void): void {
     this.#closed = true;
-    for (const session of this.sessions) session.pipe.end("this node is stopping");
+    for (const session of this.sessions) session.leave();
     this.afterClose(done);
   }
 
@@ -125,6 +125,6 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
   #lose(session: Session<P>): void {
     if (this.#outbound.get(session.address) !== session) return;
     this.#outbound.delete(session.address);
-    if (!this.#closed) this.#identity.handler.lost(session.address, session.mayHaveArrived);
+    if (!this.#closed) this.#identity.handler.lost(session.address, session.mayHaveArrived, session.lastReadThere);
   }
 }

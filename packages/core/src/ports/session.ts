@@ -4,6 +4,7 @@
  */
 import { assert } from "../base/assert.js";
 import { fail } from "../base/failure.js";
+import { isLaterRequest } from "../base/pending-requests.js";
 import { BASE_PROTOCOL } from "../wire/descriptor.js";
 import type { Frame } from "../wire/frame.js";
 import type { AllowedFrames } from "../wire/message-set.js";
@@ -14,6 +15,7 @@ import type { HeldFrames } from "./held-frames.js";
 import type { Address, Link, SendResult } from "./network.js";
 
 const UNREAD = "too many bytes of answers wait to be read on this connection; ask for less at once";
+const STOPPING = "this node is stopping";
 const OVERSIZED = "the answer is larger than a message may be";
 
 /** Carries the frames of one connection. */
@@ -68,6 +70,9 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   /** The id of the cluster in this side's greeting. */
   readonly greetedAs: bigint;
   protocol = BASE_PROTOCOL;
+  /** Set if the other side has said, as it stopped, which request it has read last. */
+  lastReadThere: number | undefined;
+  #lastRead = 0;
   #refused = false;
   /** What waits for the other side's proof. */
   #held: HeldFrames | undefined;
@@ -156,12 +161,21 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     this.pipe.end(reason);
   }
 
+  /** Ends the connection because this node stops, and tells the other side which of its requests had no effect (I913). */
+  leave(): void {
+    if (this.side === "acceptor" && this.pipe.open) {
+      if (!this.isGreeted) this.#say({ kind: "refused", reason: STOPPING });
+      else if (this.protocol > 1) this.#say({ kind: "pong", lastRead: this.#lastRead });
+    }
+    this.pipe.end(STOPPING);
+  }
+
   frame(frame: Frame): void {
     this.protocol = frame.earlierProtocol ?? BASE_PROTOCOL;
     switch (this.handshake.judge(frame)) {
       case "deliver":
         this.#isProofOpen = false;
-        return this.owner.receive(frame.envelope, this);
+        return this.#deliver(frame.envelope);
       case "challenged":
         this.pipe.allow(allMessages.framesFrom("challenged"));
         return this.#sayNext();
@@ -182,6 +196,17 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   closed(reason: string, malformed: boolean): void {
     this.owner.ended(this, reason, malformed);
     this.hangup.happen();
+  }
+
+  #deliver(envelope: Envelope): void {
+    const { requestId, message } = envelope;
+    if (this.side === "acceptor") {
+      if (requestId !== 0 && isLaterRequest(requestId, this.#lastRead)) this.#lastRead = requestId;
+    } else if (message.kind === "pong" && message.lastRead !== undefined) {
+      this.lastReadThere = message.lastRead;
+      return this.pipe.destroy("the other side stops");
+    }
+    this.owner.receive(envelope, this);
   }
 
   #sayNext(): void {

@@ -17,6 +17,7 @@ import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
 import { functionMessages } from "./function-messages.js";
+import { permitMessages } from "./permit-messages.js";
 import { receiptMessages } from "./receipt-messages.js";
 import { registerMessages } from "./register-messages.js";
 import { aliasMessages } from "./release-0.2/alias-messages.js";
@@ -63,6 +64,7 @@ const topics = {
   ...reapMessages,
   ...receiptMessages,
   ...functionMessages,
+  ...permitMessages,
   ...registerMessages,
   ...replicaMessages,
   ...reportMessages,

@@ -1,6 +1,6 @@
 /** How a client finds the owners of a key, and learns whether one of them is alive. */
 import { readList, writeList } from "./codec-parts.js";
-import { clientRequest, reply } from "./descriptor.js";
+import { BASE_PROTOCOL, clientRequest, reply } from "./descriptor.js";
 
 /** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
 export interface AskRing {
@@ -24,6 +24,11 @@ export interface Ping {
 
 export interface Pong {
   readonly kind: "pong";
+  /**
+   * Only in the last frame of a member that stops: the id of the last request that it has read on this connection, or 0.
+   * Later requests had no effect (I913).
+   */
+  readonly lastRead?: number | undefined;
 }
 
 export const routingMessages = {
@@ -65,5 +70,13 @@ export const routingMessages = {
     write: () => {},
     read: () => ({ kind: "ping" }),
   }),
-  pong: reply<Pong>({ number: 201, size: "small", write: () => {}, read: () => ({ kind: "pong" }) }),
+  pong: reply<Pong>({
+    number: 201,
+    protocol: ({ lastRead }) => (lastRead === undefined ? BASE_PROTOCOL : 4),
+    size: "small",
+    write(writer, { lastRead }) {
+      if (lastRead !== undefined) writer.u32(lastRead);
+    },
+    read: (reader) => (reader.remaining === 0 ? { kind: "pong" } : { kind: "pong", lastRead: reader.u32() }),
+  }),
 };

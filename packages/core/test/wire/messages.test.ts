@@ -44,7 +44,7 @@ function withoutLastFields(message) {
   // This leaves a put with a context that every coordinator refuses.
   if (message.kind === "put" && message.document)
     return [{ ...message, document: undefined, context: Uint8Array.of(0xff, 0xfe) }];
-  const lacking = { credential: undefined, memberKey: undefined, challenge: undefined };
+  const lacking = { credential: undefined, memberKey: undefined, challenge: undefined, lastRead: undefined };
   return [lacking, { challenge: undefined }].map((less) => ({ ...message, ...less }));
 }
 

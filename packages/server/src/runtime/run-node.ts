@@ -169,7 +169,7 @@ async function startOn(
       markers: () => starter.markers(),
       receive: (envelope, link) => starter.receive(envelope, meter.link(envelope, link)),
       refused: (address, reason) => starter.refused(address, reason),
-      lost: (address, sent) => starter.lost(address, sent),
+      lost: (address, sent, lastRead) => starter.lost(address, sent, lastRead),
     },
   });
   const metrics = new NodeMetrics(() => (node as Node).stats(), true, stats);

@@ -189,7 +189,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
       return this.#finishClose();
     }
     this.#whenClosed = [done];
-    for (const session of this.#sessions.keys()) session.pipe.end("this node is stopping");
+    for (const session of this.#sessions.keys()) session.leave();
     const server = this.#server;
     if (server?.listening !== true) return this.#finishClose();
     server.close(() => {
@@ -305,7 +305,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     if (isCurrent && this.#whenClosed === undefined) {
       // What has broken one connection may have left the other one silent.
       this.#gossipPeers.get(session.address)?.session?.pipe.destroy("the connection for requests has ended");
-      this.#options.handler.lost(session.address, session.mayHaveArrived);
+      this.#options.handler.lost(session.address, session.mayHaveArrived, session.lastReadThere);
     }
   }
 

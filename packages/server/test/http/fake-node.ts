@@ -142,6 +142,7 @@ export class FakeNode implements NodeApi {
     siblingWarnings: 5,
     retiredActors: 6,
     uncertainRetries: 0,
+    mergedUpdates: 0,
     journalBytes: 0,
     consensus: {
       ...{ terms: 3, takeovers: 2, outranked: 1, rounds: 9, readRounds: 1 },

@@ -13,6 +13,7 @@ import { lostFacts } from "./lost-facts.js";
 import { lostVotes } from "./lost-votes.js";
 import { order } from "./order.js";
 import { outsiders } from "./outsiders.js";
+import { plannedChanges } from "./planned-changes.js";
 import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
 import { receipts } from "./receipts.js";
@@ -47,6 +48,7 @@ export const scenarios: readonly Scenario[] = [
   ...reaping,
   ...receipts,
   ...documents,
+  ...plannedChanges,
   ...registerReceipts,
   ...registers,
   ...repair,

@@ -33,7 +33,7 @@ export class ClientHost {
         admit: () => "a client takes no connections",
         receive: (envelope) => this.#answered(envelope),
         refused: () => {},
-        lost: (to, sent) => this.#lost(to, sent),
+        lost: (to, sent, lastRead) => this.#lost(to, sent, lastRead),
       },
     });
     network.open(this.#endpoint);
@@ -51,9 +51,12 @@ export class ClientHost {
     this.#end(envelope.requestId, envelope.message);
   }
 
-  #lost(to: string, sent: boolean): void {
+  #lost(to: string, sent: boolean, lastRead: number | undefined): void {
     const theirs = [...this.#pending].filter(([, pending]) => pending.to === to);
-    for (const [requestId] of theirs) this.#end(requestId, sent ? undefined : unreached(to));
+    for (const [requestId] of theirs) {
+      const isUnread = lastRead !== undefined && requestId > lastRead;
+      this.#end(requestId, sent && !isUnread ? undefined : unreached(to));
+    }
   }
 
   #end(requestId: number, reply: Message | undefined): void {

@@ -324,7 +324,7 @@ export class Member {
           if (reason === OWN_PROCESS) world.chronicle.bit("met-itself");
           starter.refused(from, reason);
         },
-        lost: (to, sent) => starter.lost(to, sent),
+        lost: (to, sent, lastRead) => starter.lost(to, sent, lastRead),
       },
     });
     this.#endpoint = endpoint;

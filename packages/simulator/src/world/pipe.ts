@@ -229,7 +229,10 @@ export class SimPipe implements Pipe {
     if (host.isSilent && !network.isReached(host.options.address)) return this.#giveUpLater();
     const back = network.path(host.name, this.from.name);
     if (!back.isOpen) return this.#giveUpLater();
-    network.timeline.after(back.travelMs(), () => this.from.run(() => this.destroy("reset by the other side")));
+    // A reset does not overtake what the other side has sent before it.
+    const sentMs = this.other === undefined ? 0 : this.other.#lastArrivalMs;
+    const atMs = Math.max(network.timeline.nowMs + back.travelMs(), sentMs);
+    network.timeline.at(atMs, () => this.from.run(() => this.destroy("reset by the other side")));
   }
 
   #take(bytes: Uint8Array): void {

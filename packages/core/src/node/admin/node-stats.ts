@@ -45,7 +45,7 @@ export interface CountingParts {
 /** The numbers that the coordinator counts. */
 export type RequestStats = Pick<
   NodeStats,
-  "orderBuilt" | "requestsInFlight" | "siblingWarnings" | "retiredActors" | "transactions" | "watch"
+  "orderBuilt" | "requestsInFlight" | "siblingWarnings" | "mergedUpdates" | "retiredActors" | "transactions" | "watch"
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {

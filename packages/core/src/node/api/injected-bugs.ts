@@ -121,6 +121,9 @@ export const injectedBugs = {
   "partition-not-covered": "an index query believes the first members, whichever partitions they answer for (I417)",
   "update-not-rebased": "an owner takes an update of a document although it has missed a version (I621)",
   "doubtful-retry-refused": "a retried update is told to run again although its first attempt may be done (I621)",
+  "permits-not-asked": "an owner writes a document while another owner does (I912)",
+  "unread-request-doubted":
+    "a member takes a request that a stopping member has not read for one that may have run (I913)",
   "stale-becomes-sibling": "a retried update from a remembered value is taken although its home has refused it (I900)",
   "unconfirmed-runs-again":
     "an update from a remembered value is told to run again although its home may have applied it (I900)",

@@ -35,6 +35,8 @@ export interface NodeStats {
   readonly retiredActors: number;
   /** Possible retries on available keys that ran although their first attempt could not be ruled out. */
   readonly uncertainRetries: number;
+  /** Updates of documents that this node has taken, and that were merged with another write instead of running again. */
+  readonly mergedUpdates: number;
   readonly journalBytes: number;
   readonly conflicts: number;
   readonly liveKeys: number;

@@ -2,9 +2,11 @@
 import type { Outcome } from "../../base/failure.js";
 import type { PutParts, ReadParts } from "../requests/collaborators.js";
 import { Coordinator } from "../requests/coordinator.js";
+import { MergedUpdates } from "../requests/functions/merged-updates.js";
 import { Intake } from "../requests/intake.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
+import { SilentOwners } from "../requests/silent-owners.js";
 import { OwnersAtRest } from "../fast-path/owners-at-rest.js";
 import { FastWrites } from "../fast-path/fast-writes.js";
 import { sharedStores } from "../fast-path/shared-stores.js";
@@ -72,7 +74,22 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     ? new FastWrites({ self, actors, membership, buckets, replica, states, dotSearch: parts.receipts.dotSearch })
     : undefined;
   const { fence, releases } = parts;
-  const forwarding = { self, identity, clock, rng, deadlines, peers, membership, placements, fence, releases };
+  const silentOwners = new SilentOwners({ clock, peers, membership });
+  const forwarding = {
+    self,
+    identity,
+    clock,
+    rng,
+    deadlines,
+    peers,
+    membership,
+    placements,
+    fence,
+    releases,
+    silentOwners,
+  };
+  const mergedUpdates = new MergedUpdates();
+  replica.onJoined = (key, state) => mergedUpdates.met(key, state);
   const writing = {
     linkHolds: parts.linkHolds,
     self,
@@ -109,6 +126,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     buckets,
     replica,
     replicaService,
+    mergedUpdates,
     dotSearch: parts.receipts.dotSearch,
     states,
   };
@@ -123,6 +141,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     running,
     consistent: { settings, clock, primitives, rng, membership, states, registers: parts.registers },
     forwarding,
+    permitting: forwarding,
     fastPath,
     siteNames: parts.siteNames,
     releases,

@@ -38,6 +38,7 @@ export const upgradedKey = "fact/upgraded";
 /** The same pair for the messages of protocol 3, and for the journal of receipts. */
 export const protocol3Key = "fact/protocol3";
 export const allProtocol3Key = "fact/all-protocol3";
+export const protocol4Key = "fact/protocol4";
 export const addressKey = "fact/address";
 /** The member's release answers challenges in greetings (decision 50). */
 export const proofKey = "fact/proof";

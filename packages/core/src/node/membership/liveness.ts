@@ -43,6 +43,10 @@ export class Liveness {
     for (const instance of instances) this.#detector.heard(instance, now);
   }
 
+  heardIfOverdue(instance: number): void {
+    if (this.#detector.status(instance, this.#options.clock.monotonicMs()) !== "up") this.heard([instance]);
+  }
+
   /**
    * This node's own round was late, because its process was paused. It could not receive heartbeats during that time,
    * so the time does not count as silence of the others.

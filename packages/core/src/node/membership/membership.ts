@@ -166,6 +166,12 @@ export class Membership {
     return this.seemsOf(name) === "up";
   }
 
+  /** The member has sent a request. That counts as a heartbeat only if those are overdue, because their rhythm judges it. */
+  heardFrom(name: string): void {
+    const member = this.memberTable.member(name);
+    if (member !== undefined) this.#liveness.heardIfOverdue(member.instance);
+  }
+
   /** The reasons for the member's status, for people. */
   health(name: string): MemberHealth {
     const health = this.#liveness.health(this.memberTable.member(name));

@@ -7,7 +7,7 @@ import type { TimeOfRelease02 } from "../../merging/release-0.2.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Ring } from "../../ring/ring.js";
 import type { FactStore } from "./fact-store.js";
-import { allProtocol3Key, protocol3Key, YES } from "./facts.js";
+import { allProtocol3Key, protocol3Key, protocol4Key, YES } from "./facts.js";
 import type { MemberTable } from "./member-table.js";
 import { StateFormat } from "./state-format.js";
 
@@ -82,6 +82,11 @@ export class Releases {
     if (this.areAllCurrent) return true;
     const instance = this.memberTable.instanceOf(name);
     return instance !== undefined && this.facts.isCurrent(instance, protocol3Key);
+  }
+
+  knowsProtocol4(name: string): boolean {
+    const instance = this.memberTable.instanceOf(name);
+    return instance !== undefined && this.facts.isCurrent(instance, protocol4Key);
   }
 
   get #earliestFirst(): readonly Upgraded[] {

@@ -65,6 +65,8 @@ export class Replica {
   readonly writer: Omit<RecordWriter, "keep" | "remove">;
   readonly recent: RecentStates;
   damagedRecords = 0;
+  /** Gets the result when a state has arrived that the fast path could not merge. */
+  onJoined: ((key: KeyId, state: KeyState) => void) | undefined;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
@@ -239,6 +241,7 @@ export class Replica {
       return { body: arrived.body, state: arrived.state, incomplete, lifetime: undefined, reaped: false };
     const mine = states.parse(record.body);
     const merged = states.join(key, mine, arrived, modeOf(key.id));
+    this.onJoined?.(key, merged.state);
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
     // The mark stays if a member offers the same state. One that offers an older state needs this one, which a mark would hide.
     const reaped = record.reaped === true && merged.body === record.body && equalBytes(arrived.body, record.body);

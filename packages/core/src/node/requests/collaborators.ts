@@ -30,7 +30,9 @@ import type { FastWrites } from "../fast-path/fast-writes.js";
 import type { OwnersAtRest } from "../fast-path/owners-at-rest.js";
 import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { Notes } from "../tombstones/notes.js";
+import type { MergedUpdates } from "./functions/merged-updates.js";
 import type { ReadRepair } from "./read-repair.js";
+import type { SilentOwners } from "./silent-owners.js";
 
 /** One call to an owner, which may have a newer assignment of the partition. */
 export interface CallParts extends Pick<Environment, "clock"> {
@@ -117,8 +119,19 @@ export interface FunctionParts extends Pick<
   readonly releases: Releases;
   readonly dotSearch: DotSearch;
   readonly replica: Pick<Replica, "hold">;
+  readonly mergedUpdates: MergedUpdates;
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
   readonly states: States;
+}
+
+/** Agreeing on the member that writes a partition's documents. */
+export interface PermitParts extends Pick<Environment, "self" | "clock"> {
+  readonly deadlines: Deadlines;
+  readonly peers: Pick<Peers, "ask" | "abandon">;
+  readonly membership: Pick<Membership, "seemsAlive" | "heardFrom">;
+  readonly placements: Pick<Placements, "of">;
+  readonly releases: Pick<Releases, "knowsProtocol4">;
+  readonly silentOwners: SilentOwners;
 }
 
 /** Passing a request on to an owner. */
@@ -127,7 +140,8 @@ export interface ForwardingParts extends Pick<Environment, "self" | "identity" |
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;
-  readonly peers: Pick<Peers, "ask" | "askWithin" | "abandon">;
+  readonly peers: Pick<Peers, "ask" | "abandon">;
+  readonly silentOwners: SilentOwners;
   readonly membership: Pick<Membership, "seemsAlive">;
 }
 
@@ -153,6 +167,7 @@ export interface CoordinatorParts
   readonly consistent: RegisterParts;
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly forwarding: ForwardingParts;
+  readonly permitting: PermitParts;
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf">;

@@ -31,6 +31,7 @@ import type { Copy } from "../replica/states.js";
 import { putBatch } from "./batch.js";
 import { AvailableFunctions } from "./functions/available-functions.js";
 import { startPatch } from "./functions/patches.js";
+import { Permits } from "./functions/permits.js";
 import { readQuorumOrOne } from "./functions/quorum-or-one.js";
 import { Rounds } from "./functions/rounds.js";
 import { RegisterRequests } from "./register-requests.js";
@@ -51,6 +52,7 @@ type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
 export class Coordinator {
   readonly functions: AvailableFunctions;
+  readonly permits: Permits;
   readonly #writes: Writes;
   readonly #rounds: Rounds;
   readonly #fastReads: FastReads<ReadOrder>;
@@ -66,7 +68,8 @@ export class Coordinator {
     this.#registers = new RegisterRequests(node.consistent);
     this.#turns = new DocumentTurns(node.clock, node.primitives);
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
-    this.#rounds = new Rounds(node.running, this.#writes);
+    this.permits = new Permits(node.permitting);
+    this.#rounds = new Rounds(node.running, this.#writes, this.permits);
     this.functions = new AvailableFunctions(node.running, this.#rounds, this.#forwarding);
     this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
       read: (order, done) => readKey(node.reading, order, done),
@@ -76,6 +79,10 @@ export class Coordinator {
 
   get siblingWarnings(): number {
     return this.#writes.siblingWarnings;
+  }
+
+  get mergedUpdates(): number {
+    return this.node.running.mergedUpdates.count;
   }
 
   /** The memory of idempotency keys. */

@@ -21,7 +21,6 @@ import type { NoReply } from "../rpc/calls.js";
 import { tooBusy } from "../rpc/busy.js";
 import { isBlindDelete } from "./command-check.js";
 import type { ForwardingParts } from "./collaborators.js";
-import { SilentOwners } from "./silent-owners.js";
 
 /**
  * A repeatable request goes to the next owner when the first has not answered within this share of the remaining time.
@@ -52,11 +51,7 @@ interface Passed<T extends Got | PutDone | FunctionReply> {
 }
 
 export class Forwarding {
-  readonly #silent: SilentOwners;
-
-  constructor(readonly node: ForwardingParts) {
-    this.#silent = new SilentOwners(node);
-  }
+  constructor(readonly node: ForwardingParts) {}
 
   /** `here` coordinates the request on this node: if it turns out to be an owner, or `asFallback` if no owner answers. */
   get(
@@ -123,12 +118,12 @@ export class Forwarding {
   /** The requests of a document meet at one owner. An owner asks only those before itself. */
   #routeOf(request: Request, command: GetCommand | PutCommand): Pick<Passed<Got>, "rank" | "staysWithBusy"> {
     if (!isOfDocument(command)) return {};
-    const { self, releases } = this.node;
+    const { self, releases, silentOwners } = this.node;
     const rank = (owners: readonly string[]): readonly string[] => {
       const { reads, all } = request.placement;
       const order = [...reads, ...all, self];
       return owners.filter(
-        (owner) => order.indexOf(owner) < order.indexOf(self) && releases.isCurrent(owner) && !this.#silent.has(owner),
+        (owner) => order.indexOf(owner) < order.indexOf(self) && releases.isCurrent(owner) && !silentOwners.has(owner),
       );
     };
     return { rank, staysWithBusy: true };
@@ -236,7 +231,7 @@ export class Forwarding {
     request.calls.push(call);
     let requestId = 0;
     let replied = false;
-    const unwatch = isWatched ? this.#silent.watch(owner, () => done({ kind: "lost" })) : undefined;
+    const unwatch = isWatched ? this.node.silentOwners.watch(owner, () => done({ kind: "lost" })) : undefined;
     let deadline = deadlines.at(nowMs + patienceMs, () => {
       unwatch?.();
       const abandon = (): void => this.node.peers.abandon(requestId);

@@ -49,6 +49,8 @@ export interface PutOrder {
   readonly sloppy: boolean;
   /** Whether one disk will do if W are out of reach, or silent for `quorumWaitMs` (I470). */
   readonly isOneEnough?: boolean;
+  /** Called after the answer, when no further reply is awaited. */
+  readonly onSpread?: ((isOnAllOwners: boolean) => void) | undefined;
 }
 
 /** A state that the fast path has computed from the record that `Replica.glance` has just shown. */
@@ -463,6 +465,7 @@ export class PutDriver<T> implements StoreListener {
     }
     this.node.hints.release(request.key.partition);
     if (request.isTold(request.answeredAtMs)) this.#tellHints();
+    this.order.onSpread?.(this.#accumulator.isComplete);
     request.leave();
   }
 

@@ -3,7 +3,15 @@
  * first owner, because the next would make a sibling, and must pass a silent one within its time (I634).
  */
 import { limits } from "../../base/limits.js";
-import type { ForwardingParts } from "./collaborators.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Membership } from "../membership/membership.js";
+import type { Peers } from "../rpc/peers.js";
+
+interface ProbeParts {
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, "askWithin">;
+  readonly membership: Pick<Membership, "seemsAlive">;
+}
 
 /** Silence is counted in steps, so that a pause of this node counts as one. */
 const STEP_MS = 100;
@@ -14,10 +22,14 @@ export class SilentOwners {
   readonly #waiting = new Map<string, Set<() => void>>();
   readonly #silentUntilMs = new Map<string, number>();
 
-  constructor(readonly node: Pick<ForwardingParts, "clock" | "peers" | "membership">) {}
+  constructor(readonly node: ProbeParts) {}
 
   has(owner: string): boolean {
     return (this.#silentUntilMs.get(owner) ?? -Infinity) > this.node.clock.monotonicMs();
+  }
+
+  heardFrom(owner: string): void {
+    this.#silentUntilMs.delete(owner);
   }
 
   /** Pings the owner until the returned function is called, and calls `onSilence` if it stops answering. */

@@ -1,5 +1,5 @@
 /** Requests to other nodes that wait for their reply. Each gets exactly one: a message, or the notice that no reply will come. */
-import { PendingRequests } from "../../base/pending-requests.js";
+import { isLaterRequest, PendingRequests } from "../../base/pending-requests.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import type { InFlightEpoch, InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -94,15 +94,16 @@ export class Calls {
 
   /**
    * The connection to `address` is lost, so requests that were sent there get no reply. `sent`: they may have arrived
-   * before.
+   * before, up to `lastRead` if the member has named that.
    */
-  lost(address: Address, sent: boolean): void {
+  lost(address: Address, sent: boolean, lastRead?: number): void {
     // Only the requests that are pending now: a callback may send a new one to the same address, over a new connection.
     for (const [requestId, { done, epoch }] of this.#pending.matching(({ callee }) => callee.address === address)) {
       if (this.#pending.take(requestId) === undefined) continue;
-      if (sent) this.#giveUp(epoch);
+      const mayBeRead = sent && (lastRead === undefined || !isLaterRequest(requestId, lastRead));
+      if (mayBeRead) this.#giveUp(epoch);
       else if (epoch !== undefined) this.epochs.leave(epoch);
-      done({ kind: sent ? "lost" : "unsent" });
+      done({ kind: mayBeRead ? "lost" : "unsent" });
     }
   }
 

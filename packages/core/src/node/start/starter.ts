@@ -166,8 +166,8 @@ export class Starter implements NetworkHandler {
     else this.#node.refused(address, reason);
   }
 
-  lost(address: Address, sent: boolean): void {
-    this.#node?.lost(address, sent);
+  lost(address: Address, sent: boolean, lastRead?: number): void {
+    this.#node?.lost(address, sent, lastRead);
   }
 
   // ── The three ways to begin ──

@@ -13,6 +13,8 @@ const excerpt = {
 };
 
 export const backgroundMessages = {
+  "ask-permit": fc.record({ kind: kind("ask-permit"), partition: fc.nat(0xffff), ticket: fc.nat() }),
+  permit: fc.record({ kind: kind("permit") }),
   "run-function": fc.record({
     kind: kind("run-function"),
     id: bytes(),

@@ -166,7 +166,7 @@ export const clientMessages = {
   ),
   failed: fc.record({ kind: kind("failed"), failure }),
   ping: fc.record({ kind: kind("ping") }),
-  pong: fc.record({ kind: kind("pong") }),
+  pong: fc.record({ kind: kind("pong"), lastRead: fc.nat() }, { requiredKeys: ["kind"] }),
   ring: fc.record({ kind: kind("ring") }),
   "ring-table": fc.record({
     kind: kind("ring-table"),

@@ -224,6 +224,11 @@ export class NodeMetrics {
         "Possible retries that ran although too few owners could rule out their first attempt",
         (now) => now.uncertainRetries,
       ],
+      [
+        "kvorum_merged_updates_total",
+        "Updates of documents that were merged with another write instead of running again",
+        (now) => now.mergedUpdates,
+      ],
       ["kvorum_retired_actors_total", "Actors dropped from vectors that grew too long", (now) => now.retiredActors],
       ["kvorum_watch_changes_total", "Changes that this node has sent to watchers", (now) => now.watch.changesSent],
       [

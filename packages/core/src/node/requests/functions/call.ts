@@ -1,4 +1,5 @@
 /** One attempt to run a function on an available key, at the node that runs it. */
+import type { DocumentAction } from "../../../base/document-action.js";
 import type { Computation } from "../../../base/primitives.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
 import type { FunctionInput, Made, ReadNeed } from "../../../merging/versions-function.js";
@@ -22,6 +23,8 @@ export interface Call {
   readonly copies: number;
   /** Of a call that follows a read: its context, and its state if the client has sent that. */
   readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
+  /** Set for a write of a document, which no other member may run at the same time (permits.ts). */
+  readonly action?: DocumentAction;
   /** Whether `seen` is not of a read, but of an earlier call (remembered.ts). */
   readonly isRemembered?: boolean;
   /** Whether it may run although only fallbacks have answered, and have nothing of the key. */

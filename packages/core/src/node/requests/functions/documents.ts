@@ -52,6 +52,7 @@ export function startDocument(
     sloppy,
     copies,
     seen: hasContext || action === "update" ? { context, body: read } : undefined,
+    action,
     isRemembered,
     checksSize: true,
     isUnprovenFine: (action === "update" && !isRemembered) || (action === "put" && !ifAbsent),

@@ -6,6 +6,7 @@ import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
+import type { Dot } from "../../../versions/actor.js";
 import type { Reply } from "../../api/api.js";
 import type { Request } from "../../api/request.js";
 import { NOT_SEARCHED } from "../../receipts/dot-search.js";
@@ -17,6 +18,7 @@ import type { Writes } from "../writes.js";
 import type { Deadline } from "../../rpc/deadlines.js";
 import { RoundQueue, type KeyLine } from "../../rpc/round-queue.js";
 import type { Applied, Call } from "./call.js";
+import type { Entry, Permits } from "./permits.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
 import { reviveContexts } from "./new-versions.js";
@@ -53,6 +55,7 @@ export class Rounds {
   constructor(
     readonly node: FunctionParts,
     readonly writes: Writes,
+    readonly permits: Permits,
   ) {
     this.#queue = new RoundQueue(node.clock, (line) => this.#run(line));
     this.#settling = new Settling(node);
@@ -87,19 +90,30 @@ export class Rounds {
     lead.deadline?.cancel();
     const { request, needs, sloppy } = lead.call;
     request.enter();
-    const end = (outcome: Outcome<Counted>, hasBegun: boolean): void => {
-      for (const each of round) {
-        if (each.result !== undefined || !hasBegun) answer(each, outcomeFor(each, outcome));
-      }
-      if (!lead.isGivenUp) this.#watchDeadline(lead);
-      request.leave();
-      this.#queue.next(line);
+    const run = (entry: Entry | undefined): void => {
+      const next = (): void => {
+        if (!lead.isGivenUp) this.#watchDeadline(lead);
+        request.leave();
+        entry?.leave();
+        this.#queue.next(line);
+      };
+      const end = (outcome: Outcome<Counted>, hasBegun: boolean): void => {
+        for (const each of round) {
+          if (each.result !== undefined || !hasBegun) answer(each, outcomeFor(each, outcome));
+        }
+        next();
+      };
+      this.#read(lead.call, round, (read, w) => {
+        if (!read.ok) return end(read, false);
+        const order = { request, w, sloppy, isOneEnough: needs !== "quorum" };
+        this.#gather(request, round, read.value, (gathered) =>
+          entry?.isCurrent() === false ? next() : this.#write(order, round, gathered, entry, end),
+        );
+      });
     };
-    this.#read(lead.call, round, (read, w) => {
-      if (!read.ok) return end(read, false);
-      const order = { request, w, sloppy, isOneEnough: needs !== "quorum" };
-      this.#gather(request, round, read.value, (gathered) => this.#write(order, round, gathered, end));
-    });
+    const needsPermits = round.some(({ call }) => call.action !== undefined);
+    if (needsPermits && !this.node.injectedBugs.has("permits-not-asked")) this.permits.enter(request, run);
+    else run(undefined);
   }
 
   #read(lead: Call, round: readonly Waiting[], done: (read: Outcome<ReadResult>, w: QuorumArg) => void): void {
@@ -141,6 +155,7 @@ export class Rounds {
     order: PutOrder,
     round: readonly Waiting[],
     gathered: Gathered,
+    entry: Entry | undefined,
     done: (outcome: Outcome<Counted>, hasBegun: boolean) => void,
   ): void {
     const roundOn = (held: Held): VersionsRound =>
@@ -153,8 +168,16 @@ export class Rounds {
       first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
     if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
     const end: WriteDone<undefined> = (outcome) => done(outcome === UNCHANGED ? ok(UNREAD) : outcome, hasBegun);
+    const { request, w, sloppy, isOneEnough = false } = order;
+    const { mergedUpdates } = this.node;
+    const spread = entry?.spread();
+    let updates: readonly Dot[] = [];
+    const onSpread = (isOnAllOwners: boolean): void => {
+      if (!isOnAllOwners) mergedUpdates.doubt(request.key, updates);
+      spread?.();
+    };
     // Its turn at the record is the next one.
-    new PutDriver(this.node.putting, order, end).start((held) => {
+    new PutDriver(this.node.putting, { request, w, sloppy, isOneEnough, onSpread }, end).start((held) => {
       hasBegun = true;
       const applying = roundOn(held);
       for (const each of round.filter(({ isGivenUp }) => !isGivenUp)) {
@@ -162,6 +185,8 @@ export class Rounds {
         each.isLong = each.result === undefined;
         if (each.isLong) break;
       }
+      if (entry?.isAlone === false) mergedUpdates.doubt(request.key, applying.updates);
+      else updates = applying.updates;
       const change = applying.change();
       return change === undefined ? UNCHANGED : ok({ change, value: undefined });
     });

@@ -59,6 +59,8 @@ const PASSED_ON_MAX = 32;
 const NOTHING = new Uint8Array();
 
 export class VersionsRound {
+  /** The versions that updates of documents have made, unless they count as merged already. */
+  readonly updates: Dot[] = [];
   #state: KeyState;
   readonly #firstState: KeyState;
   readonly #stored: Uint8Array | undefined;
@@ -92,6 +94,7 @@ export class VersionsRound {
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
     this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
     this.#firstState = this.#state;
+    node.mergedUpdates.met(key, this.#state);
     this.#receipts = [
       ...searched.receipts,
       ...(this.#change?.merged ?? []).flatMap(({ state }) => operationsOf(state)),
@@ -158,6 +161,7 @@ export class VersionsRound {
       return this.apply(pending);
     }
     if (input.attempt === "retry" && !this.gathered.searched.isComplete) this.node.dotSearch.uncertainRetries++;
+    if (call.action === "update" && !isRepeat) this.#noteUpdate(input);
     const values = live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
     const { states } = this.node;
     const context = written.value ?? states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state));
@@ -171,6 +175,11 @@ export class VersionsRound {
       expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),
       declined: undefined,
     });
+  }
+
+  #noteUpdate({ versions, seen }: FunctionInput<unknown>): void {
+    if (versions.some(({ dot }) => !seen?.context.vector.covers(dot))) this.node.mergedUpdates.count++;
+    else if (this.#last !== undefined) this.updates.push(this.#last.dot);
   }
 
   /** The answer to an update from a remembered value, unless that may be applied. */
