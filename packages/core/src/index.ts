@@ -95,6 +95,7 @@ export {
   type ContentKind,
 } from "./versions/reading/conflict.js";
 export { operationsOf } from "./versions/retries.js";
+export { withSharedExpiry } from "./versions/shared-expiry.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";

@@ -1,5 +1,5 @@
 /** What an export has of a key's versions. */
-import type { Sibling } from "@kvorum/core";
+import { withSharedExpiry, type Sibling } from "@kvorum/core";
 import { asBuffer, valueDocument, type ValueDocument } from "./value-document.js";
 
 export interface ExportedVersion extends ValueDocument {
@@ -10,7 +10,7 @@ export interface ExportedVersion extends ValueDocument {
 }
 
 export function exportedVersions(versions: readonly Sibling[], histories: readonly Uint8Array[]): ExportedVersion[] {
-  return versions.map(({ value, contentType, expiresAtMs: expires }, at) => {
+  return withSharedExpiry(versions).map(({ value, contentType, expiresAtMs: expires }, at) => {
     const history = histories[at];
     return { ...valueDocument(value), contentType, expires, history: history && asBuffer(history).toString("base64") };
   });

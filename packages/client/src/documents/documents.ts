@@ -83,7 +83,7 @@ export class Documents<T> {
 
   /**
    * Replaces the current value. With a `context` it is an edit of what was read: only the differences count, and the changes of others stay.
-   * The result's context is that of `value`, for the next save.
+   * An edit keeps the expiry, unless the call or this object has a `ttl`. The result's context is that of `value`, for the next save.
    */
   put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
     return this.#call("put", key, options, (editing, each) => editing.put(value, each));

@@ -336,6 +336,16 @@ describe("lww()", () => {
     await bucket.update("k", (old) => ({ had: old ?? "nothing" }));
     expect(await bucket.get("k")).toMatchObject({ value: { had: "nothing" }, siblings: 1 });
   });
+
+  test("finds nothing when the newer edit has expired, although a document still has it", async () => {
+    const { kv, bucket, read } = await forked<Fields>(order, [], { resolve });
+    const documents = kv.documents<Fields>(bucket.name);
+    const { context } = (await documents.get("k"))!;
+    await documents.put("k", { ...order, note: "x" }, { context, idempotencyKey: "stays" });
+    await documents.put("k", paid, { context, idempotencyKey: "ends", expires: Date.now() + 1 });
+    await expect.poll(read).toBeUndefined();
+    expect((await documents.get("k"))?.value).toEqual({ ...paid, note: "x" });
+  });
 });
 
 test("a touch tells that a delete has come between its read and its write", async () => {

@@ -16,9 +16,10 @@ import { applyAnswers, type Answer } from "./answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showValues, type ShownDocument } from "./document.js";
 import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "./json.js";
+import { keptExpiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "./merge.js";
 import type { PatchType } from "./patch.js";
-import { expiryAfter, patched } from "./patching.js";
+import { patched } from "./patching.js";
 import { coversAll } from "./record/marks.js";
 import { RulesAt } from "./rules.js";
 import type { OpenPath } from "./types.js";
@@ -107,10 +108,8 @@ class Editor {
     const tooLarge = this.#sizeRefusal(value);
     if (tooLarge !== undefined) return tooLarge;
 
-    const [written, expiry] = [
-      { value, contentType },
-      { ttlSeconds, expiresAtMs },
-    ];
+    const written = { value, contentType };
+    const expiry = seen === undefined ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, { isBlind: true }));
     const base = this.#seenBase();
     const made = base
@@ -226,7 +225,7 @@ class Editor {
     const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
     if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
     const written = { value: shown.bytes, contentType: shown.contentType };
-    return this.#write(this.#baseOf(versions), written, expiryAfter({}, values), { isSettled: undefined });
+    return this.#write(this.#baseOf(versions), written, keptExpiry(this.input), { isSettled: undefined });
   }
 
   #seenBase(): Base | undefined {
@@ -253,12 +252,7 @@ class Editor {
     { bytes: value, contentType }: Pick<ShownDocument, "bytes" | "contentType">,
     options?: Partial<BesideOptions>,
   ): NewVersion[] {
-    return this.#write(
-      base,
-      { value, contentType },
-      expiryAfter(this.input.argument, valuesOf(base.versions)),
-      options,
-    );
+    return this.#write(base, { value, contentType }, keptExpiry(this.input, this.input.argument), options);
   }
 
   #write(

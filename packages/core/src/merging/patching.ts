@@ -3,9 +3,9 @@ import { isUtf8, type TextCodec } from "../base/bytes.js";
 import { weightOfVersions } from "../base/computation.js";
 import { abridged, fail, ok, type Outcome } from "../base/failure.js";
 import type { Computation } from "../base/primitives.js";
-import { STAYS } from "../base/ttl.js";
 import type { Sibling } from "../versions/sibling.js";
 import { parseJson, printJson, printJsonWithin, type Json } from "./json.js";
+import { keptExpiry } from "./kept-expiry.js";
 import { mergeVersions } from "./merge.js";
 import { applyPatch, parsePatch, patchRulesProblem, type Patch, type PatchType } from "./patch.js";
 import { recordChanges } from "./recording.js";
@@ -94,22 +94,13 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
     if (!result.ok) return result;
     const { bytes: value, contentType } = result.value;
     const changes = recordChanges(versions, { value, contentType }, rules, options);
-    const { ttlSeconds, expiresAtMs } = expiryAfter(argument, versions);
+    const { ttlSeconds, expiresAtMs } = keptExpiry(input, argument);
     return ok({
       versions: [{ value, contentType, changes, ttlSeconds, expiresAtMs, writer: argument.writer }],
       result: value,
     });
   },
 };
-
-export function expiryAfter(
-  asked: Pick<NewVersion, "ttlSeconds" | "expiresAtMs">,
-  versions: readonly Sibling[],
-): Pick<NewVersion, "ttlSeconds" | "expiresAtMs"> {
-  if (versions.length === 0 || asked.ttlSeconds !== undefined || asked.expiresAtMs !== undefined) return asked;
-  const expiresAtMs = Math.max(...versions.map((each) => each.expiresAtMs ?? Infinity));
-  return expiresAtMs === Infinity ? { ttlSeconds: STAYS } : { expiresAtMs };
-}
 
 export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes"> {
   readonly written: Pick<Sibling, "value" | "contentType">;

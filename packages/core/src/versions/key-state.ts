@@ -3,10 +3,11 @@
  * Almeida et al. §5).
  */
 import type { Stamp } from "../base/hlc.js";
-import { NO_STAMP } from "../base/hlc.js";
+import { NO_STAMP, STAMP_MAX } from "../base/hlc.js";
 import type { Dot } from "./actor.js";
 import { compareDots } from "./actor.js";
 import { compareOperations, isCounting } from "./operation.js";
+import { withSharedExpiry } from "./shared-expiry.js";
 import { isExpired, sameContent, valueStamp } from "./sibling.js";
 import type { Sibling } from "./sibling.js";
 import { VersionVector } from "./version-vector.js";
@@ -51,9 +52,9 @@ export function valued(state: KeyState): readonly Sibling[] {
 /** The versions whose value has not expired at `nowMs` (milliseconds since the epoch). */
 export function live(state: KeyState, nowMs: number): readonly Sibling[] {
   const values = valued(state);
-  return values.some((sibling) => isExpired(sibling, nowMs))
-    ? values.filter((sibling) => !isExpired(sibling, nowMs))
-    : values;
+  if (!values.some((sibling) => isExpired(sibling, nowMs))) return values;
+  const shared = withSharedExpiry(values);
+  return values.filter((_, at) => !isExpired(shared[at] as Sibling, nowMs));
 }
 
 /** Whether no version has a value that is still valid at `nowMs`: all are tombstones or expired. */
@@ -61,18 +62,37 @@ export function isDead(state: KeyState, nowMs: number): boolean {
   return state.siblings.every((sibling) => sibling.deleted || isExpired(sibling, nowMs));
 }
 
-/** The state as readers see it at `nowMs`: without expired versions, which the vector still covers. Never store the result. */
+/**
+ * The state as readers see it at `nowMs`: without expired versions, which the vector still covers. An edit that has outlived
+ * its own expiry has the shared one. Never store the result.
+ */
 export function withoutExpired(state: KeyState, nowMs: number): KeyState {
   if (!state.siblings.some((sibling) => isExpired(sibling, nowMs))) return state;
-  const shown = new Set(live(state, nowMs));
-  const { siblings, vector } = state;
-  return { siblings: siblings.filter((sibling) => sibling.deleted || shown.has(sibling)), vector };
+  const values = valued(state);
+  const shared = new Map(withSharedExpiry(values).map((each, at) => [values[at], each]));
+  const siblings = state.siblings.flatMap((sibling) => {
+    const shown = shared.get(sibling);
+    if (shown === undefined) return sibling.deleted ? sibling : [];
+    return isExpired(shown, nowMs) ? [] : isExpired(sibling, nowMs) ? shown : sibling;
+  });
+  return { siblings, vector: state.vector };
 }
 
-/** When the newest of the values was set that have expired at `nowMs`; undefined if none has. */
+/**
+ * When the newest of the values was set whose own expiry has passed at `nowMs`; undefined if there is none. A reader that
+ * takes the newest value finds none if this is later (I282). So it is one tick later if that value is still shown.
+ */
 export function newestExpired(state: KeyState, nowMs: number): Stamp | undefined {
-  const stamps = valued(state).flatMap((sibling) => (isExpired(sibling, nowMs) ? valueStamp(sibling) : []));
-  return stamps.length === 0 ? undefined : stamps.reduce((a, b) => (a > b ? a : b));
+  const newestOf = (values: readonly Sibling[], haveExpired: boolean): number =>
+    values.reduce(
+      (most, each) => (isExpired(each, nowMs) === haveExpired ? Math.max(most, valueStamp(each)) : most),
+      -1,
+    );
+  const expired = newestOf(valued(state), true);
+  if (expired < 0) return undefined;
+  const shown = live(state, nowMs);
+  const isShown = newestOf(shown, true) === expired && newestOf(shown, false) < expired;
+  return Math.min(expired + Number(isShown), STAMP_MAX) as Stamp;
 }
 
 /**

@@ -51,7 +51,7 @@ export interface Sibling {
   readonly operation?: Operation | undefined;
   /** The operations of the versions that this one replaced, encoded by past-operation.ts, to recognise retries. */
   readonly replaced?: Uint8Array | undefined;
-  /** The change record: which write last changed each path of the value. Only merging/ reads it. Never empty. */
+  /** The change record: which write last changed each path of the value. merging/ makes and reads it. Never empty. */
   readonly changes?: Uint8Array | undefined;
   readonly touch?: Touch | undefined;
 }
@@ -106,7 +106,7 @@ function isExpiry({ deleted, operation }: Sibling): boolean {
 }
 
 /**
- * Whether the version has expired on the reader's clock. Clocks only hide expired values; they never decide which
+ * Whether the version's own expiry has passed on the reader's clock. Clocks only hide expired values; they never decide which
  * version is newer.
  */
 export function isExpired({ expiresAtMs }: Sibling, nowMs: number): boolean {

@@ -55,7 +55,7 @@ export interface LiveHeader {
 
 const NO_EXPIRIES: readonly number[] = [];
 
-/** How many of the values have not expired at `nowMs`. */
+/** How many of the values have not reached their own expiry at `nowMs`. More may be shown, unless it is 0 (I917). */
 export function liveAt({ valued: count, expiries }: LiveHeader, nowMs: number): number {
   let live = count;
   for (const expiresAtMs of expiries) if (expiresAtMs <= nowMs) live--;

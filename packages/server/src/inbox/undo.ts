@@ -3,7 +3,15 @@
  * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
  * last write.
  */
-import { asRestoring, compareAge, conflictStory, countEvents, equalBytes, versionsOf } from "@kvorum/core";
+import {
+  asRestoring,
+  compareAge,
+  conflictStory,
+  countEvents,
+  equalBytes,
+  versionsOf,
+  withSharedExpiry,
+} from "@kvorum/core";
 import type { GivenVersion, KeyState, Sibling } from "@kvorum/core";
 import { NodeFailure } from "../node-failure.js";
 import { HISTORIES } from "./computations.js";
@@ -116,7 +124,7 @@ async function writesThatRestore(
   const values = versions.filter(({ deleted }) => !deleted);
   const histories =
     values.length < 2 ? [] : [...((await keys.computeIfPossible(HISTORIES, { versions: values })) ?? [])];
-  return versions.map(({ deleted, value, contentType, expiresAtMs, origin: { writer } }, place) => ({
+  return withSharedExpiry(versions).map(({ deleted, value, contentType, expiresAtMs, origin: { writer } }, place) => ({
     ...(deleted
       ? { value: undefined }
       : { value, contentType, history: histories.shift(), ...expiring(expiresAtMs ?? null) }),

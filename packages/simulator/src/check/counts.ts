@@ -6,6 +6,7 @@ import {
   isRegisterBody,
   SYSTEM_BUCKET,
   valued,
+  withSharedExpiry,
   type Node,
 } from "@kvorum/core";
 import type { Excuse } from "../excuses.js";
@@ -85,7 +86,7 @@ function expiriesOn({ world }: Bench, node: Node): (number[] | undefined)[] {
       if (body === undefined) return undefined;
       const values = isRegisterBody(body)
         ? [decodeRegister(primitives.text, body).content.value]
-        : valued(node.states.decode(body));
+        : withSharedExpiry(valued(node.states.decode(body)));
       return values.filter((value) => value !== undefined).map(({ expiresAtMs = Infinity }) => expiresAtMs);
     });
 }

@@ -32,6 +32,7 @@ function send(
   value: object,
   from: Got,
   attempt = 1,
+  ttlSeconds?: number,
 ): string | undefined {
   const { world } = scene;
   const json = JSON.stringify(value);
@@ -41,6 +42,7 @@ function send(
     ...{ value: Uint8Array.from(json, (ascii) => ascii.charCodeAt(0)), contentType: "application/json" },
     ...{ context: from.context, document: { ...document, read: from.body }, sloppy: false, ifAbsent: false, hops: 0 },
     w: "one",
+    ttlSeconds,
   } as const;
   const reply = ask(scene, node, { ...command, operation: operationTag(world.primitives, json, command, attempt) });
   return reply?.kind === "put-done" ? reply.declined : reply?.kind === "failed" ? reply.failure.code : "no answer";
@@ -128,6 +130,32 @@ export const documents: readonly Scenario[] = [
       const versions = live(scene.clients.lens.state(read(scene, "n1").body), 0);
       if (showDocument(versions, {}, scene.world.primitives)?.questions[0]?.candidates.length !== 2)
         scene.report("no-acknowledged-write-lost", "a title has gone without a decision");
+    },
+  },
+  {
+    name: "an edit that has expired on its side of a split stays in the document that the other side has renewed",
+    finds: [],
+    play: (scene) => {
+      const { world } = scene;
+      const [alone, ...others] = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
+      const save = (node: string, value: object, from: Got, ttlSeconds?: number): void => {
+        const said = send(scene, node, { action: "put", r: "one" }, value, from, 1, ttlSeconds);
+        if (said !== undefined) throw new WaitedInVain(`a save was told ${said}`);
+      };
+      save(alone, { paid: 0, lamps: 0 }, read(scene, alone), 20);
+      const form = read(scene, alone);
+      world.run(500);
+      const heal = world.partition([alone], others, "both");
+      save(alone, { paid: 5, lamps: 0 }, form);
+      save(others[0], { paid: 0, lamps: 1 }, form, 3_600);
+      world.run(25_000);
+      heal();
+      world.run(10_000);
+      for (const node of world.names) {
+        const versions = live(scene.clients.lens.state(read(scene, node).body), 0);
+        const shown = JSON.stringify(showDocument(versions, {}, world.primitives)?.value);
+        if (shown !== '{"paid":5,"lamps":1}') scene.report("no-acknowledged-write-lost", `${node} shows ${shown}`);
+      }
     },
   },
   {

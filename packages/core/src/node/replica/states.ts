@@ -35,6 +35,7 @@ import { merge, normalize } from "../../versions/merge.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsLeaving } from "../../versions/retries.js";
+import { withSharedExpiry } from "../../versions/shared-expiry.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { decodeVector } from "../../versions/vector-codec.js";
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -171,7 +172,7 @@ export class States {
     return decodeVector(reader);
   }
 
-  /** The number of values that are not expired at `nowMs` (milliseconds since the epoch). */
+  /** The least number of values that are shown at `nowMs` (milliseconds since the epoch); 0 only if none is. */
   liveCount(body: Uint8Array, nowMs: number): number {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
   }
@@ -208,13 +209,15 @@ export class States {
     const state = decoded ?? this.decode(body);
     // Only deletes depend on the bucket.
     const bucket = outline.valued === state.siblings.length ? "" : namesOf(this.primitives, id).bucket;
-    const shown = [...valued(state), ...racedDeletes(bucket, state)];
+    const values = withSharedExpiry(valued(state));
+    const shown = [...values, ...racedDeletes(bucket, state)];
     if (shown.length < 2) return outline;
     const versions = shown
       .sort((a, b) => a.stamp - b.stamp)
       .map(({ stamp, deleted, expiresAtMs = Infinity }) => ({ writtenAtMs: stampMs(stamp), expiresAtMs, deleted }));
     const isHidden = isHiddenByDelete(bucket, state);
-    return { valued: outline.valued, expiries: outline.expiries, mayConflict: true, versions, isHidden };
+    const expiries = values.flatMap(({ expiresAtMs }) => expiresAtMs ?? []).sort((a, b) => a - b);
+    return { valued: outline.valued, expiries, mayConflict: true, versions, isHidden };
   }
 
   /**

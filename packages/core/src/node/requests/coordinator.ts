@@ -22,6 +22,7 @@ import { FastReads } from "../fast-path/fast-reads.js";
 import { startDocument } from "./functions/documents.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "./get-driver.js";
 import { EMPTY_STATE } from "../../versions/key-state.js";
+import { withSharedExpiry } from "../../versions/shared-expiry.js";
 import { isExpired, type Sibling } from "../../versions/sibling.js";
 import { timedReadRefusal } from "./clock-check.js";
 import { kindRefusal, tableRefusal } from "./kind-check.js";
@@ -198,7 +199,7 @@ export class Coordinator {
       if (!outcome.ok) return done(outcome);
       const { merged } = outcome.value;
       const siblings = merged === undefined ? [] : states.decode(Uint8Array.from(merged.body)).siblings;
-      done(ok(siblings.filter((sibling) => isExpired(sibling, clock.wallMs()))));
+      done(ok(withSharedExpiry(siblings).filter((sibling) => isExpired(sibling, clock.wallMs()))));
     });
   }
 

@@ -4,8 +4,9 @@ import type { Stamp } from "../../base/hlc.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/patching.js";
 import { withReleases } from "../../merging/release-0.2.js";
 import type { CausalContext } from "../../versions/context.js";
-import type { KeyState } from "../../versions/key-state.js";
+import { isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";
+import { withSharedExpiry } from "../../versions/shared-expiry.js";
 import { isExpired, type Extension, type Sibling, type Touch } from "../../versions/sibling.js";
 import { parseTouch } from "../../versions/touch.js";
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -59,7 +60,7 @@ export function touchOf({ injectedBugs }: ExtensionParts, { command, context }: 
 export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, command, context } = write;
   const { value, contentType } = command;
-  const read = versionsRead(node, request.key.hash, context.vector, [held], () => node.states.encode(held));
+  const read = versionsRead(node, request.key.hash, context, [held], () => node.states.encode(held));
   if (read === undefined || value === undefined) return undefined;
   const { merge = NO_RULES, changes } = node.buckets.configOf(command.id);
   return { versions: read, written: { value, contentType }, rules: merge, changes };
@@ -69,16 +70,22 @@ export function comparisonOf(node: ExtensionParts, write: Extended, held: KeySta
 export function versionsRead(
   node: ExtensionParts,
   hash: bigint,
-  seen: VersionVector,
+  { vector: seen, stamp }: CausalContext,
   held: readonly KeyState[],
   stored: () => Uint8Array | undefined,
 ): readonly Sibling[] | undefined {
   const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
-  // Nothing tells whether a value that has expired by now was still shown to the writer.
+  if (read === undefined) return undefined;
   const nowMs = node.clock.wallMs();
-  return read?.some((version) => isExpired(version, nowMs)) === true
-    ? undefined
-    : read && withReleases(read, node.releases.timeOfRelease02);
+  const shared = withSharedExpiry(read);
+  // A value that has expired by now may not have been shown to the writer. Of values that expire together, the context's
+  // stamp tells that. It matters only while a later write keeps the key alive.
+  const wasShown =
+    !shared.some((version) => isExpired(version, nowMs)) ||
+    (shared.every(({ expiresAtMs }) => expiresAtMs === shared[0]?.expiresAtMs) &&
+      stamp === newestStamp({ siblings: read, vector: seen }) &&
+      held.some((state) => !isDead(state, nowMs)));
+  return wasShown ? withReleases(read, node.releases.timeOfRelease02) : undefined;
 }
 
 /** The held states, and then those replaced ones that add a version which the writer has seen (I627). */

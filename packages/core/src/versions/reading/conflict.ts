@@ -7,6 +7,7 @@ import type { TextCodec } from "../../base/bytes.js";
 import { isItemsBucket } from "../../base/names.js";
 import { COPIED_INSTANCE } from "../actor.js";
 import { live, versionsOf, type KeyState } from "../key-state.js";
+import { JSON_TYPES, looksLikeJson, mediaTypeOf, TEXTUAL, UNSPECIFIC } from "../media-types.js";
 import { compareAge, type Sibling } from "../sibling.js";
 import { orderVectors, VersionVector } from "../version-vector.js";
 
@@ -135,10 +136,6 @@ export function contentKindOf(versions: readonly Sibling[], text: TextCodec): Co
   return kinds.size === 1 && only !== undefined ? only : "mixed";
 }
 
-/** Content types that clients send for anything. */
-const UNSPECIFIC = /^(|application\/octet-stream|application\/x-www-form-urlencoded|binary\/octet-stream)$/;
-const JSON_TYPES = /^(application|text)\/json$|\+json$/;
-const TEXTUAL = /^text\/|^application\/(xml|yaml|toml|javascript|sql|graphql)$|\+(xml|yaml)$/;
 const SNIFFED_BYTES = 512;
 
 /** Whether the content type says that a value is JSON or text. */
@@ -146,10 +143,6 @@ export function isJsonOrText(contentType: string): boolean {
   if (contentType === "application/octet-stream") return false;
   const type = mediaTypeOf(contentType);
   return JSON_TYPES.test(type) || TEXTUAL.test(type);
-}
-
-function mediaTypeOf(contentType: string): string {
-  return contentType.replace(/;.*$/s, "").trim().toLowerCase();
 }
 
 /** By the content type; where that says nothing, by the value's first bytes. */
@@ -172,13 +165,4 @@ function looksLikeText(value: Uint8Array, text: TextCodec): boolean {
   const decoded = text.decode(start, 0, start.length);
   const broken = decoded.indexOf("\ufffd");
   return broken === -1 || (value.length > SNIFFED_BYTES && broken >= decoded.length - 3);
-}
-
-/** An object or a list, by its first and last character. */
-function looksLikeJson(value: Uint8Array): boolean {
-  const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
-  let [first, last] = [0, value.length - 1];
-  while (first < last && isSpace(value[first] as number)) first++;
-  while (last > first && isSpace(value[last] as number)) last--;
-  return (value[first] === 0x7b && value[last] === 0x7d) || (value[first] === 0x5b && value[last] === 0x5d);
 }

@@ -235,7 +235,7 @@ export class VersionsRound {
     return versionsRead(
       this.writes.node,
       this.key.hash,
-      vector,
+      context,
       [this.#state, this.#firstState, ...(sent ? [sent] : [])],
       () => this.#stored,
     );

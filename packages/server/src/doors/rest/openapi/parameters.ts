@@ -247,7 +247,7 @@ export const ttl: Parameter = {
   name: "Kvorum-TTL",
   in: "header",
   description:
-    "Seconds, or a duration such as 30m, until the value is hidden, by the clock of the node that reads, and then forgotten; none: it stays. The bucket's ttl unless given",
+    "Seconds, or a duration such as 30m, until the value is hidden, by the clock of the node that reads, and then forgotten; none: it stays. The bucket's ttl unless given; a patch, and an edit of a document, keep the expiry",
   schema: {
     anyOf: [
       { type: "integer", minimum: 0, maximum: limits.ttlSecondsMax },

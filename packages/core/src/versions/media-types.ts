@@ -1,0 +1,26 @@
+/** What a content type, and a glance at the bytes, say about a value. */
+import type { Sibling } from "./sibling.js";
+
+/** Content types that clients send for anything. */
+export const UNSPECIFIC = /^(|application\/octet-stream|application\/x-www-form-urlencoded|binary\/octet-stream)$/;
+export const JSON_TYPES = /^(application|text)\/json$|\+json$/;
+export const TEXTUAL = /^text\/|^application\/(xml|yaml|toml|javascript|sql|graphql)$|\+(xml|yaml)$/;
+
+export function mediaTypeOf(contentType: string): string {
+  return contentType.replace(/;.*$/s, "").trim().toLowerCase();
+}
+
+/** Does not parse the value. */
+export function mayBeJson({ contentType, value }: Pick<Sibling, "contentType" | "value">): boolean {
+  const type = mediaTypeOf(contentType);
+  return JSON_TYPES.test(type) || ((TEXTUAL.test(type) || UNSPECIFIC.test(type)) && looksLikeJson(value));
+}
+
+/** An object or a list, by its first and last character. */
+export function looksLikeJson(value: Uint8Array): boolean {
+  const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
+  let [first, last] = [0, value.length - 1];
+  while (first < last && isSpace(value[first] as number)) first++;
+  while (last > first && isSpace(value[last] as number)) last--;
+  return (value[first] === 0x7b && value[last] === 0x7d) || (value[first] === 0x5b && value[last] === 0x5d);
+}
