@@ -8,10 +8,11 @@ interface Post {
 await twoShops(async (here, there) => {
   await here.configure("posts", { merge: { "/likes": "sum" } });
   const key = freshKey("post");
-  const [east, west] = [here.documents<Post>("posts"), there.documents<Post>("posts")];
+  const initial: Post = { likes: 0 };
+  const [east, west] = [here.documents("posts", { initial }), there.documents("posts", { initial })];
   const like = { increment: { "/likes": 1 } };
   await Promise.all(Array.from({ length: 10 }, () => [east.patch(key, like), west.patch(key, like)]).flat());
   // An update counts too.
-  await east.update(key, (post) => ({ likes: (post?.likes ?? 0) - 3 }));
+  await east.update(key, (post) => ({ likes: post.likes - 3 }));
   console.log(`${(await west.get(key))?.value.likes} likes`);
 });

@@ -43,7 +43,7 @@ export class Shop {
   private constructor(readonly kv: Kvorum) {
     this.accounts = kv.consistentBucket("shop-accounts", { codec: json<Account>() });
     this.stock = kv.consistentBucket("shop-stock", { codec: json<number>() });
-    this.carts = kv.documents<Cart>("shop-carts");
+    this.carts = kv.documents<Cart>("shop-carts", { initial: {} });
     this.orders = kv.consistentBucket("shop-orders", { codec: json<Order>(), ordered: true });
   }
 
@@ -78,7 +78,7 @@ export class Shop {
 
   /** What a phone and a laptop do that have both read the cart, and know nothing of each other. */
   async changeCartTwice(name: string, onPhone: Cart, onLaptop: Cart): Promise<void> {
-    await this.carts.update(name, (cart) => cart ?? {});
+    await this.carts.update(name, (cart) => cart);
     const [phone, laptop] = await Promise.all([this.carts.get(name), this.carts.get(name)]);
     await this.carts.put(name, added(phone?.value, onPhone), { context: phone?.context });
     await this.carts.put(name, added(laptop?.value, onLaptop), { context: laptop?.context });

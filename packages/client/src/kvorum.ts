@@ -17,6 +17,7 @@ import type { ConsistentBucketOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
 import { documentCodec } from "./documents/codec.js";
 import { Documents } from "./documents/documents.js";
+import { initialOf } from "./documents/initial.js";
 import { LastSeen } from "./documents/last-seen.js";
 import type { DocumentsOptions } from "./documents/options.js";
 import { DocumentSteps } from "./documents/steps.js";
@@ -85,6 +86,17 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /** Returns the JSON documents of an available bucket, which any number of programs may change at once (docs/guide/documents.md). */
+  documents<T>(
+    name: string,
+    options: DocumentsOptions<T> & { readonly schema: object; readonly initial: NoInfer<T> },
+  ): Documents<T, never>;
+  /** Without a schema, `initial` determines `T`. */
+  documents<T>(
+    name: string,
+    options: DocumentsOptions<T> & { readonly schema?: undefined; readonly initial: T },
+  ): Documents<T, never>;
+  /** Without `initial`, an update of a missing key gets undefined. */
+  documents<T>(name: string, options?: DocumentsOptions<T>): Documents<T>;
   documents<T>(name: string, options: DocumentsOptions<T> = {}): Documents<T> {
     const codec = documentCodec(options);
     const {
@@ -97,7 +109,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     } = taken("documents", options);
     const complete = { codec, r, w, sloppy, ttl, timeout, hedge };
     const bucket = new Bucket<T>(name, this.#transport, complete, this.#lwwAdvice);
-    return new Documents(bucket, new DocumentSteps(name, this.#transport, complete, this.#lastSeen), this.#lines);
+    const steps = new DocumentSteps(name, this.#transport, complete, this.#lastSeen, initialOf(codec, options.initial));
+    return new Documents(bucket, steps, this.#lines);
   }
 
   /**

@@ -5,15 +5,16 @@ import type { MergePatch, Operations } from "../buckets/patch.js";
 import type { Sorted } from "../buckets/value-lists.js";
 import { itemOf, type ItemKey } from "../key.js";
 import type { Answers } from "../question.js";
-import type { DecideOptions, Document, DocumentUpdateOptions } from "./options.js";
+import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 
 /** The calls on one item, as `Documents` describes them for one key. `Sort` names the item. */
-export interface DocumentCalls<Sort, T> {
+export interface DocumentCalls<Sort, T, out Missing extends undefined = undefined> {
   get(sort: Sort, options?: ReadOptions): Promise<Document<T> | undefined>;
+  update(sort: Sort, change: (current: T) => T | Promise<T>, options: InitialOptions<T>): Promise<Document<T>>;
   update(
     sort: Sort,
-    change: (current: T | undefined) => T | Promise<T>,
-    options?: DocumentUpdateOptions,
+    change: (current: T | Missing) => T | Promise<T>,
+    options?: Partial<InitialOptions<T | undefined>>,
   ): Promise<Document<T>>;
   put(sort: Sort, value: T, options?: PutOptions): Promise<Written>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Document<T>>;
@@ -24,22 +25,27 @@ export interface DocumentCalls<Sort, T> {
 }
 
 /** `documents.collection(key)` gives it, and sends nothing. */
-export interface DocumentCollection<T> extends DocumentCalls<string, T> {
+export interface DocumentCollection<T, out Missing extends undefined = undefined> extends DocumentCalls<
+  string,
+  T,
+  Missing
+> {
   readonly key: string;
   /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
   range(options?: Omit<RangeOptions<T>, "resolve">): AsyncGenerator<Sorted<Document<T>>, void>;
 }
 
-export function collectionOf<T>(
-  documents: DocumentCalls<ItemKey, T>,
+export function collectionOf<T, Missing extends undefined>(
+  documents: DocumentCalls<ItemKey, T, Missing>,
   key: string,
   range: DocumentCollection<T>["range"],
-): DocumentCollection<T> {
+): DocumentCollection<T, Missing> {
   return {
     key,
     range,
     get: async (sort, options) => await documents.get(itemOf(key, sort), options),
-    update: async (sort, change, options) => await documents.update(itemOf(key, sort), change, options),
+    update: async (sort: string, change: (current: T) => T | Promise<T>, options?: object) =>
+      await documents.update(itemOf(key, sort), change, options as InitialOptions<T>),
     put: async (sort, value, options) => await documents.put(itemOf(key, sort), value, options),
     patch: async (sort, patch, options) => await documents.patch(itemOf(key, sort), patch, options),
     decide: async (sort: string, answers: object, options?: DecideOptions) =>

@@ -24,12 +24,13 @@ import { after } from "../waits/after.js";
 import { collectionOf, type DocumentCollection } from "./collection.js";
 import { isOfDraft, refuseDraft } from "./drafts.js";
 import { Editing } from "./edits.js";
-import type { DecideOptions, Document, DocumentUpdateOptions } from "./options.js";
+import { initialOf } from "./initial.js";
+import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 import { DocumentSteps } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
-/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. */
-export class Documents<T> {
+/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. */
+export class Documents<T, out Missing extends undefined = undefined> {
   readonly name: string;
   /** @internal The same keys, with their siblings. */
   readonly bucket: Bucket<T>;
@@ -57,7 +58,7 @@ export class Documents<T> {
   }
 
   /**
-   * Calls `change` with the value (undefined for a missing key), and writes the result. It may start from the value that this
+   * Calls `change` with the value (for a missing key a copy of `initial`, or else undefined), and writes the result. It may start from the value that this
    * client last saw. If another write came first, it calls `change` again, so that should have no other effects.
    * This is no lock: while owners cannot reach each other, each takes writes, which are merged later.
    * If `change` throws on the current value, the call rejects with that error and writes nothing. The value keeps its expiry, unless `ttl` is given.
@@ -65,10 +66,17 @@ export class Documents<T> {
    * Updates of one key that wait in this client share one write. The context of any but the last is valid only in this process, and a write with
    * it rejects with a ConditionFailedError if it would undo one of the later updates.
    */
+  update(key: Key, change: (current: T) => T | Promise<T>, options: InitialOptions<T>): Promise<Document<T>>;
+  /** The same without an `initial` of its own. */
   update(
     key: Key,
-    change: (current: T | undefined) => T | Promise<T>,
-    options: DocumentUpdateOptions = NO_OPTIONS,
+    change: (current: T | Missing) => T | Promise<T>,
+    options?: Partial<InitialOptions<T | undefined>>,
+  ): Promise<Document<T>>;
+  update(
+    key: Key,
+    change: (current: T) => T | Promise<T>,
+    options: Partial<InitialOptions<T | undefined>> = NO_OPTIONS,
   ): Promise<Document<T>> {
     return this.#call("update", key, options, ({ steps, key, deadline }, each) => {
       if (typeof change !== "function")
@@ -76,8 +84,9 @@ export class Documents<T> {
           "bad-parameter",
           "update takes a function of the current value; to set fields, use patch",
         );
-      const requests = new DocumentRequests(steps, each);
-      return this.#lines.update(new Update<T, Document<T>>(steps, requests, key, change, each, deadline));
+      const requests = new DocumentRequests(steps, each, initialOf(steps.codec, each.initial));
+      const changeAny = change as (current: T | undefined) => T | Promise<T>;
+      return this.#lines.update(new Update<T, Document<T>>(steps, requests, key, changeAny, each, deadline));
     });
   }
 
@@ -89,7 +98,7 @@ export class Documents<T> {
     return this.#call("put", key, options, (editing, each) => editing.put(value, each));
   }
 
-  /** Changes the document at its owner, and returns it. A missing key counts as `{}`. The patch is `{ increment, add, remove, set }`, or else the fields to set. */
+  /** Changes the document at its owner, and returns it. A missing key counts as `initial`, or else as `{}`. The patch is `{ increment, add, remove, set }`, or else the fields to set. */
   patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
     return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each, this.#lines));
   }
@@ -181,8 +190,8 @@ export class Documents<T> {
   }
 
   /** The documents of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
-  collection(key: string): DocumentCollection<T> {
-    return collectionOf<T>(this, key, (options = {}) => this.#range(key, options));
+  collection(key: string): DocumentCollection<T, Missing> {
+    return collectionOf<T, Missing>(this, key, (options = {}) => this.#range(key, options));
   }
 
   async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>>, void> {
@@ -203,8 +212,8 @@ export class Documents<T> {
   }
 
   #paced(): Documents<T> {
-    const { name, transport, options, lastSeen } = this.#steps;
-    const steps = new DocumentSteps(name, new PacedTransport(transport), options, lastSeen);
+    const { name, transport, options, lastSeen, initial } = this.#steps;
+    const steps = new DocumentSteps(name, new PacedTransport(transport), options, lastSeen, initial);
     return new Documents(this.bucket, steps, this.#lines);
   }
 

@@ -19,9 +19,10 @@ import { recentRead } from "../merging/recent-reads.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../read-result.js";
 import type { UpdateLines } from "../updating/update-line.js";
-import type { Deadline } from "../waits/deadline.js";
+import { inTime, type Deadline } from "../waits/deadline.js";
 import { checkDecision, storedAnswers, type Answered } from "./checked-answers.js";
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
+import { isRefusalOfInitial, refusePatch } from "./initial.js";
 import type { DecideOptions, Document } from "./options.js";
 import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
@@ -60,11 +61,20 @@ export class Editing<T> {
     return draft ? { ...done, context: draftContext(done.context, { ...draft, seen, written: bytes }) } : done;
   }
 
-  async patch(given: unknown, options: PatchOptions, lines: UpdateLines): Promise<Document<T>> {
+  async patch(asked: unknown, options: PatchOptions, lines: UpdateLines): Promise<Document<T>> {
     const { steps, key, deadline } = this;
-    const patch = patchBody(steps.codec, given, options.mergePatch);
-    const edit = { action: "patch", bytes: patch.bytes, contentType: patch.type } as const;
-    if (!this.#hasSchema && !patch.isSuspect) return standing(await this.#write(edit, options));
+    const patch = patchBody(steps.codec, asked, options.mergePatch);
+    const given = inTime(steps.initial?.(), deadline);
+    const initial = given instanceof Promise ? await given : given;
+    const edit = { action: "patch", bytes: patch.bytes, contentType: patch.type, initial: initial?.bytes } as const;
+    if (!this.#hasSchema && !patch.isSuspect) {
+      try {
+        return standing(await this.#write(edit, options));
+      } catch (error) {
+        // An update needs no help from the owner to start from the initial value.
+        if (!isRefusalOfInitial(error) || !fitsUpdate(options)) refusePatch(error);
+      }
+    }
     const read = await this.#read(options);
     const parsed = parsePatch(patch.type, strictText.decode(patch.bytes));
     const problem = parsed.ok
@@ -75,8 +85,8 @@ export class Editing<T> {
       return lines.update(
         patchAsUpdate<T, Document<T>>(steps, new DocumentRequests(steps, options), { key, patch, options }, deadline),
       );
-    await checkPatch(steps, key, { patch, old, idempotencyKey: options.idempotencyKey }, deadline);
-    return standing(await this.#write({ ...edit, only: old?.only }, options));
+    await checkPatch(steps, key, { patch, old: old ?? initial, idempotencyKey: options.idempotencyKey }, deadline);
+    return standing(await this.#write({ ...edit, only: old?.only }, options).catch(refusePatch));
   }
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {

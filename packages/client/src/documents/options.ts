@@ -9,6 +9,11 @@ import type { Question } from "../question.js";
 export interface DocumentsOptions<T> extends BucketDefaults, NumberOptions, SchemaOptions {
   /** Checks what is read and written, and determines `T`. Without it, `T` is only a claim. */
   readonly schema?: StandardSchemaV1<unknown, T> | undefined;
+  /**
+   * The value from which `update` and `patch` start if the key has none. Concurrent creations are merged as edits of it.
+   * `get` still gives undefined for a missing key.
+   */
+  readonly initial?: NoInfer<T> | undefined;
 }
 
 /** A JSON value, read through the merge. */
@@ -27,6 +32,11 @@ export interface Document<T> {
 
 /** The timeout covers all runs of the change, with their reads and writes. */
 export type DocumentUpdateOptions = Omit<UpdateOptions<never>, "resolve" | "hedge">;
+
+export interface InitialOptions<T> extends DocumentUpdateOptions {
+  /** The value from which this update starts if the key has none, instead of the `initial` of `kv.documents`. */
+  readonly initial: T;
+}
 
 export interface DecideOptions extends WriteOptions, Pick<ReadOptions, "r"> {
   /** That of the read which showed the questions. A candidate that came later stays open. Without it, all candidates are closed. */

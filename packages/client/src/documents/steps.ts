@@ -7,15 +7,16 @@ import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../context-text.js";
+import { ValidationError } from "../errors.js";
 import { nameOf, type Key } from "../key.js";
 import { recentState, rememberRead, rememberWrite } from "../merging/recent-reads.js";
 import { Saves } from "../merging/saves.js";
 import type { ReadResult } from "../read-result.js";
 import type { GetOptions, WriteResult } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
-import type { Held, Target } from "../updating/target.js";
+import type { Held, Initial, Target } from "../updating/target.js";
 import { after } from "../waits/after.js";
-import { Deadline } from "../waits/deadline.js";
+import { Deadline, inTime } from "../waits/deadline.js";
 import type { LastSeen } from "./last-seen.js";
 import type { Document } from "./options.js";
 import { documentOf, valueIn, viewOf, type View } from "./view.js";
@@ -36,6 +37,7 @@ export class DocumentSteps<T> implements Target<T> {
     readonly options: Omit<BucketOptions<T>, "resolve">,
     /** A session has none, because it must judge each value that its program is shown. */
     readonly lastSeen: LastSeen | undefined,
+    readonly initial: Initial | undefined,
   ) {
     this.codec = options.codec;
     this.saves = Saves.of(transport);
@@ -65,15 +67,35 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   async write(key: Key, edit: Edit, options: PutOptions & Pick<ReadOptions, "r">, deadline: Deadline): Promise<Edited> {
-    const { bytes, contentType, action, hasLost, only, isRemembered, read = recentState(options.context) } = edit;
-    const fits = bytes.length + (read?.length ?? 0) + FRAME_SPARE_BYTES <= sharedLimits.clientFrameBytesMax;
+    const {
+      bytes,
+      contentType,
+      action,
+      hasLost,
+      only,
+      isRemembered,
+      initial,
+      read = recentState(options.context),
+    } = edit;
+    const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - (initial?.length ?? 0);
+    if (initial !== undefined && room < 0)
+      throw new ValidationError("too-large", "the value and initial are together too large for one request");
+    const fits = (read?.length ?? 0) <= room;
     const each = { ...options, signal: deadline.ends.signal, timeout: deadline.left("write") };
     // A decision keeps the expiry.
     const defaults = action === "decide" ? { ...this.options, ttl: undefined } : this.options;
     const done = (await this.transport.put(this.name, key, bytes, {
       ...writingOf(each, defaults, contentType),
       isNextStep: action === "update" && isRemembered !== true,
-      document: { action, hasLost, only, isRemembered, r: options.r ?? this.options.r, read: fits ? read : undefined },
+      document: {
+        action,
+        hasLost,
+        only,
+        isRemembered,
+        initial,
+        r: options.r ?? this.options.r,
+        read: fits ? read : undefined,
+      },
     })) as Edited;
     if (done.declined !== undefined) {
       this.lastSeen?.found(nameOf(this.name, key), done.after);
@@ -123,8 +145,4 @@ export class DocumentSteps<T> implements Target<T> {
   ): Uint8Array | Promise<Uint8Array> {
     return inTime(encoded(this.codec, value, context, source), deadline);
   }
-}
-
-function inTime<V>(given: V | Promise<V>, deadline: Deadline): V | Promise<V> {
-  return given instanceof Promise ? deadline.within("codec", given) : given;
 }

@@ -27,6 +27,7 @@ export class DocumentRequests implements Requests {
   constructor(
     readonly steps: DocumentSteps<unknown>,
     options: DocumentUpdateOptions,
+    readonly initial = steps.initial,
   ) {
     const own = steps.options;
     const { r = own.r, w = own.w, sloppy = own.sloppy } = options;

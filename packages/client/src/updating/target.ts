@@ -16,6 +16,12 @@ export interface Held {
   readonly expires?: number | undefined;
 }
 
+/** Gives the value that stands in for a missing one. */
+export type Initial = () => Held | Promise<Held>;
+
+/** The new value of a key. `initial`: that from which it was made, if the key had none. */
+export type Changed = Held & { readonly initial?: Uint8Array | undefined };
+
 /** The options that give a write its expiry. With none, it gets the bucket's. */
 export type Expiry = Pick<PutOptions, "ttl" | "expires">;
 
@@ -42,6 +48,8 @@ export interface Requests {
   readonly sharing: readonly unknown[];
   /** Whether a value may have merged to more than the limit. An update may then keep that size. */
   readonly merges?: boolean;
+  /** Of the update that has these requests, even if another one leads its round. */
+  readonly initial?: Initial | undefined;
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
   /** After a refusal: whether the next round will ask in another way. */
   yields?(): boolean;
@@ -57,7 +65,7 @@ export interface Base {
   /** Set if the value is only remembered: reads the key. @throws Outdated if that has another value. */
   readonly confirm?: ((deadline: Deadline) => Promise<Base>) | undefined;
   /** @throws ConditionFailedError if the key has changed, or Outdated; then nothing was written. */
-  write(held: Held, options: Expiry & { readonly explain: boolean }, deadline: Deadline): Promise<Committed>;
+  write(held: Changed, options: Expiry & { readonly explain: boolean }, deadline: Deadline): Promise<Committed>;
 }
 
 /** A remembered value was not the key's. The round starts again from `base`, which is. */

@@ -1,9 +1,9 @@
 /** Updates of one key whose changes are made from each other, so that one conditional write serves them all (SPEC, I384). */
 import { keeping } from "../buckets/kept.js";
-import type { Base, Expiry, Held } from "./target.js";
+import type { Base, Changed, Expiry } from "./target.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
 
-type Expiring = Held & { readonly expiry: Expiry };
+type Expiring = Changed & { readonly expiry: Expiry };
 
 interface Step {
   readonly update: Update<unknown>;
@@ -34,7 +34,9 @@ export class UpdateBatch {
       const expiry = ttl === undefined ? (this.held?.expiry ?? { ttl: update.target.options.ttl }) : { ttl };
       // The key never has this version, so a condition on it fails: that write would replace later changes, which its caller has not seen.
       const version = `${this.base.held?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
-      this.held = { bytes: tried.bytes, contentType: tried.contentType, version, expires: expiry.expires, expiry };
+      // The write holds all changes of the batch, so its ancestor is the value from which the first one started.
+      const { bytes, contentType, initial = this.held?.initial } = tried;
+      this.held = { bytes, contentType, initial, version, expires: expiry.expires, expiry };
       update.waitsFor = "write";
     }
     this.#steps.push({ update, tried, held: this.held as Expiring });

@@ -7,11 +7,11 @@ import type { Source } from "../codecs/edits/source.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
 import type { Key } from "../key.js";
 import { after } from "../waits/after.js";
-import type { Deadline } from "../waits/deadline.js";
-import type { Committed, Held, Requests, Target } from "./target.js";
+import { inTime, type Deadline } from "../waits/deadline.js";
+import type { Changed, Committed, Held, Requests, Target } from "./target.js";
 
 /** What a change wants the key to hold. */
-interface Draft<T> extends Pick<Held, "bytes" | "contentType"> {
+interface Draft<T> extends Pick<Changed, "bytes" | "contentType" | "initial"> {
   readonly value: T;
 }
 
@@ -52,22 +52,26 @@ export class Update<T, Result = unknown> {
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
     const { target, change, deadline } = this;
     let source: Source | undefined;
+    let initial: Uint8Array | undefined;
     const draftOf = (value: T): Draft<T> | Promise<Draft<T>> => {
       if (value === undefined)
         throw new ValidationError("bad-value", "the update gave undefined: return the new value, or use delete");
       const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
       return after(target.encoded(value, held?.version, deadline, source), (bytes) => {
         target.transport.checkSize(bytes, this.requests.merges ? held?.bytes.length : 0);
-        return { value, bytes, contentType };
+        return { value, bytes, contentType, initial };
       });
     };
-    this.waitsFor = "change";
-    try {
-      const given = after(held && target.decoded(held, deadline), (current) => {
-        source = held && { bytes: held.bytes, value: current };
+    const changedFrom = (start: Held | undefined): Draft<T> | Promise<Draft<T>> =>
+      after(start && target.decoded(start, deadline), (current) => {
+        source = start && { bytes: start.bytes, value: current };
+        if (held === undefined) initial = start?.bytes;
         const changed = change(current);
         return isThenable(changed) ? deadline.within("change", changed).then(draftOf) : draftOf(changed);
       });
+    this.waitsFor = "change";
+    try {
+      const given = after(held ?? inTime(this.requests.initial?.(), deadline), changedFrom);
       return given instanceof Promise ? given.catch((error: unknown) => ({ error })) : given;
     } catch (error) {
       return { error };

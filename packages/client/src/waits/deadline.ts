@@ -63,3 +63,8 @@ export class Deadline {
     return new TimeoutError(wait, this.timeoutMs, details);
   }
 }
+
+/** What a codec gives, within the call's time. */
+export function inTime<V>(given: V | Promise<V>, deadline: Deadline): V | Promise<V> {
+  return given instanceof Promise ? deadline.within("codec", given) : given;
+}

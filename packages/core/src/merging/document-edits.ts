@@ -31,8 +31,10 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly value: Uint8Array;
   readonly contentType: string;
   readonly ifAbsent: boolean;
-  /** See `DocumentWrite.only`. */
+  /** See `DocumentWrite` for these three. */
   readonly only?: string | undefined;
+  readonly initial?: Uint8Array | undefined;
+  readonly isOfRelease03?: boolean | undefined;
   readonly operation: Operation | undefined;
 }
 
@@ -60,7 +62,8 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     const { argument, versions, seen, attempt } = input;
     if (attempt === "done" || hasLost(input)) return 0;
     const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
-    return (argument.action === "patch" ? 4 : 1) * argument.value.length + weightOfVersions([...versions, ...read]);
+    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + (argument.initial?.length ?? 0);
+    return own + weightOfVersions([...versions, ...read]);
   },
   run(input, primitives) {
     if (input.attempt === "done") return ok({ versions: [] });
@@ -88,7 +91,9 @@ class Editor {
     private readonly input: Input,
     { text, keyedHash, mergeText }: Primitives,
   ) {
-    this.#options = { text, keyedHash, mergeText, changes: input.changes };
+    // A decision names the questions of its writer's merge.
+    const isOfRelease03 = input.argument.action === "decide" && input.argument.isOfRelease03;
+    this.#options = { text, keyedHash, mergeText, changes: input.changes, isOfRelease03 };
   }
 
   update(): Versions {
@@ -112,8 +117,11 @@ class Editor {
     const expiry = seen === undefined ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, { isBlind: true }));
     const base = this.#seenBase();
+    const initial = this.#initialFor(base);
+    if (!initial.ok) return initial;
+    const { isOfRelease03 } = argument;
     const made = base
-      ? this.#write(base, written, expiry)
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, isOfRelease03 })
       : [{ ...written, ...expiry, writer: argument.writer, replaces: withoutRaced(seen.context, versions) }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
@@ -123,12 +131,14 @@ class Editor {
   patch(): Versions {
     const { argument, versions } = this.input;
     const base = this.#baseOf(versions);
-    const old = this.#show(base.versions);
+    const initial = this.#initialFor(base);
+    if (!initial.ok) return initial;
+    const old = initial.value ?? this.#show(base.versions);
     if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
     const patch = { type: argument.contentType as PatchType, bytes: argument.value };
     const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
     const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
-    return result.ok ? ok(this.#rewrite(base, result.value)) : result;
+    return result.ok ? ok(this.#rewrite(base, result.value, { initial: initial.value?.value })) : result;
   }
 
   touch(): Versions {
@@ -228,6 +238,17 @@ class Editor {
     return this.#write(this.#baseOf(versions), written, keptExpiry(this.input), { isSettled: undefined });
   }
 
+  /** What stands in for the value that `base` lacks (I926). */
+  #initialFor(base: Base | undefined): Outcome<Pick<ShownDocument, "value" | "bytes" | "contentType"> | undefined> {
+    const { initial: bytes } = this.input.argument;
+    if (bytes === undefined || base === undefined || valuesOf(base.versions).length > 0) return ok(undefined);
+    const contentType = "application/json";
+    const content = contentOf({ value: bytes, contentType }, this.#options.text);
+    return content.kind === "json"
+      ? ok({ value: content.value, bytes, contentType })
+      : fail("bad-parameter", "a document is JSON, and this initial value is not");
+  }
+
   #seenBase(): Base | undefined {
     const { seen } = this.input;
     return seen?.versions && this.#baseOf(seen.versions, seen.context);
@@ -269,8 +290,16 @@ class Editor {
     // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
     const isLatest = seen === undefined || versions === standing;
     // Field by field: a spread that adds fields gives each object a layout of its own, for which V8 has no fast code.
-    const { text, keyedHash, mergeText, changes } = this.#options;
-    const how = { text, keyedHash, mergeText, changes, receipt, isSettled: isLatest ? isSettled : undefined };
+    const { text, keyedHash, mergeText, changes, isOfRelease03 } = this.#options;
+    const how = {
+      text,
+      keyedHash,
+      mergeText,
+      changes,
+      isOfRelease03,
+      receipt,
+      isSettled: isLatest ? isSettled : undefined,
+    };
     return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({
       value: each.value,
       contentType: each.contentType,

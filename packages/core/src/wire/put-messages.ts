@@ -47,6 +47,10 @@ export interface DocumentWrite {
   readonly only?: string | undefined;
   /** Of an update that has not read: its client has the context from an earlier call. The answer may be {@link PutDone.declined}. */
   readonly isRemembered?: boolean | undefined;
+  /** The JSON from which an update has started because it found no value, or from which a patch starts if there is none. */
+  readonly initial?: Uint8Array | undefined;
+  /** The writer is a client of release 0.3, which has merged its read as that release does (I927). Only decoding sets it. */
+  readonly isOfRelease03?: boolean | undefined;
 }
 
 /**
@@ -114,7 +118,12 @@ function isBeyondProtocol1({ patch, ifMatch, ifNoneMatch, keepsValue }: Partial<
 const REFUSED_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
 /** The same for a document and release 0.2. The document's fields and its context end the message. */
 const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
-/** The flags of those fields. */
+/**
+ * A document has no `changes`, so its fields of protocol 4 stand in that place, behind these bytes. At the message's end they would need
+ * a frame on which release 0.2 closes the connection. Release 0.3 passes them on, and ignores them.
+ */
+const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
+/** The flags of the fields that release 0.1 would misunderstand. */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
 
@@ -148,7 +157,8 @@ export const putMessages = {
     carries: "no-state",
     needs: "write",
     write(writer, message) {
-      const { value, operation, writer: name, changes, touch, patch, ifMatch, ifNoneMatch } = message;
+      const { value, operation, writer: name, touch, patch, ifMatch, ifNoneMatch } = message;
+      const changes = (message.document && laterFieldsOf(message.document)) ?? message.changes;
       const expiry = expiryOf(message);
       writer.blob(message.id);
       writeFlags(
@@ -211,7 +221,9 @@ export const putMessages = {
       const ifNoneMatch = hasFlag(more, 5) ? readVersions(reader) : undefined;
       const ageMs = hasFlag(more, 7) ? reader.uvarint() : undefined;
       const operation = tag && ageMs !== undefined ? { ...tag, ageMs } : tag;
-      const document = reader.remaining > 0 && equalBytes(context, DOCUMENT_CONTEXT) ? readDocument(reader) : undefined;
+      const isDocument = reader.remaining > 0 && equalBytes(context, DOCUMENT_CONTEXT);
+      const later = isDocument ? laterFieldsIn(changes) : undefined;
+      const document = isDocument ? readDocument(reader, later) : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -230,7 +242,7 @@ export const putMessages = {
         keepsValue: hasFlag(more, 6) ? true : undefined,
         operation,
         writer,
-        changes,
+        changes: later === undefined ? changes : undefined,
         touch,
         patch,
         document,
@@ -306,22 +318,64 @@ function declinedIn(bits: number): Declined | undefined {
 function writeDocument(writer: Writer, document: DocumentWrite, context: Uint8Array): void {
   const { action, r, read, hasLost, only, isRemembered } = document;
   writer.u8(documentActions.indexOf(action));
-  writeFlags(writer, read !== undefined, hasLost === true, only !== undefined, isRemembered === true);
+  writeFlags(
+    writer,
+    read !== undefined,
+    hasLost === true,
+    only !== undefined,
+    isRemembered === true || isPatchOfInitial(document),
+  );
   writeQuorum(writer, r);
   if (read !== undefined) writer.blob(read);
   if (only !== undefined) writer.string(only);
   writer.blob(context);
 }
 
+/** Release 0.3 would start it from `{}`. So it has the flag of a remembered value, for which that release refuses a patch. */
+function isPatchOfInitial({ action, initial }: DocumentWrite): boolean {
+  return action === "patch" && initial !== undefined;
+}
+
+/** Patches and touches work on the owner's merge, so it does not matter how their writer merges. */
+function followsMerge(action: DocumentAction): boolean {
+  return action !== "patch" && action !== "touch";
+}
+
+/** Flags (initial), and the initial value up to the end. Their presence says that the writer merges as release 0.4 does. */
+export function laterFieldsOf({ action, initial, isOfRelease03 }: DocumentWrite): Uint8Array | undefined {
+  if (initial === undefined && (isOfRelease03 === true || !followsMerge(action))) return undefined;
+  const fields = new Uint8Array(DOCUMENT_FIELDS.length + 1 + (initial?.length ?? 0));
+  fields.set([...DOCUMENT_FIELDS, Number(initial !== undefined)]);
+  if (initial !== undefined) fields.set(initial, DOCUMENT_FIELDS.length + 1);
+  return fields;
+}
+
+function laterFieldsIn(changes: Uint8Array | undefined): Pick<DocumentWrite, "initial"> | undefined {
+  const at = DOCUMENT_FIELDS.length;
+  if (changes === undefined || !equalBytes(changes.subarray(0, at), DOCUMENT_FIELDS)) return undefined;
+  if (changes[at] === 1) return { initial: changes.subarray(at + 1) };
+  if (changes[at] !== 0 || changes.length > at + 1) throw new MalformedError("unknown fields of a document");
+  return {};
+}
+
 /** The context follows. */
-function readDocument(reader: Reader): DocumentWrite {
+function readDocument(reader: Reader, later: Pick<DocumentWrite, "initial"> | undefined): DocumentWrite {
   const action = documentActions[reader.u8()];
   if (action === undefined) throw new MalformedError("an unknown action on a document");
   const bits = readBits(reader, 4);
   const r = readQuorum(reader);
   const read = hasFlag(bits, 0) ? reader.blob() : undefined;
   const only = hasFlag(bits, 2) ? reader.string() : undefined;
-  return { action, r, read, hasLost: hasFlag(bits, 1), only, isRemembered: hasFlag(bits, 3) };
+  return {
+    action,
+    r,
+    read,
+    hasLost: hasFlag(bits, 1),
+    only,
+    isRemembered: hasFlag(bits, 3) && !isPatchOfInitial({ action, ...later }),
+    initial: later?.initial,
+    isOfRelease03: later === undefined && followsMerge(action),
+  };
 }
 
 function writeVersions(writer: Writer, versions: readonly string[]): void {

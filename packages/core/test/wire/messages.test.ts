@@ -6,6 +6,7 @@ import { limits } from "../../src/base/limits.js";
 import { messagesOfClients } from "../../src/wire/messages-of-clients.js";
 import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
+import { laterFieldsOf } from "../../src/wire/put-messages.js";
 import { testPrimitives } from "../primitives.js";
 import { anyMessage, messagesByKind } from "./arbitrary/messages.js";
 
@@ -43,7 +44,9 @@ function withoutLastFields(message) {
   if (message.kind === "aliased-put") return withoutLastFields(message.put).map((put) => ({ ...message, put }));
   // This leaves a put with a context that every coordinator refuses.
   if (message.kind === "put" && message.document)
-    return [{ ...message, document: undefined, context: Uint8Array.of(0xff, 0xfe) }];
+    return [
+      { ...message, document: undefined, changes: laterFieldsOf(message.document), context: Uint8Array.of(0xff, 0xfe) },
+    ];
   const lacking = { credential: undefined, memberKey: undefined, challenge: undefined, lastRead: undefined };
   return [lacking, { challenge: undefined }].map((less) => ({ ...message, ...less }));
 }

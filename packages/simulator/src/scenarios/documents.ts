@@ -1,6 +1,7 @@
 /** Scenarios of documents: updates that run again, and questions that stay open (decision 84). */
 import { live, operationTag, showDocument } from "@kvorum/core";
 import type { DocumentAction, DocumentWrite, GetCommand, Got, Message, PutCommand } from "@kvorum/core";
+import { createBucket } from "../workload/create-bucket.js";
 import { PATCHED } from "../world/world.js";
 import type { Scenario } from "./scenario.js";
 import { type Scene, WaitedInVain } from "./scene.js";
@@ -11,6 +12,8 @@ function ask(scene: Scene, node: string, command: GetCommand | PutCommand): Mess
   scene.until("an answer", () => replies.length > 0);
   return replies[0];
 }
+
+const bytesOf = (json: string): Uint8Array => Uint8Array.from(json, (ascii) => ascii.charCodeAt(0));
 
 function read(scene: Scene, node: string): Got {
   const { id } = scene.world.keyOf(PATCHED, "k");
@@ -39,7 +42,7 @@ function send(
   const command = {
     kind: "put",
     id: world.keyOf(PATCHED, "k").id,
-    ...{ value: Uint8Array.from(json, (ascii) => ascii.charCodeAt(0)), contentType: "application/json" },
+    ...{ value: bytesOf(json), contentType: "application/json" },
     ...{ context: from.context, document: { ...document, read: from.body }, sloppy: false, ifAbsent: false, hops: 0 },
     w: "one",
     ttlSeconds,
@@ -117,6 +120,30 @@ export const documents: readonly Scenario[] = [
       write(scene, other, "update", { b: 1 }, last);
       if (send(scene, other, REMEMBERED, { a: 1 }, last, 2) === "stale")
         scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
+    },
+  },
+  {
+    name: "owners that each create a document alone count from its initial value",
+    finds: [],
+    play: (scene) => {
+      const { world } = scene;
+      const merge = { "/seats": "sum" } as const;
+      if (!createBucket(world, PATCHED, { merge })) throw new WaitedInVain("the bucket has no rule");
+      const [owner, other, third] = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
+      const missing = read(scene, owner);
+      const creation = { action: "update", initial: bytesOf('{"seats":100}') } as const;
+      for (const node of [other, third]) world.crash(node, "kill");
+      send(scene, owner, creation, { seats: 99 }, missing);
+      world.crash(owner, "power");
+      for (const node of [other, third]) world.start(node);
+      scene.until("the others are up", () => [other, third].every((node) => scene.seesDown(node, owner)));
+      send(scene, other, creation, { seats: 98 }, missing);
+      world.start(owner);
+      world.run(5_000);
+      const versions = live(scene.clients.lens.state(read(scene, other).body), 0);
+      const shown = showDocument(versions, merge, world.primitives);
+      const json = shown && String.fromCharCode(...shown.bytes);
+      if (json !== '{"seats":97}') scene.report("no-acknowledged-write-lost", `three bookings have left ${json}`);
     },
   },
   {

@@ -65,6 +65,11 @@ export function planWrite(
   const isOversize = value !== undefined && value.length > valueBytesMax && !hasOwnLimit(command.id, value);
   if (isOversize && !mayFollowMerge(command, value))
     return { path: "refuse", failure: tooLarge(value, valueBytesMax).failure };
+  const initialBytes = command.document?.initial?.length ?? 0;
+  if (initialBytes > valueBytesMax) {
+    const detail = `the initial value is ${initialBytes} bytes, and the limit is ${valueBytesMax}`;
+    return { path: "refuse", failure: fail("too-large", detail).failure };
+  }
   const changesBytesMax = (value?.length ?? 0) + limits.changesBytesBeyondValue;
   if (command.changes !== undefined && command.changes.length > changesBytesMax) {
     const detail = `the change record is ${command.changes.length} bytes, and the limit for this value is ${changesBytesMax}`;
@@ -116,6 +121,8 @@ function documentProblem({ id, document, value, patch, ifAbsent }: PutCommand): 
     return "a write of a document has a value, and says itself whether that is a patch";
   if (document.isRemembered === true && document.action !== "update")
     return "only an update can start from a remembered value";
+  if (document.initial !== undefined && document.action !== "update" && document.action !== "patch")
+    return "only an update or a patch can start from an initial value";
   return ifAbsent && document.action !== "put"
     ? "only a put can have the condition that the key has no value"
     : undefined;

@@ -129,20 +129,31 @@ export const clientMessages = {
         touch: optional(bytes()),
         patch: optional(fc.record({ r: quorum })),
         document: optional(
-          fc.record({
-            action: fc.constantFrom(...documentActions),
-            r: quorum,
-            read: optional(bytes()),
-            hasLost: fc.boolean(),
-            isRemembered: fc.boolean(),
-            only: optional(fc.string()),
-          }),
+          fc
+            .record({
+              action: fc.constantFrom(...documentActions),
+              r: quorum,
+              read: optional(bytes()),
+              hasLost: fc.boolean(),
+              isRemembered: fc.boolean(),
+              only: optional(fc.string()),
+              initial: optional(bytes()),
+              isOfRelease03: fc.boolean(),
+            })
+            // Release 0.3 knows no initial value, and the bytes of a patch or a touch do not name their writer's release.
+            .map((each) => ({
+              ...each,
+              isRemembered: each.isRemembered && each.action !== "patch",
+              isOfRelease03:
+                each.isOfRelease03 && each.initial === undefined && each.action !== "patch" && each.action !== "touch",
+            })),
         ),
         hops: byte7,
       })
       // A delete has no content type; a write that says nothing of its expiry has no such field.
       .map(({ expiry, own, ...put }) => ({ ...put, ...expiry, ...own }))
       .map(({ writer, ...put }) => (writer === undefined ? put : { ...put, writer }))
+      .map((put) => (put.document === undefined ? put : { ...put, changes: undefined }))
       .map((put) =>
         (put.patch ?? put.ifMatch ?? put.ifNoneMatch ?? put.keepsValue) === undefined
           ? put

@@ -25,7 +25,7 @@ export function startDocument(
 ): void {
   const { primitives, buckets, injectedBugs } = rounds.node;
   const { id, operation, sloppy, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer } = command;
-  const { action, r, read, only, isRemembered = false } = command.document as DocumentWrite;
+  const { action, r, read, only, initial, isOfRelease03, isRemembered = false } = command.document as DocumentWrite;
   const bucket = buckets.configOf(id);
   const hasContext = command.context.length > 0 && !isCurrentContext(command.context);
   const argument: DocumentEdit = {
@@ -37,6 +37,8 @@ export function startDocument(
     expiresAtMs,
     writer,
     only,
+    initial,
+    isOfRelease03,
     operation: operation && { id: operation.id, check: operation.check },
   };
   const call: Call = {
