@@ -150,10 +150,17 @@ module.exports = {
     },
     {
       name: "simulator-imports-only-core-and-store",
-      comment: "except where it runs DynamoDB's door, which needs the server and Node.js",
+      comment: "except where it runs DynamoDB's door or the typed client, which need Node.js",
       severity: "error",
-      from: { path: "^packages/simulator/src/(?!retrying/)" },
+      from: { path: "^packages/simulator/src/(?!retrying/|applications/)" },
       to: { pathNot: "^packages/(simulator|core|store)/src" },
+    },
+    {
+      name: "the-oracle-knows-no-merge",
+      comment: "so that it cannot share a mistake of the product",
+      severity: "error",
+      from: { path: "^packages/simulator/src/applications/(oracle|evidence|loss-story)\\.ts$" },
+      to: { pathNot: "^packages/simulator/src/(applications/(evidence|loss-story)|run/result)\\.ts$" },
     },
     {
       name: "console-imports-only-types",

@@ -62,6 +62,7 @@ const runs = {
     await steps.run("sim", sim("--minutes 30"));
     await steps.run("lull", sim("--contending --lull"));
     await steps.run("links", sim("--links --seeds 1000"));
+    await steps.run("applications", sim("--applications --seeds 500"));
     await steps.run("large", sim("--seeds 4 --nodes 200"));
     await tests("secure");
   },

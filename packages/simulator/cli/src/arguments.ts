@@ -30,6 +30,8 @@ export interface Arguments {
   readonly lull: boolean;
   /** Each run has several linked clusters. */
   readonly links: boolean;
+  /** Each run has the four applications and their oracle. */
+  readonly applications: boolean;
   readonly workers: number;
   /** The file that `--shrink` has saved. */
   readonly replay: string;
@@ -62,6 +64,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
+  --applications   in each run, carts, a stock, notes and forms use the typed client, and no trace of theirs may be lost; limited like --links
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -91,7 +94,8 @@ export function readArguments(argv: readonly string[]): Arguments {
     retrying: retriedIn(values),
     longOutages: values["long-outages"],
     lull: values.lull,
-    links: linksIn(values),
+    links: aloneIn(values, "links"),
+    applications: aloneIn(values, "applications"),
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -108,7 +112,7 @@ function modeOf(values: ReturnType<typeof parse>["values"]): Arguments["mode"] {
   return values.shrink ? "shrink" : "story";
 }
 
-function linksIn(values: ReturnType<typeof parse>["values"]): boolean {
+function aloneIn(values: ReturnType<typeof parse>["values"], kind: "links" | "applications"): boolean {
   const others = [
     "shrink",
     "replay",
@@ -119,10 +123,11 @@ function linksIn(values: ReturnType<typeof parse>["values"]): boolean {
     "retrying",
     "long-outages",
     "lull",
+    "links",
   ] as const;
-  const other = others.find((name) => (values[name] ?? false) !== false);
-  if (values.links && other !== undefined) throw new UsageError(`--links excludes --${other}`);
-  return values.links;
+  const other = others.find((name) => name !== kind && (values[name] ?? false) !== false);
+  if (values[kind] && other !== undefined) throw new UsageError(`--${kind} excludes --${other}`);
+  return values[kind];
 }
 
 function retriedIn({
@@ -166,6 +171,7 @@ function parse(argv: readonly string[]) {
         retrying: { type: "string" },
         lull: { type: "boolean", default: false },
         links: { type: "boolean", default: false },
+        applications: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

@@ -14,17 +14,20 @@ import {
   playLinked,
   playSeeds,
   SCENARIO_SEEDS,
+  QUESTIONS_OPEN,
   run,
+  runApplications,
   runLinked,
   scenarios,
   shrink,
   Story,
   Tally,
+  TRACES_CHECKED,
   WITH_LULL,
   allPlants,
   type Plant,
 } from "@kvorum/simulator";
-import type { ExcuseName, Played, RunConfig, RunResult, Scenario, Script } from "@kvorum/simulator";
+import type { ExcuseName, Played, RunConfig, RunSummary, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
 import { runSeeds } from "./pool.js";
 import { jsonReport, textReport, type Spent } from "./report.js";
@@ -49,7 +52,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "scenarios":
       return playAll(given);
     case "story":
-      return tell(given, given.links ? undefined : scriptOf(given));
+      return tell(given, given.links || given.applications ? undefined : scriptOf(given));
     case "replay":
       return tell(given, decodeSavedRun(readFileSync(given.replay, "utf8")).script);
     case "shrink":
@@ -73,7 +76,7 @@ function listExcuses(isJson: boolean): void {
   console.log(isJson ? JSON.stringify(list) : lines.join("\n"));
 }
 
-/** Runs one script, or without one a seed of linked sites, and prints its events as they happen. */
+/** Runs one script, or without one a seed of linked sites or of the applications, and prints its events as they happen. */
 async function tell(given: Arguments, script: Script | undefined): Promise<number> {
   const primitives = await createPrimitives();
   const before = spending();
@@ -87,7 +90,8 @@ async function tell(given: Arguments, script: Script | undefined): Promise<numbe
     for (const planned of script.plan.faults) console.log(`  planned: ${JSON.stringify(planned)}`);
   }
   const options = { primitives, plants: planted(given.plant), ...(!given.json && { story }) };
-  const result = script === undefined ? runLinked(given.first, options) : await run(script, options);
+  const runSeed = given.applications ? runApplications : runLinked;
+  const result = await (script === undefined ? runSeed(given.first, options) : run(script, options));
   const totals = new Totals(given.plant, optionsOf(given));
   totals.add(result);
   return finish(totals, given, before());
@@ -124,6 +128,7 @@ async function runMany(given: Arguments): Promise<number> {
     plants: [...planted(given.plant)],
     given: configOf(given),
     links: given.links,
+    applications: given.applications,
     workers: given.workers,
     first: given.first,
     wants: (count) => (endsAt === undefined ? count < given.seeds : Date.now() < endsAt),
@@ -195,7 +200,8 @@ function configOf({ nodes, erring, contending, ordering, retrying, longOutages, 
   };
 }
 
-function optionsOf({ nodes, erring, contending, ordering, retrying, longOutages, lull, links }: Arguments): string[] {
+function optionsOf(given: Arguments): string[] {
+  const { nodes, erring, contending, ordering, retrying, longOutages, lull, links, applications } = given;
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
@@ -205,6 +211,7 @@ function optionsOf({ nodes, erring, contending, ordering, retrying, longOutages,
     longOutages && "--long-outages",
     lull && "--lull",
     links && "--links",
+    applications && "--applications",
   ];
   return options.filter((option) => option !== false);
 }
@@ -214,7 +221,11 @@ function planted(plant: Plant | undefined): ReadonlySet<Plant> {
 }
 
 /** During a long run, prints each violation at once and a sign of progress every 500 seeds. */
-function sayAtOnce({ seed, violations }: RunResult, totals: Totals): void {
+function sayAtOnce({ seed, violations, sometimes }: RunSummary, totals: Totals): void {
+  if (totals.options.includes("--applications")) {
+    const counts = [TRACES_CHECKED, QUESTIONS_OPEN].map((name) => `${sometimes[name] ?? 0} ${name}`);
+    console.log(`seed ${seed}: ${counts.join(", ")}`);
+  }
   for (const invariant of new Set(violations.map((each) => each.invariant))) {
     console.error(`seed ${seed} violates ${invariant}`);
   }

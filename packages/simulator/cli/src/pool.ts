@@ -1,6 +1,6 @@
 /** Runs seeds on worker threads. A thread gets a new seed whenever it finishes one; results are delivered in the order of the seeds. */
 import { Worker } from "node:worker_threads";
-import type { RunResult } from "@kvorum/simulator";
+import type { RunSummary } from "@kvorum/simulator";
 import type { WorkerSetup } from "./worker.js";
 
 export interface PoolOptions extends WorkerSetup {
@@ -9,7 +9,7 @@ export interface PoolOptions extends WorkerSetup {
   /** Whether to start another seed, after `given` seeds. */
   readonly wants: (given: number) => boolean;
   /** Receives the results in order. Returning false stops the pool and discards the runs that have not finished. */
-  readonly take: (result: RunResult) => boolean;
+  readonly take: (result: RunSummary) => boolean;
 }
 
 export function runSeeds(options: PoolOptions): Promise<void> {
@@ -17,7 +17,7 @@ export function runSeeds(options: PoolOptions): Promise<void> {
 }
 
 class Pool {
-  readonly #early = new Map<number, RunResult>();
+  readonly #early = new Map<number, RunSummary>();
   readonly #workers: Worker[];
   #given = 0;
   #taken = 0;
@@ -28,15 +28,15 @@ class Pool {
     readonly resolve: () => void,
     readonly reject: (error: unknown) => void,
   ) {
-    const { workers, plants, given, links } = options;
+    const { workers, plants, given, links, applications } = options;
     const url = new URL("worker.js", import.meta.url);
     this.#workers = Array.from(
       { length: workers },
-      () => new Worker(url, { workerData: { plants, given, links } satisfies WorkerSetup }),
+      () => new Worker(url, { workerData: { plants, given, links, applications } satisfies WorkerSetup }),
     );
     for (const worker of this.#workers) {
       worker.on("error", (error) => this.#end(() => reject(error)));
-      worker.on("message", (result: RunResult) => {
+      worker.on("message", (result: RunSummary) => {
         this.#early.set(result.seed, result);
         this.#give(worker);
         this.#handOn();

@@ -1,6 +1,7 @@
 /** Sums up many runs: counts, violations, one digest, and whether the runs were hard enough to prove anything. */
 import { createHash } from "node:crypto";
-import { families, linkedEvents, rarePaths, type Played, type RunResult } from "@kvorum/simulator";
+import { applicationEvents, families, linkedEvents, rarePaths } from "@kvorum/simulator";
+import type { Played, RunResult, RunSummary } from "@kvorum/simulator";
 
 export interface FoundViolation {
   readonly seed: number;
@@ -19,6 +20,8 @@ const SEEDS_FOR_PROOF = 200;
 const ACKNOWLEDGED_MIN = 200;
 /** After this many seeds every rare path should have been taken; if not, the runs have become too tame. */
 const SEEDS_FOR_RARE_PATHS = 2_000;
+/** What the runs of these options must have met. */
+const EVENTS: Record<string, readonly string[]> = { "--links": linkedEvents, "--applications": applicationEvents };
 
 export class Totals {
   seeds = 0;
@@ -41,7 +44,7 @@ export class Totals {
     readonly options: readonly string[] = [],
   ) {}
 
-  add(result: RunResult): void {
+  add(result: RunSummary & Partial<RunResult>): void {
     this.seeds++;
     this.steps += result.steps;
     this.virtualMs += result.virtualMs;
@@ -50,7 +53,8 @@ export class Totals {
     addAll(this.faults, result.faults);
     addAll(this.sometimes, result.sometimes);
     this.#addExcused(Object.entries(result.excused));
-    for (const family of result.config.families) for (const kind of families[family].bites) this.#enabled.add(kind);
+    for (const family of result.config?.families ?? [])
+      for (const kind of families[family].bites) this.#enabled.add(kind);
     for (const { invariant, what } of result.violations) {
       const replay = `npm run sim -- --seed ${result.seed}${this.#sized}${this.#planted} --trace`;
       this.violations.push({ seed: result.seed, invariant, what, replay });
@@ -91,10 +95,9 @@ export class Totals {
   /** Why these runs prove nothing: a fault without effect, or too few acknowledged writes. Always empty below 200 seeds. */
   get void(): string[] {
     if (this.seeds < SEEDS_FOR_PROOF) return [];
-    if (this.options.includes("--links"))
-      return linkedEvents.flatMap((each) =>
-        this.faults.has(each) || this.sometimes.has(each) ? [] : `never once: ${each}`,
-      );
+    const events = this.options.map((option) => EVENTS[option]).find(Boolean);
+    if (events !== undefined)
+      return events.flatMap((each) => (this.faults.has(each) || this.sometimes.has(each) ? [] : `never once: ${each}`));
     const reasons = [...this.#enabled].filter((kind) => !this.faults.has(kind)).map((kind) => `no ${kind} ever bit`);
     const each = this.acknowledged / this.seeds;
     if (each < ACKNOWLEDGED_MIN)

@@ -8,9 +8,12 @@ export interface Violation {
   readonly what: string;
 }
 
-export interface RunResult {
-  readonly seed: number;
+export interface RunResult extends RunSummary {
   readonly config: RunConfig;
+}
+
+export interface RunSummary {
+  readonly seed: number;
   /** The number of events. */
   readonly steps: number;
   readonly virtualMs: number;

@@ -13,14 +13,14 @@ export class LinkOperator {
 
   constructor(
     readonly world: LinkedWorld,
-    readonly buckets: readonly LinkedBucket[],
+    readonly buckets: readonly string[],
     readonly keepDeletesMs: number,
   ) {}
 
   *createBuckets(site: Site): Errand {
     yield* until(() => site.settled);
     for (const bucket of this.buckets)
-      yield* site.insist((node, reply) => node.setBucketConfig(bucket, linkedBuckets[bucket], reply));
+      yield* site.insist((node, reply) => node.setBucketConfig(bucket, linkedBuckets[bucket as LinkedBucket], reply));
   }
 
   *link(line: Line, merge = false): Errand {

@@ -1,0 +1,90 @@
+/** All that the oracle knows about one document: what users were shown, and what they did. Times are those of the timeline. */
+
+/** What one action leaves in a document. Traces of the form `place#number` with the same place are values of one scalar. */
+export type Trace = string;
+
+/** An answer that shows the document. */
+export interface Sight {
+  readonly user: string;
+  readonly startMs: number;
+  readonly endMs: number;
+  /** As JSON; undefined if the key has no document. */
+  readonly value: string | undefined;
+  readonly shown: readonly Trace[];
+  /** For each question, the traces of each candidate. No application sees these. */
+  readonly questions: readonly (readonly (readonly Trace[])[])[];
+  /** Infinity if it does not expire. */
+  readonly expiresMs: number;
+}
+
+export interface Write {
+  readonly user: string;
+  /** The side of every cut on which its user is. */
+  readonly side: number;
+  /** `replace`: a put without a context. */
+  readonly kind: "edit" | "replace" | "delete";
+  readonly call: string;
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly outcome: "acknowledged" | "unknown" | "refused";
+  /** The read at which its user has opened the document. An update has none. */
+  readonly opened?: Sight | undefined;
+  /** The traces of the value that its user has changed. */
+  readonly saw: readonly Trace[];
+  readonly adds: readonly Trace[];
+  /** Those of `saw` that its user has removed or overwritten. */
+  readonly removes: readonly Trace[];
+  /** The lifetime that it gives the document, or Infinity. Undefined: it keeps the expiry. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** A time in which nothing passes between the two sides. */
+export interface Cut {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+export interface Evidence {
+  /** `bucket/key` */
+  readonly name: string;
+  /** Infinity if the bucket has none. */
+  readonly bucketTtlMs: number;
+  /** Whether a trace in the key's history can count. Nothing in a cart is a scalar that users assign. */
+  readonly hasScalars: boolean;
+  readonly cuts: readonly Cut[];
+  /** In the order of their ends. */
+  readonly writes: Write[];
+  readonly sights: Sight[];
+  /** What the key's history has held at some time. */
+  readonly history: Set<Trace>;
+  /** For each site, the reads after the last write and the healing. */
+  readonly ends: Sight[][];
+}
+
+/** In the value or in a candidate. */
+export function heldIn({ shown, questions }: Sight): Trace[] {
+  return [...new Set([...shown, ...questions.flat(2)])];
+}
+
+export function without(traces: readonly Trace[], others: readonly Trace[]): Trace[] {
+  return traces.filter((trace) => !others.includes(trace));
+}
+
+export function seconds(ms: number): string {
+  return ms === Infinity ? "never" : `${(ms / 1_000).toFixed(3)} s`;
+}
+
+export function writeText({ user, call, adds, removes, outcome, endMs }: Write): string {
+  const changes = [adds.length > 0 && `adds ${adds.join(", ")}`, removes.length > 0 && `removes ${removes.join(", ")}`];
+  return `${user}'s ${call} (${[...changes.filter(Boolean), `${outcome} at ${seconds(endMs)}`].join("; ")})`;
+}
+
+export function sightText({ user, endMs, value, shown, questions, expiresMs }: Sight): string {
+  const asked = questions.map((candidates) => {
+    const differing = candidates.map((own) => own.filter((trace) => candidates.some((each) => !each.includes(trace))));
+    return `, with a question between ${differing.map((traces) => `[${traces.join(", ")}]`).join(" and ")}`;
+  });
+  const expiry = expiresMs === Infinity ? "" : `, which expires at ${seconds(expiresMs)}`;
+  const meaning = shown.every((trace) => value?.includes(trace)) ? "" : ` (${shown.join(", ")})`;
+  return `${user} is shown ${value ?? "no document"}${meaning} at ${seconds(endMs)}${expiry}${asked.join("")}`;
+}

@@ -1,0 +1,102 @@
+/** The faults that every acknowledged write must survive: long cuts, orderly stops, kills, a join and a leave. */
+import type { Rng } from "@kvorum/core";
+import { sleep, until, type Errand } from "../sites/errands.js";
+import type { LinkedWorld } from "../sites/linked-world.js";
+import type { Site } from "../sites/site.js";
+import type { Cut } from "./evidence.js";
+
+/** What a batch of runs must have met. */
+export const applicationFaults = ["split", "link-cut", "stop", "kill", "join", "leave"] as const;
+
+export class Faults {
+  readonly cuts: Cut[] = [];
+  /** The members on each side, while one cluster is split. */
+  #sides: readonly (readonly string[])[] | undefined;
+
+  constructor(
+    readonly world: LinkedWorld,
+    readonly rng: Rng,
+    /** A side of fewer members could not write. */
+    readonly sideMin: number,
+  ) {}
+
+  /** The members of its site that a user on this side reaches. */
+  reach(site: Site, side: number): readonly string[] {
+    return site.standing.filter((member) => this.#sides?.[side]?.includes(member) ?? true);
+  }
+
+  /** Each ends within `forMs`, or a restart later. */
+  errands(forMs: number): Errand[] {
+    const { rng } = this;
+    const site = rng.pick(this.world.sites);
+    return [
+      this.#cutting(forMs),
+      ...this.world.sites.flatMap((each) => (rng.chance(0.7) ? [this.#restarting(each, forMs)] : [])),
+      ...(rng.chance(0.4) ? [this.#changingRing(site, rng.float() * forMs)] : []),
+    ];
+  }
+
+  /** One cut or two. In half of the runs the last one lasts until the users stop, so that no later write tidies up. */
+  *#cutting(forMs: number): Errand {
+    const { rng, world } = this;
+    const [count, spareMs] = [rng.pick([1, 2, 2]), rng.pick([0, 3_000])];
+    for (let left = count; left > 0; left--) {
+      const pauseMs = 500 + rng.below(2_000);
+      yield* sleep(pauseMs);
+      const [fromMs, mend] = [world.timeline.nowMs, this.#cut()];
+      yield* sleep((forMs - spareMs) / count - pauseMs);
+      mend();
+      this.cuts.push({ fromMs, toMs: world.timeline.nowMs });
+    }
+  }
+
+  #cut(): () => void {
+    const [[line], site] = [this.world.lines, this.world.sites[0] as Site];
+    site.chronicle.bit(line ? "link-cut" : "split");
+    if (line !== undefined) {
+      site.chronicle.fault("link-cut", line.name);
+      const mend = line.cut();
+      return () => {
+        site.chronicle.fault("heal", line.name);
+        mend();
+      };
+    }
+    const members = this.rng.shuffle(site.standing);
+    const size = this.sideMin + this.rng.below(Math.max(1, members.length - 2 * this.sideMin + 1));
+    // A member that joins during the split must not connect its sides.
+    const [one, other] = [members.slice(0, size), [...members.slice(size), `n${site.names.length + 1}`]];
+    this.#sides = [one, other];
+    const heal = site.partition(one, other, "both");
+    return () => {
+      this.#sides = undefined;
+      heal();
+    };
+  }
+
+  *#restarting(site: Site, forMs: number): Errand {
+    const [rng, endMs] = [site.rng("restarts"), site.nowMs + forMs];
+    const pauseMs = rng.pick([2_000, 8_000]);
+    for (let waitMs = rng.below(pauseMs); site.nowMs + waitMs < endMs; waitMs = 500 + rng.below(pauseMs)) {
+      yield* sleep(waitMs);
+      const member = rng.pick(site.standing);
+      if (!site.isUp(member)) continue;
+      if (rng.chance(0.5)) site.stop(member);
+      else site.crash(member, "kill");
+      yield* until(() => !site.member(member).isRunning);
+      yield* sleep(rng.below(1_500));
+      site.start(member);
+    }
+  }
+
+  *#changingRing(site: Site, afterMs: number): Errand {
+    yield* sleep(afterMs);
+    const [member, by] = this.rng.shuffle(site.nodes.map(({ self }) => self));
+    const { length } = site.standing;
+    if (length === 5 || (length === 4 && this.rng.chance(0.5))) {
+      if (member !== undefined && by !== undefined) site.leave(member, by);
+      return;
+    }
+    site.start(`n${site.names.length + 1}`);
+    site.chronicle.bit("join");
+  }
+}

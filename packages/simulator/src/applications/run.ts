@@ -1,0 +1,234 @@
+/** One run of the four applications, in a cluster that is split or in two whose link is cut. Afterwards the oracle judges each document. */
+import { mergeText } from "@kvorum/client/internal";
+import { Rng } from "@kvorum/core";
+import type { RunSummary } from "../run/result.js";
+import type { RunOptions } from "../run/runner.js";
+import { healSites } from "../sites/check/end.js";
+import { until, type Errand } from "../sites/errands.js";
+import { LinkOperator } from "../sites/link-operator.js";
+import { LinkedWorld } from "../sites/linked-world.js";
+import type { Site } from "../sites/site.js";
+import { calmShape } from "../world/shape.js";
+import type { Application } from "./application.js";
+import { cart } from "./cart.js";
+import { clientAt } from "./client.js";
+import type { Evidence, Sight } from "./evidence.js";
+import { applicationFaults, Faults } from "./faults.js";
+import { forms } from "./forms.js";
+import { lookIntoHistory } from "./history.js";
+import { notes } from "./notes.js";
+import { EXPIRY_SLACK_MS, judgeDocument } from "./oracle.js";
+import { isAtRest } from "./rest.js";
+import { stock } from "./stock.js";
+import { User } from "./user.js";
+import { inVirtualTime, sleep } from "./virtual-time.js";
+
+export const TRACES_CHECKED = "traces checked";
+export const QUESTIONS_OPEN = "questions open at the end";
+const IN_HISTORY = "traces only in the history";
+/** What a batch of runs must have met, as faults or as rare paths. */
+export const applicationEvents: readonly string[] = [...applicationFaults, TRACES_CHECKED, QUESTIONS_OPEN];
+
+const ACTIVE_MS = 16_000;
+const LIMIT_MS = 300_000;
+const KEEP_DELETES_MS = 3_600_000;
+/** Of each application, half on each side. */
+const USERS = 4;
+/** A member merges the versions of a key before it adds one to sixteen. Each side of a cut may come close to that. */
+const SIBLINGS_MAX = 32;
+const EXPIRY_LOOK_MS = 2_500;
+
+/** A thread must make its runs one after the other. */
+export async function runApplications(seed: number, options: RunOptions): Promise<RunSummary> {
+  const world = new LinkedWorld(seed, { ...options, primitives: { ...options.primitives, mergeText } });
+  const { timeline, ledger, sites } = world;
+  const run = new ApplicationsRun(world, new Rng(seed).fork("applications"));
+  if (!(await inVirtualTime({ timeline, seed, limitMs: LIMIT_MS }, () => run.play())))
+    ledger.report("settles", `the run still waits for ${run.waitsFor}`);
+  const faults: Record<string, number> = {};
+  for (const [fault, count] of sites.flatMap((site) => [...site.faults])) faults[fault] = (faults[fault] ?? 0) + count;
+  const writes = run.documents.flatMap(({ evidence }) => evidence.writes);
+  const count = (wanted: string): number => writes.filter(({ outcome }) => outcome === wanted).length;
+  return {
+    ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
+    ...{ acknowledged: count("acknowledged"), unknown: count("unknown"), faults },
+    sometimes: { ...ledger.sometimes, ...run.counts },
+    excused: Object.fromEntries(ledger.excused.counts),
+    violations: [...ledger.list, ...run.verdicts.flatMap(({ violations }) => violations)],
+  };
+}
+
+interface Watched {
+  readonly application: Application<unknown>;
+  readonly key: string;
+  readonly evidence: Evidence;
+}
+
+class ApplicationsRun {
+  readonly documents: readonly Watched[];
+  verdicts: ReturnType<typeof judgeDocument>[] = [];
+  waitsFor = "the founding";
+  readonly #applications: readonly Application<unknown>[];
+  readonly #faults: Faults;
+  /** The members of each site. */
+  readonly #sizes: readonly number[];
+  /** Undefined: the bucket's default. With 1, a single member goes on when it is cut off. */
+  readonly #quorum: 1 | undefined;
+
+  constructor(
+    readonly world: LinkedWorld,
+    readonly rng: Rng,
+  ) {
+    this.#sizes = rng.pick([[3], [4], [4], [5], [5], [3], [3, 1], [3, 1], [3, 2]]);
+    this.#quorum = this.#sizes.length === 1 && (this.#sizes[0] === 3 || rng.chance(0.25)) ? 1 : undefined;
+    this.#faults = new Faults(world, rng.fork("faults"), this.#quorum ?? 2);
+    this.#applications = [
+      cart(),
+      stock(),
+      notes(rng.fork("notes")),
+      forms(rng.fork("forms")),
+    ] as unknown[] as Application<unknown>[];
+    this.documents = this.#applications.flatMap((application) =>
+      application.keys.map((key) => {
+        const { bucket, settings, hasScalars } = application;
+        const evidence = {
+          ...{ name: `${bucket}/${key}`, bucketTtlMs: (settings.ttl ?? Infinity) * 1_000, hasScalars },
+          ...{ cuts: this.#faults.cuts, writes: [], sights: [], history: new Set<string>(), ends: [] },
+        };
+        return { application, key, evidence };
+      }),
+    );
+    world.options.story?.line(`members: ${this.#sizes.join(" and ")}; R and W: ${this.#quorum ?? "default"}`);
+  }
+
+  get counts(): Record<string, number> {
+    const sum = (numbers: readonly number[]): number => numbers.reduce((all, each) => all + each, 0);
+    const counts = {
+      [TRACES_CHECKED]: sum(this.verdicts.map(({ checked }) => checked)),
+      [IN_HISTORY]: sum(this.verdicts.map(({ inHistory }) => inHistory)),
+      [QUESTIONS_OPEN]: sum(this.documents.map(({ evidence }) => evidence.ends[0]?.[0]?.questions.length ?? 0)),
+    };
+    return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+  }
+
+  async play(): Promise<void> {
+    const { world } = this;
+    await this.#do(this.#found());
+    for (const application of this.#applications) {
+      const founder = this.#user(application, "founder", 0);
+      await Promise.all(application.keys.map((key) => application.create(founder, key)));
+    }
+    await this.#rest();
+
+    this.waitsFor = "users and faults to end";
+    const endMs = world.timeline.nowMs + ACTIVE_MS;
+    await Promise.all([
+      ...this.#faults.errands(ACTIVE_MS).map((errand) => this.#do(errand)),
+      ...this.#applications.flatMap((each) => Array.from({ length: USERS }, (_, at) => this.#work(each, at, endMs))),
+    ]);
+    healSites(world);
+    await this.#rest();
+
+    this.waitsFor = "the last reads";
+    for (const document of this.documents) this.#lookIntoHistory(document);
+    await Promise.all(this.documents.flatMap((each) => world.sites.map((_, side) => this.#watchEnd(each, side))));
+    this.verdicts = this.documents.map(({ evidence }) => judgeDocument(evidence));
+  }
+
+  *#found(): Errand {
+    const { world, rng } = this;
+    const shape = { ...calmShape, gossipIntervalMs: 700, handoffIntervalMs: 1_000, reapIntervalMs: 5_000 };
+    const [host, caller] = this.#sizes.map((nodes, at) => world.addSite("ab".charAt(at), { ...shape, nodes }));
+    yield* until(() => world.sites.every(({ settled }) => settled));
+    for (const site of world.sites)
+      for (const { bucket, settings } of this.#applications)
+        yield* site.insist((node, reply) => node.setBucketConfig(bucket, settings, reply));
+    if (host === undefined || caller === undefined) return;
+    const buckets = this.#applications.map(({ bucket }) => bucket);
+    const operator = new LinkOperator(world, buckets, KEEP_DELETES_MS);
+    const line = world.addLine(caller, host, rng.pick([2, 50, 150]));
+    yield* operator.link(line);
+    yield* operator.wait(line);
+  }
+
+  async #work(application: Application<unknown>, at: number, endMs: number): Promise<void> {
+    const user = this.#user(application, `${application.bucket}-${at + 1}`, at % 2);
+    const rng = this.rng.fork(user.name);
+    for (;;) {
+      await user.think(2 * rng.float() * application.pauseMs);
+      if (this.world.timeline.nowMs > endMs) return;
+      await application.visit(user, rng.pick(application.keys), rng);
+    }
+  }
+
+  async #rest(): Promise<void> {
+    const { sites, timeline } = this.world;
+    for (;;) {
+      const restless =
+        sites.find(({ settled }) => !settled)?.name ??
+        this.documents.find(({ application, key }) => !isAtRest(sites, application.bucket, key))?.evidence.name;
+      if (restless === undefined) return;
+      this.waitsFor = `${restless} to come to rest`;
+      await sleep(timeline, 500);
+    }
+  }
+
+  /** Reads the document at one site, and again until it must have expired. */
+  async #watchEnd({ application, key, evidence }: Watched, side: number): Promise<void> {
+    const reader = this.#user(application, `reader-${side + 1}-of-${evidence.name}`, side);
+    const sights: Sight[] = [];
+    evidence.ends.push(sights);
+    do {
+      // Members may still take each other for dead.
+      const sight = await reader.inspect(key).catch(() => undefined);
+      if (sight !== undefined) sights.push(sight);
+      await reader.think(EXPIRY_LOOK_MS);
+    } while (mayStillChange(sights));
+  }
+
+  #lookIntoHistory({ application, key, evidence }: Watched, sites: readonly Site[] = this.world.sites): void {
+    for (const site of sites)
+      lookIntoHistory(site, application.bucket, key, (value) => {
+        for (const trace of application.tracesIn(value)) evidence.history.add(trace);
+      });
+  }
+
+  #user(application: Application<unknown>, name: string, side: number): User<unknown> {
+    const { sites, timeline, ledger, options } = this.world;
+    const site = sites[side % sites.length] as Site;
+    const knowsRing = this.rng.fork(`${name}/client`).chance(0.6);
+    const client = clientAt({ name, site, knowsRing, reach: () => this.#faults.reach(site, side) });
+    const watched = (key: string): Watched =>
+      this.documents.find((each) => each.application === application && each.key === key) as Watched;
+    return new User({
+      ...{ name, side, timeline },
+      documents: client.documents(application.bucket, { r: this.#quorum, w: this.#quorum }),
+      tracesIn: application.tracesIn,
+      evidenceOf: (key) => watched(key).evidence,
+      wrote: (key, { kind, removes, opened }, siblings) => {
+        if (siblings > SIBLINGS_MAX)
+          ledger.report("siblings-stay-few", `${watched(key).evidence.name} has ${siblings} after a put of ${name}`);
+        // The history is bounded, and a member that leaves takes its part along. So it is read just after it may have grown.
+        const mayDiscard = (kind === "delete" || application.hasScalars) && opened?.questions.length !== 0;
+        if (mayDiscard && removes.length > 0) this.#lookIntoHistory(watched(key), [site]);
+      },
+      refused: (what) => ledger.report("no-ordinary-call-is-refused", what),
+      tell: options.story && ((text) => this.world.tell(text)),
+    });
+  }
+
+  #do(errand: Errand): Promise<void> {
+    return new Promise((resolve) => this.world.begin(ending(errand, resolve)));
+  }
+}
+
+function* ending(errand: Errand, end: () => void): Errand {
+  yield* errand;
+  end();
+}
+
+function mayStillChange(sights: readonly Sight[]): boolean {
+  const [first, last] = [sights[0], sights.at(-1)];
+  if (first === undefined || last === undefined) return true;
+  return first.expiresMs < Infinity && last.value !== undefined && last.startMs < first.expiresMs + EXPIRY_SLACK_MS;
+}

@@ -1,0 +1,53 @@
+/** The client library takes its time, its timers and the names of its writes from the system. During a run, they come from the world. */
+import { webcrypto } from "node:crypto";
+import { Rng } from "@kvorum/core";
+import { continuations } from "../retrying/retriers.js";
+import { seeded } from "../retrying/seeded.js";
+import type { Timeline } from "../world/timeline.js";
+import { EPOCH_MS } from "../world/wall-clock.js";
+
+/**
+ * Runs the timeline until `work` has ended, and returns false if `limitMs` came first. It never lets the event loop turn, so
+ * no other code of this thread meets the replaced globals.
+ */
+export function inVirtualTime(
+  { timeline, seed, limitMs }: { timeline: Timeline; seed: number; limitMs: number },
+  work: () => Promise<void>,
+): Promise<boolean> {
+  const rng = new Rng(seed).fork("names");
+  return seeded(seed, async () => {
+    const replaced = [
+      replace(globalThis, "setTimeout", (run: () => void, delayMs: number) => ({
+        cancel: timeline.after(delayMs, run),
+      })),
+      replace(globalThis, "clearTimeout", (timer?: { cancel: () => void }) => timer?.cancel()),
+      // The client's only interval keeps its process alive.
+      replace(globalThis, "setInterval", () => 0),
+      replace(globalThis.performance, "now", () => timeline.nowMs),
+      replace(globalThis.Date, "now", () => Math.floor(EPOCH_MS + timeline.nowMs)),
+      replace(webcrypto, "getRandomValues", (bytes: Uint8Array) => bytes.map(() => rng.below(256))),
+    ];
+    try {
+      let hasEnded = false;
+      const working = work();
+      const end = (): boolean => (hasEnded = true);
+      void working.then(end, end);
+      do await continuations();
+      while (!hasEnded && timeline.step(limitMs));
+      if (hasEnded) await working;
+      return hasEnded;
+    } finally {
+      for (const restore of replaced) restore();
+    }
+  });
+}
+
+export function sleep(timeline: Timeline, forMs: number): Promise<void> {
+  return new Promise((resolve) => timeline.after(forMs, resolve));
+}
+
+function replace(owner: object, name: string, value: unknown): () => void {
+  const before = Object.getOwnPropertyDescriptor(owner, name);
+  Object.defineProperty(owner, name, { value, configurable: true, writable: true });
+  return () => void (before ? Object.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
+}

@@ -1,0 +1,20 @@
+// tier: more
+/** The four applications lose nothing (I910, I911), and a seed of theirs can be repeated. */
+import { expect, it } from "vitest";
+import { testPrimitives as primitives } from "../../../../core/test/primitives.js";
+import { runApplications, TRACES_CHECKED } from "../../../src/applications/run.js";
+
+it.each([1, 2, 3, 4, 5])("seed %i keeps every trace, without an excuse", async (seed) => {
+  const { violations, excused, sometimes } = await runApplications(seed, { primitives });
+  expect(violations).toEqual([]);
+  expect(excused).toEqual({});
+  expect(sometimes[TRACES_CHECKED]).toBeGreaterThan(50);
+});
+
+it("a seed gives the same run each time, and leaves the system's time as it was", async () => {
+  const timer = setTimeout;
+  const first = await runApplications(6, { primitives });
+  expect(await runApplications(6, { primitives })).toEqual(first);
+  expect(setTimeout).toBe(timer);
+  expect(Date.now()).toBeGreaterThan(Date.UTC(2025, 0));
+});
