@@ -81,7 +81,8 @@ export class Editing<T> {
       ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
       : parsed.reason;
     const old = await steps.viewOf(read, deadline);
-    if (problem === undefined && old?.only === undefined && fitsUpdate(options))
+    // Only the patch itself tells the owner whether it assigns a value that is in question.
+    if (problem === undefined && !old?.questions.length && fitsUpdate(options))
       return lines.update(
         patchAsUpdate<T, Document<T>>(steps, new DocumentRequests(steps, options), { key, patch, options }, deadline),
       );

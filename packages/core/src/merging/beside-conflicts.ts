@@ -2,14 +2,17 @@
  * Writes a JSON value while its questions stay open (I603, decision 84). The write makes one version for each candidate,
  * and each replaces all that was read. So the space depends on the candidates, and not on the number of writes.
  */
-import { applyAnswers } from "./answers.js";
-import { printJson, sameJson, type Json } from "./json.js";
+import { applyAnswers, type Answer } from "./answers.js";
+import { printJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
+import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
+import { rebased } from "./rebasing.js";
 import { Cursor } from "./record/cursor.js";
 import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "./record/record.js";
 import { ORDER, Trail } from "./record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
+import { movedFromRelease03 } from "./release-0.3.js";
 import { RulesAt, type MergeRules } from "./rules.js";
 import { inSameOrder, interleaved, partsIn, putTogether, stepTo } from "./shapes.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "./types.js";
@@ -19,9 +22,7 @@ import { keysOf } from "./walk.js";
 type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
 type Choice = (question: Question) => MarkedCandidate | undefined;
 
-export interface BesideOptions extends RecordOptions {
-  /** A write decides the questions at which its value is not the newest candidate, and these. */
-  readonly decides?: ((question: OpenPath) => boolean) | undefined;
+export interface BesideOptions extends RecordOptions, Meaning {
   /** The bytes of the other versions. */
   readonly encode?: (value: Json) => Uint8Array;
   /** The writer was shown the merge of release 0.3, so its value is compared with that. */
@@ -35,13 +36,21 @@ export function besideConflicts(
   rules: MergeRules,
   options: BesideOptions,
 ): (Written & { readonly writer?: string | undefined })[] {
-  const { text, decides, encode = (value) => bytesOfText(printJson(value), text) } = options;
+  const { text, encode = (value) => bytesOfText(printJson(value), text) } = options;
   const versions = read.filter(({ deleted }) => deleted !== true);
-  const { draft, node } = (versions.length > 1 ? mergeForWrite(versions, "json", rules, options) : undefined) ?? {};
+  const merge =
+    versions.length > 1 ? mergeForWrite(versions, "json", rules, { ...options, isOfRelease03: false }) : undefined;
+  const { draft, node } = merge ?? {};
   const after = node && contentOf(written, text);
   if (node === undefined || after?.kind !== "json") {
     const { value, contentType } = written;
     return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
+  }
+  if (options.isOfRelease03 === true) {
+    const { value, decided } = movedFromRelease03(versions, after.value, rules, options);
+    const bytes = value === after.value ? written.value : bytesOfText(printJson(value, after.source), text);
+    const decides = (question: OpenPath): boolean => decided.has(question.path) || options.decides?.(question) === true;
+    return besideConflicts(read, { ...written, value: bytes }, rules, { ...options, decides, isOfRelease03: false });
   }
 
   const trail = Trail.root(RulesAt.root(rules), options);
@@ -51,26 +60,60 @@ export function besideConflicts(
     return { ...version, changes: root && isRecorded ? encodedRecord(root, versions, version, rules, how) : undefined };
   };
 
-  const waiting = new Set<Question>();
-  const unlessDecided: Carrying = (question, next, drafted) => {
+  /** Each question that stays, with the candidates that it has after the write. */
+  const waiting = new Map<Question, Question>();
+  const trails = new Map<Question, Trail>();
+  const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
     // The order that was shown also has the elements that only other versions have.
-    const isKept = question.order ? inSameOrder(keysOf(drafted), keysOf(next)) : sameJson(newest.value, next);
-    if (decides?.(question) === true || !isKept) return "decided";
-    waiting.add(question);
-    return newest;
+    const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
+    const { rule } = here.rules;
+    const { carried, provenance } = afterWrite(
+      here,
+      question.order ? "whole" : rule,
+      question,
+      value,
+      intentAt(question, options),
+    );
+    if (carried.length === 0) return { provenance };
+    waiting.set(question, { ...question, candidates: carried });
+    trails.set(question, here);
+    return carried.at(-1) as MarkedCandidate;
   };
   const own = recorded(written, after.value, unlessDecided, options);
 
-  const losers = choicesFor([...waiting]).map((choose) => {
-    const pick: Choice = (question) => (waiting.has(question) ? choose(question) : undefined);
-    const picks = [...waiting].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
-    // Without records, every difference between versions is a question.
-    const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
-    const version = { value: encode(value), contentType: written.contentType };
-    const [writer, ...more] = new Set(picks.flatMap((each) => each.versions.map((at) => versions[at]?.origin?.writer)));
+  /** Without records, every difference between versions is a question, and no merge brings the edit to a rival. */
+  const withEdit = (question: Question, rival: MarkedCandidate): Answer => {
+    const { value, edited } = waiting.get(question)?.candidates.at(-1) as MarkedCandidate;
+    const lacksEdit =
+      edited !== undefined &&
+      rival.value !== undefined &&
+      rival.edited?.from === rival.value &&
+      typeof value !== "undefined";
+    const { isCounted } = intentAt(question, options);
     return {
-      ...recorded(version, value, (question) => pick(question) ?? "left", { ...options, isSettled: undefined }),
+      ...question,
+      value: lacksEdit
+        ? rebased(trails.get(question) as Trail, [edited.from, value], rival.value, isCounted)
+        : rival.value,
+    };
+  };
+  const losers = choicesFor(waiting).map((pick) => {
+    const picks = [...waiting.keys()].map((question) => ({ question, ...(pick(question) as MarkedCandidate) }));
+    const value = (
+      isRecorded
+        ? withCandidates(trail, draft, node, pick)
+        : applyAnswers(
+            after.value,
+            picks.map((each) => withEdit(each.question, each)),
+          )
+    ) as Json;
+    const version = { value: encode(value), contentType: written.contentType };
+    const [writer, ...more] = new Set(
+      picks.flatMap((each) => each.writer ?? each.versions.map((at) => versions[at]?.origin?.writer)),
+    );
+    return {
+      ...recorded(version, value, (_, question) => pick(question) ?? "left", { ...options, isSettled: undefined }),
       writer: more.length === 0 ? writer : undefined,
     };
   });
@@ -78,7 +121,8 @@ export function besideConflicts(
 }
 
 /** For each version but the last, which candidates it carries. */
-function choicesFor(questions: readonly Question[]): Choice[] {
+function choicesFor(waiting: ReadonlyMap<Question, Question>): Choice[] {
+  const questions = [...waiting.values()];
   const orders = questions.filter(({ order }) => order !== undefined);
   const lists = new Set(orders.map(({ path }) => path));
   const mayLeaveList = ({ path, candidates }: Question): boolean =>
@@ -88,9 +132,15 @@ function choicesFor(questions: readonly Question[]): Choice[] {
   return groups.flatMap((group) => {
     const members = new Set(group);
     const length = group.reduce((most, { candidates }) => Math.max(most, candidates.length - 1, 1), 0);
-    return Array.from({ length }, (_, place): Choice => (question) => {
+    return Array.from({ length }, (_, place): Choice => (asked) => {
+      const question = waiting.get(asked);
+      if (question === undefined) return undefined;
       const { candidates } = question;
-      if (!members.has(question)) return candidates.findLast(({ value }) => value !== undefined);
+      // Only the last version may have the write's edit.
+      const before = candidates.at(-1)?.edited
+        ? [asked.candidates.at(-1) as MarkedCandidate, ...candidates.slice(0, -1)]
+        : candidates;
+      if (!members.has(question)) return before.findLast(({ value }) => value !== undefined);
       return candidates[place < candidates.length - 1 ? place : 0];
     });
   });

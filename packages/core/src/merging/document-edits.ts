@@ -19,7 +19,7 @@ import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "./json
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "./merge.js";
 import type { PatchType } from "./patch.js";
-import { patched } from "./patching.js";
+import { patched, relativeIn } from "./patching.js";
 import { coversAll } from "./record/marks.js";
 import { RulesAt } from "./rules.js";
 import type { OpenPath } from "./types.js";
@@ -121,7 +121,11 @@ class Editor {
     if (!initial.ok) return initial;
     const { isOfRelease03 } = argument;
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, isOfRelease03 })
+      ? this.#write(base, written, expiry, {
+          initial: initial.value?.value,
+          isOfRelease03,
+          isUpdate: argument.action === "update",
+        })
       : [{ ...written, ...expiry, writer: argument.writer, replaces: withoutRaced(seen.context, versions) }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
@@ -138,7 +142,9 @@ class Editor {
     const patch = { type: argument.contentType as PatchType, bytes: argument.value };
     const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
     const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
-    return result.ok ? ok(this.#rewrite(base, result.value, { initial: initial.value?.value })) : result;
+    if (!result.ok) return result;
+    const isRelative = old && base.versions.length > 1 ? relativeIn(patch, old.value, this.#options.text) : undefined;
+    return ok(this.#rewrite(base, result.value, { initial: initial.value?.value, isRelative }));
   }
 
   touch(): Versions {

@@ -26,7 +26,7 @@ export function earlierAt(site: Site, { at }: Side, cut: VersionVector): Old {
   const found = entry.earlier.findIndex(({ since }) => coversAll(cut, since));
   const [first, second] = entry.earlier;
   if (found < 0) return undefined;
-  if (found === 0) return read(site, first as Earlier, at.value);
+  if (found === 0 || first?.kept.kind === "open") return read(site, first as Earlier, at.value);
   const between = second?.kept.kind === "lines" ? read(site, first as Earlier, at.value) : undefined;
   return read(site, second as Earlier, typeof between === "object" ? between.value : undefined);
 }

@@ -1,9 +1,9 @@
 /** Tells which versions have changed a path. */
 import type { Ancestors } from "./ancestors.js";
-import { sameJson, type Json } from "./json.js";
+import { isJsonList, sameJson, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
 import { birthOf } from "./record/births.js";
-import { carriedBy, carriesAny, isDecision, marksOfChanges } from "./record/carried.js";
+import { carriedBy, carriesAny, isDecision, isEditedCandidate, marksOfChanges } from "./record/carried.js";
 import { coversAll, sameMarks, type Marks } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
 import { mayBeShortened } from "./values.js";
@@ -27,10 +27,13 @@ export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
  * Without the carried candidates that a side had seen when it changed the path: to carry them was no new change. That side
  * has replaced them, or other versions of its write carry them too. Apply it only once at a path.
  */
-export function withoutDecided(sides: readonly Side[]): readonly Side[] {
+export function withoutDecided(
+  sides: readonly Side[],
+  changesOf = ({ at }: Side) => marksOfChanges(at),
+): readonly Side[] {
   const carrying = sides.filter(({ at }) => carriesAny(at));
   if (carrying.length === 0) return sides;
-  const changes = new Map(carrying.map((side) => [side, marksOfChanges(side.at)]));
+  const changes = new Map(carrying.map((side) => [side, changesOf(side)]));
   // A decision about the object around this path has no entry here.
   const hasDecidedAbove = ({ at: { node, entry }, version }: Side): boolean =>
     node === undefined &&
@@ -58,6 +61,27 @@ export function withoutDecided(sides: readonly Side[]): readonly Side[] {
     }
   }
   return sides.filter((side) => !decided.has(side));
+}
+
+/**
+ * The same, for candidates that may have been edited beside their question. Such an edit does not keep a candidate from being replaced,
+ * but must not go with it. `groups`: sides that are merged with each other, and so go together or not at all.
+ */
+export function withoutReplaced(sides: readonly Side[], groups: readonly (readonly Side[])[]): readonly Side[] {
+  const originOf = ({ at }: Side): Marks | undefined =>
+    isEditedCandidate(at.node?.entry) ? carriedBy(at.node?.entry)?.origin : undefined;
+  const left = withoutDecided(sides, (side) => originOf(side) ?? marksOfChanges(side.at));
+  if (left.length === sides.length) return sides;
+  const hasEdits = (side: Side): boolean => {
+    const { value, node } = side.at;
+    if (side.totals !== undefined) return !left.every(({ totals }) => totals !== undefined);
+    const isEditable = node?.children ?? node?.entry?.provenance ?? node?.entry?.tally ?? isJsonList(value);
+    if (originOf(side) === undefined || isEditable === false) return false;
+    return !left.some((other) => !carriesAny(other.at) && coversAll(other.version.clock, marksOfChanges(side.at)));
+  };
+  const kept = new Set(sides.filter((side) => left.includes(side) || hasEdits(side)));
+  for (const group of groups) if (group.some((side) => kept.has(side))) for (const side of group) kept.add(side);
+  return sides.filter((side) => kept.has(side));
 }
 
 /**

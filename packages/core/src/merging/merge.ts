@@ -37,8 +37,8 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
   if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules, options);
 
   const { kind, root, ancestors, like } = prepared;
-  const { mergeText, decide } = options;
-  const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
+  const { mergeText, decide, isOfRelease03 } = options;
+  const walk = new Walk({ ancestors, mergeText, decide, isOfRelease03, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
   // A version that equals the merge is kept as it was written, so the draft has its order of members too.
@@ -67,8 +67,8 @@ export function mergeForWrite(
   const prepared = prepare(oldestFirst(versions), rules, options);
   if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
   const { root, ancestors } = prepared;
-  const { mergeText } = options;
-  const walk = new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true });
+  const { mergeText, isOfRelease03 } = options;
+  const walk = new Walk({ ancestors, mergeText, isOfRelease03, isText: kind === "text", isRecorded: true });
   return { ...walk.merge(root, root.sides), questions: walk.questions };
 }
 

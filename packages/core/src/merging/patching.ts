@@ -4,10 +4,12 @@ import { weightOfVersions } from "../base/computation.js";
 import { abridged, fail, ok, type Outcome } from "../base/failure.js";
 import type { Computation } from "../base/primitives.js";
 import type { Sibling } from "../versions/sibling.js";
-import { parseJson, printJson, printJsonWithin, type Json } from "./json.js";
+import { valueAt } from "./answers.js";
+import { parseJson, printJson, printJsonWithin, sameJson, type Json } from "./json.js";
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeVersions } from "./merge.js";
-import { applyPatch, parsePatch, patchRulesProblem, type Patch, type PatchType } from "./patch.js";
+import { applyPatch, MERGE_PATCH_TYPE, parsePatch, patchRulesProblem, type Patch, type PatchType } from "./patch.js";
+import type { Step } from "./paths.js";
 import { recordChanges } from "./recording.js";
 import type { MergeRules } from "./rules.js";
 import type { Merge } from "./types.js";
@@ -118,6 +120,15 @@ function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   if (!isUtf8(text, bytes)) return fail("bad-parameter", "the patch is not UTF-8");
   const read = parsePatch(type, text.decode(bytes, 0, bytes.length));
   return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
+}
+
+/** Tells the places of `value` to which a valid patch has assigned nothing. If it changes them, it increments, adds or removes. */
+export function relativeIn(patch: SentPatch, value: Json, text: TextCodec): (steps: readonly Step[]) => boolean {
+  const read = parsed(patch, text);
+  if (!read.ok || read.value.type === MERGE_PATCH_TYPE) return () => false;
+  const operations = read.value.operations.filter(({ verb }) => verb === "set");
+  const assigned = operations.length === 0 ? undefined : applyPatch(value, { ...read.value, operations });
+  return (steps) => assigned?.ok !== true || sameJson(valueAt(assigned.value, steps), valueAt(value, steps));
 }
 
 /** Laid out like the value that it replaces. */

@@ -1,13 +1,15 @@
 /** Compares a value with the one that it replaces, and gives each path that differs an entry. */
 import { addDecimals } from "./decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "./json.js";
+import { afterWrite, DECIDING, type AfterWrite } from "./question-writes.js";
+import { emptyLike } from "./rebasing.js";
 import { assignedTally } from "./record/assignments.js";
 import { birthKeeper } from "./record/births.js";
 import { carriedEntry, leftEntry } from "./record/carried.js";
-import { checksumOf } from "./record/codec.js";
+import { checksumOf } from "./record/checksum.js";
 import { amountIn, Cursor, isCountable } from "./record/cursor.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "./record/marks.js";
-import { ABSENT, NO_EARLIER, leafOf } from "./record/record.js";
+import { ABSENT, NO_EARLIER, boundOf, copyOf, leafOf } from "./record/record.js";
 import type {
   ChangeNode,
   Copy,
@@ -23,23 +25,26 @@ import { recordBytesMax } from "./record/room.js";
 import { seal } from "./record/sealing.js";
 import { bounded } from "./record/tally.js";
 import { ORDER, Trail } from "./record/trail.js";
+import { provenanceAfter } from "./sequences/following.js";
 import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "./shapes.js";
 import { identitiesIn } from "./site.js";
 import type { MergeVersion, RecordOptions } from "./types.js";
 import { linesOf } from "./values.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
+type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
 type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind">;
 
 /**
- * What a version does at a question: it carries a candidate, has `decided`, or has `left` the decision to another version
- * of its write.
+ * What a version does at a question: it carries a candidate, has decided, or has `left` the decision to another version of its write.
+ * `draft`: the value with the newest candidates.
  */
 export type Carrying = (
+  trail: Trail,
   question: Question,
   next: Json | undefined,
   draft: Json | undefined,
-) => MarkedCandidate | "decided" | "left";
+) => MarkedCandidate | Decided | "left";
 
 export class Recorder {
   #point: number | undefined;
@@ -87,13 +92,12 @@ export class Recorder {
 
   #replaced(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode {
     const question = old.node?.question;
-    const carried = (question && this.carrying?.(question, next, old.value)) ?? "decided";
+    const rule = trail.rules.rule ?? (this.isText ? "text" : undefined);
+    const carried: ReturnType<Carrying> | undefined =
+      question &&
+      (this.carrying?.(trail, question, next, old.value) ?? afterWrite(trail, rule, question, next, DECIDING));
     if (carried === "left") return leafOf(leftEntry(old.entry, question as Question));
-    if (carried !== "decided") {
-      const { kind, ancestor } = question as Question;
-      const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);
-      return leafOf(carriedEntry(carried, next, kind, kept));
-    }
+    if (carried?.marks !== undefined) return this.#carried(trail, question as Question, carried, next);
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
@@ -109,9 +113,53 @@ export class Recorder {
     const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
     const tally =
       (isAbsent ? undefined : assignedBy(trail, this.options)) ??
-      (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined);
-    const node = leafOf({ marks: OWN, removals, isExact: true, isAbsent, stamp: OWN_STAMP, earlier, tally });
+      (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined) ??
+      // A decision says which increments it has seen, so that a merge can add the others.
+      (question?.totals.length && amountIn(next, rule) !== undefined
+        ? { base: OWN, totals: question.totals }
+        : undefined);
+    const provenance = old.isWhole ? undefined : isOpen ? carried?.provenance : provenanceAfter(old, next, rule);
+    const node = leafOf({
+      marks: OWN,
+      removals,
+      isExact: true,
+      isAbsent,
+      stamp: OWN_STAMP,
+      earlier,
+      tally,
+      provenance,
+    });
     return kept === ABSENT && tally === undefined ? created(trail, node, next, this.options) : node;
+  }
+
+  /** With the edits of the candidate since it was first carried: in a tally, or in the entries of its parts. */
+  #carried(trail: Trail, question: Question, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
+    const { kind, ancestor, totals } = question;
+    const { origin, edited, parts, stamp } = candidate;
+    const { rule } = trail.rules;
+    const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);
+    const entry = carriedEntry(candidate, next, kind, kept);
+    const from = edited === undefined ? next : edited.from;
+    const [before, after] = [from === undefined ? 0 : amountIn(from, rule), amountIn(next, rule)];
+    if (before !== undefined && after !== undefined) {
+      const own = sameJson(from, next) ? undefined : addDecimals(after, before, -1);
+      const tally =
+        own === undefined ? { base: origin, totals } : { base: origin, totals, own, receipt: this.options.receipt };
+      return leafOf(own === undefined && totals.length === 0 ? entry : { ...entry, tally: bounded(tally) });
+    }
+    const hasParts =
+      (edited ?? parts) !== undefined && next !== undefined && entry.provenance === undefined && !question.order;
+    const apart = hasParts ? takeApart([from ?? emptyLike(next), next], rule) : undefined;
+    if (apart === undefined) return leafOf(entry);
+    const start = { ...(parts && copyOf(parts)), entry: boundOf(origin, origin, stamp) } as ChangeNode;
+    const old = Cursor.root(from ?? emptyLike(next as Json), start).shaped(apart.shape);
+    const { shape, children } = this.#changedParts(
+      trail,
+      old,
+      apart.shape,
+      apart.parts as [Parts, Parts],
+    ) as ChangeNode;
+    return { entry, shape, children };
   }
 
   #kept(trail: Trail, { value, marks }: Pick<Cursor, "value" | "marks">, next: Json | undefined): Kept | undefined {

@@ -1,7 +1,7 @@
 /** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
 import { equalBytes } from "../base/bytes.js";
 import { mergeForWrite } from "./merge.js";
-import { receiptsIn, withReceipts } from "./record/codec.js";
+import { receiptsIn, withFront } from "./record/codec.js";
 import { narrowed } from "./narrowing.js";
 import { isBirth } from "./record/births.js";
 import { Cursor } from "./record/cursor.js";
@@ -17,6 +17,7 @@ import { created, Recorder } from "./recorder.js";
 import { RulesAt, type MergeRules } from "./rules.js";
 import type { MergeVersion, RecordOptions } from "./types.js";
 import { contentOf, recordOf } from "./values.js";
+import { writerSpans } from "./writers.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
 
@@ -64,7 +65,7 @@ export function encodedRecord(
     text,
     beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
   });
-  return hasReceipts ? withReceipts(root, record) : record;
+  return withFront(root, record, writerSpans(root, versions, text), { valueBytes: written.value.length, text });
 }
 
 function changedRecord(

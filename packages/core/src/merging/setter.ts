@@ -1,6 +1,6 @@
 /** Finds the member that took the write which has set a candidate. Its version may have been written later, at another site (I657). */
 import { compareLifetimes, COPIED_INSTANCE } from "../versions/actor.js";
-import { carriedBy } from "./record/carried.js";
+import { carriedBy, isEditedCandidate } from "./record/carried.js";
 import { eachEntry } from "./record/record.js";
 import type { Side } from "./site.js";
 import type { Candidate, MergeVersion } from "./types.js";
@@ -9,7 +9,8 @@ import type { Candidate, MergeVersion } from "./types.js";
 export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[]): number | undefined {
   const { at, version } = sides.find((side) => versions.includes(side.index) && side.at.stamp === stamp) as Side;
   let newest = at.entry;
-  eachEntry(at.node, (entry) => entry.stamp >= newest.stamp && (newest = entry));
+  if (!isEditedCandidate(at.node?.entry))
+    eachEntry(at.node, (entry) => entry.stamp >= newest.stamp && (newest = entry));
   const carried = carriedBy(newest);
   if (carried !== undefined) return carried.setter;
   if (mayBeRewritten(version, sides)) return undefined;

@@ -106,7 +106,7 @@ function woven(known: readonly string[], list: readonly string[]): string[] {
 }
 
 /** As many keys of `list` as possible that are in the order of `known`: a longest increasing subsequence. */
-function unmoved(known: readonly string[], list: readonly string[]): readonly string[] {
+export function unmoved(known: readonly string[], list: readonly string[]): readonly string[] {
   const places = new Map(known.map((key, at) => [key, at]));
   interface Run {
     readonly key: string;
@@ -128,7 +128,7 @@ function unmoved(known: readonly string[], list: readonly string[]): readonly st
   }
   const keys = [];
   for (let run = runs.at(-1); run !== undefined; run = run.before) keys.push(run.key);
-  return keys;
+  return keys.reverse();
 }
 
 /** Whether the keys that both lists have are in the same order. */

@@ -3,7 +3,7 @@ import type { VersionVector } from "../versions/version-vector.js";
 import { isJsonList, type Json } from "./json.js";
 import { Cursor, type Above } from "./record/cursor.js";
 import { coversAll } from "./record/marks.js";
-import { eachEntry, type ChangeNode } from "./record/record.js";
+import { eachEntry, type ChangeNode, type Total } from "./record/record.js";
 import { ORDER, nameOfToken, type Trail } from "./record/trail.js";
 import { identityIn, partsIn, possibleShapes, stepTo, type Parts, type Shape } from "./shapes.js";
 import type { MergeVersion } from "./types.js";
@@ -13,6 +13,10 @@ export interface Side {
   readonly version: MergeVersion;
   readonly index: number;
   readonly at: Cursor;
+  /** If the value is a merge: the sides whose changes it has. */
+  readonly group?: readonly Side[];
+  /** If the value is a number: the increments beside its question, once it has all of them. */
+  readonly totals?: readonly Total[];
 }
 
 /** A side's value taken apart. `parts` is undefined if it has another shape. */

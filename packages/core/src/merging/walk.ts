@@ -1,20 +1,24 @@
 /** Merges a path and those below it (decision 62 has the steps). */
-import type { Stamp } from "../base/hlc.js";
 import type { Ancestors } from "./ancestors.js";
+import { branchesAmong, withoutCarrying } from "./branches.js";
+import { candidatesOf, markedCandidates } from "./candidates.js";
+import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
 import { carriedAncestor } from "./earlier.js";
 import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
-import { Judge, withoutDecided, withoutRepeatedOrders, withoutSuperseded, type Same } from "./judging.js";
-import { CANDIDATE_MARKS_MAX, carriedBy, marksOfChanges, type Carried } from "./record/carried.js";
+import { Judge, withoutDecided, withoutRepeatedOrders, withoutReplaced, withoutSuperseded } from "./judging.js";
+import type { Same } from "./judging.js";
+import { carriedBy, isEditedCandidate, type Carried } from "./record/carried.js";
+import { Cursor } from "./record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
-import { coversAll, unionOf, type Marks } from "./record/marks.js";
-import { leafOf, type ChangeNode, type Question, type Tally } from "./record/record.js";
+import { coversAll } from "./record/marks.js";
+import { leafOf, type ChangeNode, type Entry, type Question } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
-import { setterOf } from "./setter.js";
-import { siteField } from "./settings.js";
+import type { PathRule } from "./rules.js";
+import { sequenceGroups, wovenSides } from "./sequences/strands.js";
 import { inSameOrder, interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
 import { hasSeen, hasUnseenEntry, type Level, type Side, type Site } from "./site.js";
-import type { Candidate, MergeOptions, OpenPath, Place } from "./types.js";
+import type { MergeOptions, OpenPath, Place } from "./types.js";
 
 export interface Outcome {
   /** Without open paths. */
@@ -25,12 +29,14 @@ export interface Outcome {
   readonly node: ChangeNode | undefined;
 }
 
-export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> {
+export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide" | "isOfRelease03"> {
   readonly ancestors: Ancestors;
   /** Whether the whole value is a text. */
   readonly isText: boolean;
   /** Whether a write follows, which needs the record of the merged value. */
   readonly isRecorded: boolean;
+  /** If set, each question gets the candidate with this place, counted from the newest, or else its oldest. */
+  readonly choice?: number;
 }
 
 export class Walk {
@@ -46,9 +52,11 @@ export class Walk {
    * candidates are out already.
    */
   merge(site: Site, taking: readonly Side[], isSifted = false): Outcome {
-    const sides = withoutSuperseded(taking);
-    const [first] = sides as [Side];
     const { rules } = site.trail;
+    const { isOfRelease03 = false } = this.options;
+    let sides = withoutSuperseded(taking);
+    if (rules.maySum && sides.length > 1 && !isSifted && !isOfRelease03) sides = withCarriedSums(sides, rules.rule);
+    const [first] = sides as [Side];
     if (sides.length === 1) {
       const others = taking.map(({ at }) => at);
       return plain(
@@ -66,12 +74,16 @@ export class Walk {
     const mayPart = !isCarried || (!isSifted && (rules.rule === "set" || typeof rules.rule === "object"));
     const shape = first.at.isWhole || !mayPart ? undefined : site.shapeOf(sides);
     if (shape !== undefined) return this.#mergeParts(site, sides, shape);
-    const undecided = isSifted ? sides : withoutDecided(sides);
+    const sequences = isOfRelease03 ? [] : sequenceGroups(sides, this.#ruleAt(site));
+    const branches = isOfRelease03 ? [] : branchesAmong(site, sides);
+    const groups = [...sequences.map((group) => [...group.keys()]), ...branches];
+    const undecided = isSifted ? sides : isOfRelease03 ? withoutDecided(sides) : withoutReplaced(sides, groups);
     if (undecided.length < sides.length) return this.merge(site, undecided, true);
+    if (branches.length > 0) return this.#mergeBranches(site, sides, branches);
     const isSum = rules.rule === "sum" && sides.every(({ at }) => isJsonNumber(at.value));
     const isCount = rules.rule === "count" && sides.some(({ at }) => at.node?.entry?.tally !== undefined);
     const sum = (isSum || isCount) && !isCarried ? summed(site, sides, this.options.ancestors) : undefined;
-    if (sum !== undefined) return this.#made(isCount ? String(sum.value) : sum.value, sides, sum.tally);
+    if (sum !== undefined) return this.#made(isCount ? String(sum.value) : sum.value, sides, { tally: sum.tally });
     if (isEqual) {
       return (isSum || isCount) && (carriesUnknown(sides) || this.#mayHideChanges(site, sides))
         ? this.#ask(site, sides, "unknown")
@@ -79,20 +91,49 @@ export class Walk {
     }
     const judge = new Judge(this.options.ancestors, site, sameJson);
     const changed = judge.withoutUnchanged(sides);
-    return changed.length < sides.length ? this.merge(site, changed, true) : this.#settle(site, sides, judge);
+    if (changed.length < sides.length) return this.merge(site, changed, true);
+    const woven = sequences.flatMap((group) => wovenSides(group) ?? []);
+    return this.#settle(site, sides, judge, withMerged(sides, woven));
+  }
+
+  #ruleAt({ trail }: Site): PathRule | undefined {
+    return trail.rules.rule ?? (this.options.isText ? "text" : undefined);
+  }
+
+  /** Edits that are in conflict make further candidates. Those of the newest are enough, because the others have the same edits. */
+  #mergeBranches(site: Site, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
+    const merged: Side[] = [];
+    for (const group of branches) {
+      const plainly = withoutCarrying(site, group);
+      const shape = plainly.site.shapeOf(plainly.sides) as Shape;
+      if (group.length === sides.length) return this.#mergeParts(plainly.site, plainly.sides, shape);
+      const holders = group.toSorted((a, b) => Number(isCarrier(a)) - Number(isCarrier(b))).reverse();
+      for (const [choice, holder] of holders.entries()) {
+        const walk = new Walk({ ...this.options, isRecorded: true, choice });
+        const { value, node } = walk.#mergeParts(plainly.site, plainly.sides, shape);
+        const at = new Cursor(value, { entry: holder.at.entry, shape, children: node?.children }, holder.at.above);
+        merged.unshift({ ...holder, at, group });
+        if (group !== branches.at(-1) || walk.open.every(({ candidates }) => candidates.length <= choice + 1)) break;
+      }
+    }
+    return this.#ask(site, withMerged(sides, merged), carriesUnknown(sides) ? "unknown" : "conflict", sides);
   }
 
   #equal(sides: readonly Side[]): Outcome {
     return plain(sides.at(-1)?.at.value, this.options.isRecorded ? joinEqual(sides) : undefined);
   }
 
-  #made(value: Json | undefined, sides: readonly Side[], tally?: Tally): Outcome {
+  #made(
+    value: Json | undefined,
+    sides: readonly Side[],
+    details?: Partial<Pick<Entry, "tally" | "provenance">>,
+  ): Outcome {
     if (!this.options.isRecorded) return plain(value, undefined);
     const entry = joinWholes(
       sides.map(({ at }) => at),
       value === undefined,
     );
-    return plain(value, leafOf({ ...entry, tally }));
+    return plain(value, leafOf({ ...entry, ...details }));
   }
 
   /** Equal decisions about one conflict are one decision. */
@@ -105,11 +146,13 @@ export class Walk {
     return !others.every(isSettled);
   }
 
-  /** The sides differ, and none of them is known to be unchanged. */
-  #settle(site: Site, sides: readonly Side[], judge: Judge): Outcome {
-    const { ancestors, mergeText, isText } = this.options;
-    if (carriesUnknown(sides)) return this.#ask(site, sides, "unknown");
-    const isConflict = judge.isConflict(sides);
+  /** The sides differ, and none of them is known to be unchanged. `left`: what remains of them once their sequences are merged. */
+  #settle(site: Site, sides: readonly Side[], judge: Judge, left = sides): Outcome {
+    const { ancestors, mergeText } = this.options;
+    const [{ at, group }] = left as [Side];
+    if (left.length === 1) return this.#made(at.value, sides, { provenance: at.entry.provenance });
+    if (carriesUnknown(sides)) return this.#ask(site, left, "unknown", sides);
+    const isConflict = group?.length === sides.length || judge.isConflict(sides);
     if (site.way?.shape === "[]") {
       // An addition wins, so it does not matter whether the others have removed the element or never had it.
       const lacking = sides.filter(({ at }) => at.value === undefined);
@@ -119,26 +162,30 @@ export class Walk {
       const added = sides.find(isAdded);
       if (added !== undefined) return this.#equal(sides.filter((side) => !lacking.includes(side)));
     }
-    const rule = site.trail.rules.rule ?? (isText ? "text" : undefined);
+    const rule = this.#ruleAt(site);
     const isRuled = isConflict && !(rule === "text" && sides.some(isCarrier));
     const result = isRuled ? combined(rule, site, sides, { ancestors, mergeText }) : undefined;
     if (result !== undefined) return this.#made(result.value, sides);
-    return this.#ask(site, sides, isConflict ? "conflict" : "unknown");
+    return this.#ask(site, left, isConflict ? "conflict" : "unknown", sides);
   }
 
-  #ask(site: Site, sides: readonly Side[], kind: OpenPath["kind"]): Outcome {
-    const { ancestors, decide, isRecorded } = this.options;
-    const candidates = candidatesOf(sides);
+  /** `all`: the sides of which those were made. */
+  #ask(site: Site, sides: readonly Side[], kind: OpenPath["kind"], all = sides): Outcome {
+    const { ancestors, decide, isRecorded, choice } = this.options;
+    const candidates = candidatesOf(sides, site.trail.hashing.text);
     const draft = candidates.findLast(({ value }) => value !== undefined)?.value;
-    const carried = carriedAt(sides);
-    const ancestor = carried.length > 0 ? carriedAncestor(site, carried) : ancestors.common(site, sides);
+    if (candidates.length === 1 && sides !== all) return this.#made(draft, all);
+    const carried = carriedAt(all);
+    const ancestor = carried.length > 0 ? carriedAncestor(site, carried) : ancestors.common(site, all);
     const open = Object.assign(placeOf(site), { kind, ancestor, candidates });
+    if (choice !== undefined) {
+      this.open.push(open);
+      return this.#made(candidates[Math.max(0, candidates.length - 1 - choice)]?.value, all);
+    }
     if (isRecorded) {
-      const { node } = this.#made(draft, sides);
-      const question = {
-        ...open,
-        candidates: candidates.map((each) => ({ ...each, marks: marksOf(each, sides), setter: setterOf(each, sides) })),
-      };
+      const { node } = this.#made(draft, all);
+      const totals = sides.find((side) => side.totals)?.totals ?? [];
+      const question = { ...open, candidates: markedCandidates(candidates, sides), totals };
       this.questions.push(question);
       return { value: undefined, draft, node: { ...(node as ChangeNode), open: "here", question } };
     }
@@ -220,9 +267,15 @@ function comesOrGoes(element: readonly Side[], sides: readonly Side[]): boolean 
   });
 }
 
-/** Whether the side's value is a carried candidate, of which no later write has changed a part. */
+/** Whether the side's value is a carried candidate, of which no write has changed a part after its question had gone. */
 function isCarrier({ at: { node } }: Side): boolean {
-  return carriedBy(node?.entry) !== undefined && node?.children === undefined;
+  return carriedBy(node?.entry) !== undefined && (node?.children === undefined || isEditedCandidate(node.entry));
+}
+
+/** The merged sides in the place of those that they were made of. */
+function withMerged(sides: readonly Side[], merged: readonly Side[]): readonly Side[] {
+  if (merged.length === 0) return sides;
+  return [...sides.filter((side) => !merged.some(({ group }) => group?.includes(side))), ...merged];
 }
 
 function carriedAt(sides: readonly Side[]): Carried[] {
@@ -232,13 +285,6 @@ function carriedAt(sides: readonly Side[]): Carried[] {
 /** Carried candidates look like changes, which they may not be. */
 function carriesUnknown(sides: readonly Side[]): boolean {
   return carriedAt(sides).some(({ kind }) => kind === "unknown");
-}
-
-/** If there are many, the dots of the versions stand for them. */
-function marksOf({ versions }: Candidate, sides: readonly Side[]): Marks {
-  const holders = sides.filter(({ index }) => versions.includes(index));
-  const marks = unionOf(holders.map(({ at }) => marksOfChanges(at)));
-  return marks.length <= CANDIDATE_MARKS_MAX ? marks : unionOf(holders.map(({ version }) => [version.dot]));
 }
 
 function plain(value: Json | undefined, node: ChangeNode | undefined): Outcome {
@@ -251,20 +297,4 @@ export function keysOf(ids: Json | undefined): string[] {
 
 export function placeOf({ trail: { steps, pointer: path }, way }: Site): Place {
   return way?.isOrder === true ? { path, steps, order: { by: way.shape.slice(1) } } : { path, steps };
-}
-
-function candidatesOf(sides: readonly Side[]): Candidate[] {
-  const candidates: { value: Json | undefined; versions: number[]; stamp: Stamp }[] = [];
-  for (const { at, index } of sides) {
-    const same = candidates.find(({ value }) => sameJson(value, at.value));
-    if (same === undefined) candidates.push({ value: at.value, versions: [index], stamp: at.stamp as Stamp });
-    else {
-      same.versions.push(index);
-      same.stamp = Math.max(same.stamp, at.stamp) as Stamp;
-    }
-  }
-  for (const { versions } of candidates) versions.sort((a, b) => a - b);
-  const sites = sides[0]?.version.sites;
-  if (sites) for (const each of candidates) Object.assign(each, siteField(sites[setterOf(each, sides) ?? -1]));
-  return candidates.sort((a, b) => a.stamp - b.stamp);
 }

@@ -16,6 +16,7 @@ export interface Editing {
   readonly isForgotten?: boolean;
   readonly contentType?: string;
   readonly node?: number;
+  readonly writer?: string;
   readonly attempt?: "first" | "done";
 }
 
@@ -36,10 +37,17 @@ export class DocumentKey extends Key {
 
   /** Returns the versions that the context in the answer covers, or the code of the refusal. */
   edit(action: DocumentAction, value: unknown, how: Editing = {}): Read | string {
-    const { read, isForgotten = false, contentType = "application/json", node = 1, attempt = "first" } = how;
+    const { read, isForgotten = false, contentType = "application/json", node = 1, attempt = "first", writer } = how;
     const held = this.read();
     const input = {
-      argument: { action, value: bytesOf(JSON.stringify(value)), contentType, ifAbsent: false, operation: undefined },
+      argument: {
+        action,
+        value: bytesOf(JSON.stringify(value)),
+        contentType,
+        ifAbsent: false,
+        operation: undefined,
+        writer,
+      },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
       ...{ attempt, isFromQuorum: true, isPrepared: false, nowMs: 0 },

@@ -2,7 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { Rng } from "../../src/base/rng.js";
 import { mergeVersions, recordChanges, type ChangesSetting, type MergeRules } from "../../src/checks.js";
-import { checksumOf, decodeRecord, encodeRecord } from "../../src/merging/record/codec.js";
+import { checksumOf } from "../../src/merging/record/checksum.js";
+import { decodeRecord, encodeRecord } from "../../src/merging/record/codec.js";
 import type { ChangeNode } from "../../src/merging/record/record.js";
 import type { Sibling } from "../../src/versions/sibling.js";
 import { count } from "../counts.js";

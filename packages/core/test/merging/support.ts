@@ -52,11 +52,12 @@ export class Key {
   state: KeyState = EMPTY_STATE;
   /** Of the next write's coordinator. */
   lifetime = { boot: 1, birth: 1 };
-  #stamp = 1_800_000_000_000 * 1024;
 
   constructor(
     public rules: MergeRules = {},
     public changes?: ChangesSetting,
+    /** Replicas of one key share it. */
+    private readonly clock = { stamp: 1_800_000_000_000 * 1024 },
   ) {}
 
   read(): Read {
@@ -80,7 +81,7 @@ export class Key {
     );
   }
 
-  store({ value, contentType = "", changes }: NewVersion, context: CausalContext, node: number): Read {
+  store({ value, contentType = "", changes, writer }: NewVersion, context: CausalContext, node: number): Read {
     const done = write(this.state, {
       value: value ?? new Uint8Array(),
       contentType,
@@ -88,11 +89,11 @@ export class Key {
       mode: "siblings",
       instance: 0xabcdef0000 + node,
       lifetime: this.lifetime,
-      fresh: { boot: 2, birth: this.#stamp % 2 ** 30 },
+      fresh: { boot: 2, birth: this.clock.stamp % 2 ** 30 },
       context,
-      stamp: (this.#stamp += 5_000) as Stamp,
+      stamp: (this.clock.stamp += 5_000) as Stamp,
       deleted: value === undefined,
-      origin: { node: `n${node}`, fallback: false, context: !context.vector.isEmpty },
+      origin: { node: `n${node}`, fallback: false, context: !context.vector.isEmpty, ...(writer && { writer }) },
     });
     this.state = done.state;
     return { versions: done.state.siblings.filter(({ dot }) => dot === done.dot), context: done.context };

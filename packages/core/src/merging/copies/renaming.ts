@@ -7,14 +7,16 @@ import { compareActors, COPIED_INSTANCE, formatActor, isStartOfCopy } from "../.
 import type { Actor, Dot, Lifetime } from "../../versions/actor.js";
 import { vectorBytes } from "../../versions/vector-codec.js";
 import { VersionVector } from "../../versions/version-vector.js";
-import { withReceipts } from "../record/codec.js";
+import { withFront } from "../record/codec.js";
 import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
+import { withMarks } from "../record/provenance.js";
 import { eachEntry, type ChangeNode, type Entry } from "../record/record.js";
 import { forgetValues } from "../recording.js";
 import { isBlindPut } from "../release-0.2.js";
 import type { Hashing, MergeVersion } from "../types.js";
 import { mayBeShortened, recordOf } from "../values.js";
+import { writerSpans } from "../writers.js";
 import { isBeforeAllWrites } from "./clocks.js";
 import { sealAgain } from "./sealing-again.js";
 
@@ -68,9 +70,11 @@ export function renamed(
   return roots.map((root, at) => {
     if (!keepsValues) forgetValues(root);
     const copy = names.node(root, true);
-    const valueBytes = (versions[at] as MergeVersion).value.length;
+    const version = versions[at] as MergeVersion;
+    const valueBytes = version.value.length;
     const record = encodedWhole(copy, { newest: newestIn(copy), valueBytes, text });
-    return { past: pasts[at] as VersionVector, changes: withReceipts(copy, record) };
+    const changes = withFront(copy, record, writerSpans(copy, [version], text), { valueBytes, text });
+    return { past: pasts[at] as VersionVector, changes };
   });
 }
 
@@ -90,10 +94,11 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
   const note = (marks: Marks = NO_MARKS): void => {
     if ((room -= marks.length) >= 0) for (const { actor } of marks) named.add(actor);
   };
-  const visit = ({ marks, removals, earlier, tally }: Entry): void => {
+  const visit = ({ marks, removals, earlier, tally, provenance }: Entry): void => {
     for (const each of [marks, removals, tally?.base, tally?.assigned?.marks, tally?.totals.map(({ dot }) => dot)])
       note(each);
     for (const { since } of earlier) note(since);
+    if (provenance !== undefined) withMarks(provenance, (each) => (note(each), each));
   };
   for (const root of roots) eachEntry(root, visit);
 
@@ -161,9 +166,13 @@ class Names {
   }
 
   #entry(entry: Entry, isRoot: boolean): Entry {
-    const { marks, removals, earlier, tally } = entry;
+    const { marks, removals, earlier, tally, provenance } = entry;
     return {
       ...entry,
+      provenance: provenance && {
+        ...withMarks(provenance, (each) => this.#marks(each)),
+        since: this.since(provenance.since),
+      },
       marks: this.since(marks),
       // A copy has removed the fields that only the replaced value had.
       removals: isRoot ? this.since(removals) : this.#marks(removals),

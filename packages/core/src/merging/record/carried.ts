@@ -4,17 +4,24 @@
  */
 import type { Json } from "../json.js";
 import type { OpenPath } from "../types.js";
-import type { Cursor } from "./cursor.js";
-import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
-import { eachEntry, type Entry, type Kept, type MarkedCandidate, type Question } from "./record.js";
+import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
+import { eachEntry, type ChangeNode, type Entry, type Kept, type MarkedCandidate, type Question } from "./record.js";
 
 export interface Carried {
-  /** The writes that have set the candidate. */
+  /** The writes that have set the candidate, or have edited it since. */
   readonly since: Marks;
+  /** Those that have set it. */
+  readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
   /** Of the question; `open` if it is not known. */
   readonly ancestor: Kept;
+}
+
+/** A cursor is one. */
+interface At {
+  readonly node: ChangeNode | undefined;
+  readonly ownMarks: Marks;
 }
 
 export const CANDIDATE_MARKS_MAX = 8;
@@ -23,19 +30,19 @@ const OPEN: Kept = { kind: "open" };
 
 /** No decision has a second earlier value. Release 0.2 never looks at this one, and sees decisions that differ. */
 export function carriedEntry(
-  { marks: since, stamp, setter }: MarkedCandidate,
+  { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
   value: Json | undefined,
   kind: OpenPath["kind"],
   ancestor: Kept = OPEN,
 ): Entry {
   const isAbsent = value === undefined;
-  const place = since.findIndex(({ actor }) => actor.instance === setter);
+  const place = origin.findIndex(({ actor }) => actor.instance === setter);
   const earlier = [
-    { since, kept: OPEN, at: kind === "unknown" ? 0 : undefined },
-    { since, kept: ancestor, at: place < 0 ? undefined : place },
+    { since: edited === undefined ? marks : OWN, kept: OPEN, at: kind === "unknown" ? 0 : undefined },
+    { since: origin, kept: ancestor, at: place < 0 ? undefined : place },
   ];
   const removals = isAbsent || typeof value === "object" ? OWN : NO_MARKS;
-  return { marks: OWN, removals, isExact: true, isAbsent, stamp, earlier, tally: undefined };
+  return { marks: OWN, removals, isExact: true, isAbsent, stamp, earlier, tally: undefined, provenance };
 }
 
 /**
@@ -51,8 +58,15 @@ export function leftEntry(joined: Entry, { candidates }: Question): Entry {
 export function carriedBy(entry: Entry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
-  const setter = first.since[second.at ?? Infinity]?.actor.instance;
-  return { since: first.since, setter, kind: first.at === undefined ? "conflict" : "unknown", ancestor: second.kept };
+  const setter = second.since[second.at ?? Infinity]?.actor.instance;
+  const kind = first.at === undefined ? "conflict" : "unknown";
+  return { since: first.since, origin: second.since, setter, kind, ancestor: second.kept };
+}
+
+/** Whether the entry carries a candidate that was edited beside its question. */
+export function isEditedCandidate(entry: Entry | undefined): boolean {
+  const carried = carriedBy(entry);
+  return carried !== undefined && !sameMarks(carried.since, carried.origin);
 }
 
 /** Whether the entry's write has closed a conflict at its path. */
@@ -61,14 +75,14 @@ export function isDecision(entry: Entry | undefined): boolean {
 }
 
 /** Whether a candidate is carried at this path or below it. */
-export function carriesAny({ node }: Cursor): boolean {
+export function carriesAny({ node }: Pick<At, "node">): boolean {
   let isFound = false;
   eachEntry(node, (entry) => (isFound ||= carriedBy(entry) !== undefined));
   return isFound;
 }
 
 /** Like the cursor's marks, but to carry a candidate counts as no change. */
-export function marksOfChanges(at: Cursor): Marks {
+export function marksOfChanges(at: At): Marks {
   const all = [carriedBy(at.node?.entry)?.since ?? at.ownMarks];
   const add = (entry: Entry): unknown => all.push(carriedBy(entry)?.since ?? unionOf([entry.marks, entry.removals]));
   at.node?.children?.forEach((child) => eachEntry(child, add));

@@ -1,25 +1,21 @@
 /** The bytes of a change record (docs/formats/changes.md). */
 import { CopyPool, MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
 import type { MergeVersion } from "../types.js";
+import { annexBytes, attachProvenances, encodeAnnex, type WriterSpan } from "./annex.js";
+import { checksumOf } from "./checksum.js";
 import { readCompact, writeCompact } from "./compact.js";
 import { Decoder } from "./decoder.js";
 import { Encoder, ownReceiptOf, type Measures } from "./encoder.js";
 import { hasName, NO_RECEIPTS, joined } from "./receipts.js";
 import { eachEntry, type ChangeNode } from "./record.js";
+import { annexBytesMax } from "./room.js";
 
 const FORMAT = 1;
-/** Receipts stand in front of the record, and outside its checksum, so that they can be searched and copied without being decoded. */
+/** Receipts stand in front of the record, and outside its checksum, so that they can be searched and copied without being decoded. The annex follows them. */
 const WITH_RECEIPTS = 2;
 const COMPACT = 3;
 const RECEIPTS_AT = 5;
 const CHECK_BYTES = 4;
-
-/** FNV-1a. */
-export function checksumOf(bytes: Uint8Array, end: number, seed: number): number {
-  let hash = 0x811c9dc5 ^ seed;
-  for (let at = 0; at < end; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
-  return hash >>> 0;
-}
 
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
 const copies = /* @__PURE__ */ new CopyPool();
@@ -52,21 +48,37 @@ export function encodeRecord(
   return copies.copy(writer.view());
 }
 
-/** Puts the receipts of `root` in front of its encoded record, in the order of their totals. */
-export function withReceipts(root: ChangeNode, record: Uint8Array): Uint8Array {
+/** Puts the receipts of `root`, in the order of their totals, and the annex in front of its encoded record. */
+export function withFront(
+  root: ChangeNode,
+  record: Uint8Array,
+  writers: readonly WriterSpan[],
+  { valueBytes, text }: Omit<Encoding, "newest">,
+): Uint8Array {
   const parts: Uint8Array[] = [];
   eachEntry(root, ({ tally }) => {
     if (tally !== undefined) parts.push(...tally.totals.map(({ receipts }) => receipts), ownReceiptOf(tally));
   });
+  parts.push(encodeAnnex(root, writers, annexBytesMax(valueBytes, record.length + RECEIPTS_AT), text));
   const size = parts.reduce((bytes, { length }) => bytes + length, 0);
   if (size === 0) return record;
   return joined([Uint8Array.of(WITH_RECEIPTS, size >>> 24, size >>> 16, size >>> 8, size), ...parts, record]);
 }
 
-/** All receipts of an encoded record. */
-export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
+function frontOf(changes: Uint8Array | undefined): Uint8Array {
   if (changes?.[0] !== WITH_RECEIPTS || changes.length < RECEIPTS_AT) return NO_RECEIPTS;
   return changes.subarray(RECEIPTS_AT, RECEIPTS_AT + u32At(changes, 1));
+}
+
+/** All receipts of an encoded record. */
+export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
+  const front = frontOf(changes);
+  return front.length === 0 ? front : front.subarray(0, front.length - annexBytes(front));
+}
+
+export function annexIn(changes: Uint8Array | undefined): Uint8Array {
+  const front = frontOf(changes);
+  return front.length === 0 ? front : front.subarray(front.length - annexBytes(front));
 }
 
 /** Whether one of these versions contains the increment with this name. */
@@ -77,8 +89,8 @@ export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], n
 /** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. */
 export function decodeRecord(version: MergeVersion, text: TextCodec): ChangeNode | undefined {
   const { value } = version;
-  const receipts = receiptsIn(version.changes);
-  const changes = receipts.length === 0 ? version.changes : version.changes?.subarray(RECEIPTS_AT + receipts.length);
+  const front = frontOf(version.changes);
+  const changes = front.length === 0 ? version.changes : version.changes?.subarray(RECEIPTS_AT + front.length);
   if (changes?.[0] !== FORMAT && changes?.[0] !== COMPACT) return undefined;
   const end = changes.length - CHECK_BYTES;
   if (end < 0 || u32At(changes, end) !== checksumOf(changes, end, value.length)) {
@@ -86,9 +98,10 @@ export function decodeRecord(version: MergeVersion, text: TextCodec): ChangeNode
   }
   try {
     const reader = new Reader(text, changes, 1, end);
-    const decoder = new Decoder(reader, version, receipts);
+    const decoder = new Decoder(reader, version, receiptsIn(version.changes));
     const root = changes[0] === COMPACT ? readCompact(reader, decoder, value.length) : decoder.node(0);
     reader.finish();
+    attachProvenances(root, annexIn(version.changes), version, text);
     return root.entry === undefined ? undefined : root;
   } catch (error) {
     if (error instanceof MalformedError) return undefined;

@@ -3,6 +3,7 @@ import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "..
 import { addDecimals, decimalIn, isAddable, type Decimal } from "../decimal.js";
 import type { PathRule } from "../rules.js";
 import type { Shape } from "../shapes.js";
+import { isEditedCandidate } from "./carried.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import { boundOf, eachEntry, leafOf, type ChangeNode, type Entry, type Tally } from "./record.js";
@@ -54,9 +55,10 @@ export class Cursor {
     return (this.#marks = unionOf(all));
   }
 
-  /** The stamp of the last change at or below this path. */
+  /** The stamp of the last change at or below this path. An edit of a carried candidate does not make it newer. */
   get stamp(): number {
     let { stamp } = this.entry;
+    if (isEditedCandidate(this.node?.entry)) return stamp;
     eachEntry(this.node, (entry) => (stamp = Math.max(stamp, entry.stamp)));
     return stamp;
   }

@@ -38,16 +38,17 @@ export class Decoder {
   readonly #newest: number;
   #past: Marks | undefined;
   /** How often a list named a dot that the version's clock does not cover. */
-  #forgotten = 0;
+  forgotten = 0;
 
   constructor(
     private readonly reader: Reader,
     private readonly version: MergeVersion,
     /** Those that no total has taken yet. */
     private receipts: Uint8Array,
+    newest = reader.uvarint(),
   ) {
     this.#own = [version.dot];
-    this.#newest = reader.uvarint();
+    this.#newest = newest;
   }
 
   node(depth: number): ChangeNode {
@@ -69,14 +70,14 @@ export class Decoder {
   }
 
   entry(flags: number): Entry {
-    const forgotten = this.#forgotten;
-    const marks = this.#marks();
-    const isExact = (flags & EXACT) !== 0 && forgotten === this.#forgotten;
-    const removals = flags & OTHER_REMOVALS ? this.#marks() : flags & REMOVALS ? marks : NO_MARKS;
+    const forgotten = this.forgotten;
+    const marks = this.marks();
+    const isExact = (flags & EXACT) !== 0 && forgotten === this.forgotten;
+    const removals = flags & OTHER_REMOVALS ? this.marks() : flags & REMOVALS ? marks : NO_MARKS;
     const stamp = this.#stamp();
     const tally = flags & TALLY ? this.#tally() : undefined;
     const read = flags & EARLIER ? this.#allEarlier() : NO_EARLIER;
-    const earlier = forgotten === this.#forgotten ? read : NO_EARLIER;
+    const earlier = forgotten === this.forgotten ? read : NO_EARLIER;
     const entry = { marks, removals, isExact, isAbsent: (flags & REMOVED) !== 0, stamp, earlier, tally };
     return (flags & (REMOVALS | OTHER_REMOVALS)) === OTHER_REMOVALS ? Object.assign(entry, { isShallow: true }) : entry;
   }
@@ -87,7 +88,7 @@ export class Decoder {
     return items;
   }
 
-  #marks(): Marks {
+  marks(): Marks {
     const count = this.reader.uvarint() - PLACEHOLDERS;
     if (count < 0) return count === -PLACEHOLDERS ? this.#own : (this.#past ??= this.#ownPast());
     if (count === 0) return NO_MARKS;
@@ -96,7 +97,7 @@ export class Decoder {
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (this.#isCovered) return marks;
     // The clock was shortened, so no later clock would cover these marks. The version's own dot is an upper bound too.
-    this.#forgotten++;
+    this.forgotten++;
     return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.#own;
   }
 
@@ -130,8 +131,8 @@ export class Decoder {
 
   #tally(): Tally {
     const { reader } = this;
-    const forgotten = this.#forgotten;
-    const base = this.#marks();
+    const forgotten = this.forgotten;
+    const base = this.marks();
     let last: Dot | undefined;
     const totals = this.#list((): Total => {
       const dot = (last = this.#dot(last));
@@ -147,7 +148,7 @@ export class Decoder {
     const receipt = nameIn(this.#receipts());
     const tally = tallyOfStored(base, totals, this.version.clock);
     if (own !== "") return withOwnCounted(tally, decimalOf(own), receipt, this.version);
-    const isAssigned = base === this.#own && forgotten === this.#forgotten && totals.length === 0;
+    const isAssigned = base === this.#own && forgotten === this.forgotten && totals.length === 0;
     return isAssigned ? assignedTally(base, this.version.stamp) : tally;
   }
 
@@ -166,7 +167,7 @@ export class Decoder {
   }
 
   #earlier(): Earlier {
-    const since = this.#marks();
+    const since = this.marks();
     const at = this.reader.uvarint();
     return { since, at: at === 0 ? undefined : at - 1, kept: this.#kept() };
   }

@@ -59,8 +59,8 @@ export class Encoder {
     const flags = (entry === undefined ? 0 : flagsOf(entry)) | (hasChildren ? CHILDREN : 0);
     this.writer.u8(flags);
     if (entry === undefined) return;
-    this.#marks(entry.marks);
-    if (flags & OTHER_REMOVALS) this.#marks(entry.removals);
+    this.marks(entry.marks);
+    if (flags & OTHER_REMOVALS) this.marks(entry.removals);
     this.#stamp(entry.stamp);
     if (entry.tally !== undefined) this.#tally(entry.tally);
     if (flags & EARLIER) this.#earlier(entry.earlier);
@@ -77,7 +77,7 @@ export class Encoder {
     for (const item of items) write(item);
   }
 
-  #marks(marks: Marks): void {
+  marks(marks: Marks): void {
     if (marks === OWN || marks === OWN_PAST) return this.writer.uvarint(marks === OWN ? 0 : 1);
     this.writer.uvarint(marks.length + PLACEHOLDERS);
     this.measures.marksMax = Math.max(this.measures.marksMax, marks.length);
@@ -112,7 +112,7 @@ export class Encoder {
 
   #tally(tally: Tally): void {
     const { base, own } = tally;
-    this.#marks(base);
+    this.marks(base);
     this.#list(storedTotals(tally), ({ dot, from, sum, stamp, receipts }) => {
       this.#dot(dot);
       this.writer.uvarint(from);
@@ -127,7 +127,7 @@ export class Encoder {
   #earlier(all: readonly Earlier[]): void {
     this.writer.uvarint(all.length);
     for (const { since, at, kept } of all) {
-      this.#marks(since);
+      this.marks(since);
       this.writer.uvarint(at === undefined ? 0 : at + 1);
       this.#kept(kept);
     }

@@ -62,7 +62,7 @@ export function coveringDeep({ marks, removals, isShallow }: Entry): Marks {
 }
 
 export function withEarlier(entry: Entry, earlier: readonly Earlier[]): Entry {
-  if (entry.isShallow === true) return { ...entry, earlier };
+  if (entry.isShallow === true || entry.provenance !== undefined) return { ...entry, earlier };
   const { marks, removals, isExact, isAbsent, stamp, tally } = entry;
   return { marks, removals, isExact, isAbsent, stamp, earlier, tally };
 }
@@ -71,7 +71,10 @@ export function withEarlier(entry: Entry, earlier: readonly Earlier[]): Entry {
 export function withoutValues(entry: Entry): Entry {
   const [first, second] = entry.earlier;
   if (first === undefined) return entry;
-  return withEarlier(entry, carriedBy(entry) ? [first, { ...first, at: second?.at }] : bornAt(birthOf(entry)));
+  return withEarlier(
+    entry,
+    carriedBy(entry) ? [first, { ...(second as Earlier), kept: first.kept }] : bornAt(birthOf(entry)),
+  );
 }
 
 /** Keeps a birth, and enough of the last earlier value to recognise it in a sibling. */

@@ -1,5 +1,6 @@
 /** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
 import type { VersionVector } from "../../versions/version-vector.js";
+import { provenanceOfEqual } from "../sequences/strands.js";
 import type { Shape } from "../shapes.js";
 import { birthOf, bornAt, commonBirth } from "./births.js";
 import { isDecision } from "./carried.js";
@@ -107,7 +108,9 @@ export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
     return joinParts(shaped, shape, new Map());
   }
   const isAbsent = cursors[0]?.value === undefined;
-  return { entry: isAbsent ? joinWholes(cursors, true) : joinOwn(cursors), shape, children: undefined };
+  const entry = isAbsent ? joinWholes(cursors, true) : joinOwn(cursors);
+  const provenance = provenanceOfEqual(sides);
+  return { entry: entry && provenance ? { ...entry, provenance } : entry, shape, children: undefined };
 }
 
 /** The entry for the paths below that have none. */

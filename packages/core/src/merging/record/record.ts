@@ -1,9 +1,11 @@
 /** A version's change record: a tree of the paths that were changed, by whom, and what stood there before (decision 62). */
 import type { Dot } from "../../versions/actor.js";
 import type { Decimal } from "../decimal.js";
+import type { Json } from "../json.js";
 import type { Shape } from "../shapes.js";
 import type { Candidate, OpenPath } from "../types.js";
 import { NO_MARKS, type Marks } from "./marks.js";
+import type { Provenance } from "./provenance.js";
 
 /** One path. The root always has an entry. */
 export interface ChangeNode {
@@ -21,13 +23,24 @@ export interface ChangeNode {
 
 export interface Question extends OpenPath {
   readonly candidates: readonly MarkedCandidate[];
+  /** Of a sum: the increments beside the question, which all candidates have. */
+  readonly totals: readonly Total[];
 }
 
 export interface MarkedCandidate extends Candidate {
-  /** Covers the writes that have set it. */
+  /** Covers the writes that have set it, or have edited it since. */
   readonly marks: Marks;
+  /** Covers those that have set it. */
+  readonly origin: Marks;
   /** The instance that took the last of them, if it is known. */
   readonly setter: number | undefined;
+  readonly provenance: Provenance | undefined;
+  /** The same for candidates that have come from one merge of sequences. */
+  readonly group: object | undefined;
+  /** The record of the edits of its parts, since it was first carried. */
+  readonly parts: ChangeNode | undefined;
+  /** Set if the write that is being recorded edits the candidates. */
+  readonly edited?: { readonly from: Json | undefined };
 }
 
 export interface Entry {
@@ -45,6 +58,7 @@ export interface Entry {
   /** The newest first. Only an exact entry of one write has them, but any may end with its birth (births.ts). */
   readonly earlier: readonly Earlier[];
   readonly tally: Tally | undefined;
+  readonly provenance?: Provenance | undefined;
 }
 
 /** What stood at a path after the changes `since`, and until the next one. */

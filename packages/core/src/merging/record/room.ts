@@ -20,9 +20,18 @@ export function recordBytesMax(valueBytes: number): number {
   return changesBytes + Math.max(0, Math.min(valueBytes, changesWithValueBytesMax - valueBytes));
 }
 
-/** A merge needs these at any age: counters, the elements of sets, and carried candidates. */
+/** What is left of the highest limit beside a record of this size. */
+export function annexBytesMax(valueBytes: number, recordBytes: number): number {
+  return recordBytesMax(valueBytes) + sharedLimits.changesCountedBytesMax - recordBytes;
+}
+
+/** A merge needs these at any age: counters, the elements of sets, sequences, and carried candidates. */
 export function isCounted(entry: Entry | undefined, isInSet: boolean): boolean {
-  return entry?.tally !== undefined || (isInSet && entry?.isAbsent === false) || carriedBy(entry) !== undefined;
+  return (
+    (entry?.tally ?? entry?.provenance) !== undefined ||
+    (isInSet && entry?.isAbsent === false) ||
+    carriedBy(entry) !== undefined
+  );
 }
 
 /**

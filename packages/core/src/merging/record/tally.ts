@@ -37,7 +37,7 @@ export function bounded(tally: Tally): Tally {
   if (tally.totals.length <= TOTALS_MAX) return tally;
   const byAge = tally.totals.toSorted((a, b) => b.stamp - a.stamp);
   const base = unionOf([tally.base, ...byAge.slice(TOTALS_MAX).map(({ dot }) => [dot])]);
-  return { base, totals: sorted(byAge.slice(0, TOTALS_MAX)), assigned: tally.assigned };
+  return { ...tally, base, totals: sorted(byAge.slice(0, TOTALS_MAX)) };
 }
 
 /**

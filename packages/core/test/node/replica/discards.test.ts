@@ -53,7 +53,7 @@ test("a candidate has its own writer and time, and names the write that discarde
   write("put", trip("Oslo", { n: 1 }), { ...read(), writer: "dee" });
   const [kept] = history();
   expect(kept).toMatchObject({ stamp: set?.stamp, discard: { by: "dee" } });
-  expect(kept?.origin.writer ?? "").not.toMatch(/cy|dee/);
+  expect(kept?.origin.writer ?? "").toBe("ada");
   expect(stampMs(kept!.discard!.byStamp) - stampMs(kept!.stamp)).toBeGreaterThanOrEqual(3_000);
 });
 

@@ -1,0 +1,172 @@
+/**
+ * The part of a change record that releases before 0.4 skip (docs/formats/changes.md): the writers of its entries, and the provenance
+ * of lists and texts. A write of such a release drops it, so it is never out of date.
+ */
+import { MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
+import type { MergeVersion } from "../types.js";
+import { checksumOf } from "./checksum.js";
+import { check, Decoder } from "./decoder.js";
+import { Encoder } from "./encoder.js";
+import { NO_MARKS } from "./marks.js";
+import type { Provenance, Run } from "./provenance.js";
+import { NO_RECEIPTS } from "./receipts.js";
+import type { ChangeNode } from "./record.js";
+
+/** It ends the annex. A receipt ends with a digit. */
+const FORMAT = 1;
+/** A receipt of size 0, at which a search of the receipts stops. */
+const HEAD_BYTES = 2;
+/** The checksum, the size and the format. */
+const TAIL_BYTES = 9;
+
+/** The flags of a run, for its fields that are not the default. */
+const MARKED = ["born", "changed", "gap", "disputed"] as const;
+const INDEX = 16;
+const COUNT = 32;
+
+/** The writer of the entries whose stamps are up to `stamp`, and above that of the span before. */
+export interface WriterSpan {
+  readonly stamp: number;
+  readonly writer: string | undefined;
+}
+
+/** Empty if there is nothing to say. What exceeds `room` bytes is left out, which can only make a merge ask more. */
+export function encodeAnnex(
+  root: ChangeNode,
+  writers: readonly WriterSpan[],
+  room: number,
+  text: TextCodec,
+): Uint8Array {
+  const found = provenancesIn(root, []);
+  if (found.length + writers.length === 0) return NO_RECEIPTS;
+  const writer = new Writer(text, 64);
+  writer.u16(0);
+  writeSpans(writer, writers);
+  if (writer.length + TAIL_BYTES > room) return NO_RECEIPTS;
+  const encoder = new Encoder(writer, 0);
+  let end = writer.length;
+  for (const { tokens, provenance } of found.sort((a, b) => a.provenance.runs.length - b.provenance.runs.length)) {
+    writer.uvarint(tokens.length);
+    for (const token of tokens) writer.string(token);
+    writeProvenance(writer, encoder, provenance);
+    if (writer.length + TAIL_BYTES > room) break;
+    end = writer.length;
+  }
+  writer.length = end;
+  writer.u32(checksumOf(writer.view(), end, 0));
+  writer.u32(end + TAIL_BYTES);
+  writer.u8(FORMAT);
+  return writer.view();
+}
+
+/** How many of the last bytes before a record are its annex. */
+export function annexBytes(front: Uint8Array): number {
+  const size = front.at(-1) === FORMAT && front.length >= TAIL_BYTES ? u32At(front, front.length - 5) : 0;
+  return size >= HEAD_BYTES + TAIL_BYTES && size <= front.length ? size : 0;
+}
+
+/** None if the annex is damaged. */
+export function writersIn(annex: Uint8Array, text: TextCodec): readonly WriterSpan[] {
+  try {
+    return annex.length === 0 ? [] : readSpans(readerOf(annex, text));
+  } catch (error) {
+    if (error instanceof MalformedError) return [];
+    throw error;
+  }
+}
+
+/** Gives the entries of `root` their provenance. @throws MalformedError */
+export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: MergeVersion, text: TextCodec): void {
+  if (annex.length === 0) return;
+  const reader = readerOf(annex, text);
+  readSpans(reader);
+  const decoder = new Decoder(reader, version, NO_RECEIPTS, 0);
+  while (reader.remaining > 0) {
+    let node: ChangeNode | undefined = root;
+    for (let left = reader.count(); left > 0; left--) {
+      const token = reader.string();
+      node = node?.children?.get(token);
+    }
+    const { forgotten } = decoder;
+    const provenance = readProvenance(reader, decoder);
+    // Identities have no stand-ins, so they start again when the clock has lost one of their writes.
+    if (node?.entry !== undefined && forgotten === decoder.forgotten) node.entry = { ...node.entry, provenance };
+  }
+}
+
+function readerOf(annex: Uint8Array, text: TextCodec): Reader {
+  const end = annex.length - TAIL_BYTES;
+  check(u32At(annex, end) === checksumOf(annex, end, 0));
+  return new Reader(text, annex, HEAD_BYTES, end);
+}
+
+interface Found {
+  readonly tokens: readonly string[];
+  readonly provenance: Provenance;
+}
+
+function provenancesIn({ entry, children }: ChangeNode, tokens: string[], found: Found[] = []): Found[] {
+  if (entry?.provenance !== undefined && children === undefined)
+    found.push({ tokens: [...tokens], provenance: entry.provenance });
+  children?.forEach((child, token) => {
+    tokens.push(token);
+    provenancesIn(child, tokens, found);
+    tokens.pop();
+  });
+  return found;
+}
+
+function writeSpans(writer: Writer, spans: readonly WriterSpan[]): void {
+  const names: (string | undefined)[] = [undefined];
+  let last = 0;
+  writer.uvarint(spans.length);
+  for (const { stamp, writer: name } of spans) {
+    writer.uvarint(stamp - last);
+    last = stamp;
+    const known = names.indexOf(name);
+    writer.uvarint(known < 0 ? names.push(name) - 1 : known);
+    if (known < 0) writer.string(name as string);
+  }
+}
+
+function readSpans(reader: Reader): WriterSpan[] {
+  const names: (string | undefined)[] = [undefined];
+  const spans: WriterSpan[] = [];
+  for (let left = reader.count(2), stamp = 0; left > 0; left--) {
+    stamp += reader.uvarint();
+    const known = reader.uvarint();
+    check(known <= names.length);
+    if (known === names.length) names.push(reader.string());
+    spans.push({ stamp, writer: names[known] });
+  }
+  return spans;
+}
+
+function writeProvenance(writer: Writer, encoder: Encoder, { since, isExact, lineEnds, runs }: Provenance): void {
+  writer.u8(Number(isExact));
+  encoder.marks(since);
+  encoder.marks(lineEnds);
+  writer.uvarint(runs.length);
+  for (const run of runs) {
+    const { index, count } = run;
+    const marked = MARKED.reduce((flags, name, bit) => flags | (run[name].length > 0 ? 1 << bit : 0), 0);
+    writer.u8(marked | (index === 0 ? 0 : INDEX) | (count === 1 ? 0 : COUNT));
+    for (const name of MARKED) if (run[name].length > 0) encoder.marks(run[name]);
+    if (index !== 0) writer.uvarint(index);
+    if (count !== 1) writer.uvarint(count);
+  }
+}
+
+function readProvenance(reader: Reader, decoder: Decoder): Provenance {
+  const [isExact, since, lineEnds] = [reader.u8() === 1, decoder.marks(), decoder.marks()];
+  const runs: Run[] = [];
+  for (let left = reader.count(); left > 0; left--) {
+    const flags = reader.u8();
+    const marks = (bit: number): Run["born"] => (flags & (1 << bit) ? decoder.marks() : NO_MARKS);
+    const [born, changed, gap, disputed] = [marks(0), marks(1), marks(2), marks(3)];
+    const [index, count] = [flags & INDEX ? reader.uvarint() : 0, flags & COUNT ? reader.uvarint() : 1];
+    check(count > 0);
+    runs.push({ born, index, changed, gap, disputed, count });
+  }
+  return { since, isExact, lineEnds, runs };
+}

@@ -1,0 +1,104 @@
+/** Merges sequences item by item, as the walk merges the members of an object. */
+import { formatDot } from "../../versions/actor.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+import { coversAll, sameMarks, type Marks } from "../record/marks.js";
+import { interleaved } from "../shapes.js";
+import type { Item, Sequence } from "./sequence.js";
+
+/** One version's sequence. */
+export interface Strand extends Sequence {
+  readonly clock: VersionVector;
+  /** The last changes of the whole sequence. */
+  readonly marks: Marks;
+  /** Whether it is a carried candidate. Its clock then covers disputed items that it lacks, and has not removed. */
+  readonly isCarried: boolean;
+}
+
+/** One identity in all strands. The numbers are places in the list of strands. */
+export interface Slot {
+  readonly id: string;
+  readonly items: readonly (Item | undefined)[];
+  /** The result, unless it is disputed. Undefined if the item was removed. */
+  item: Item | undefined;
+  /** The strands whose item, or whose removal of it, no other has replaced. */
+  readonly standing: readonly number[];
+  isDisputed: boolean;
+}
+
+/** Whether the identities of both mean the same, because they began with the same value. */
+export function haveOneStart(a: Strand, b: Strand): boolean {
+  if (a.items.at(-1)?.index !== b.items.at(-1)?.index) return false;
+  if (sameMarks(a.since, b.since)) return true;
+  return !(a.isExact && b.isExact) && coversAll(a.clock, b.since) && coversAll(b.clock, a.since);
+}
+
+/** In the merged order. Undefined if the strands contradict each other. */
+export function slotsOf(strands: readonly Strand[]): Slot[] | undefined {
+  const byId = strands.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
+  if (byId.some(({ size }, at) => size !== strands[at]?.items.length)) return undefined;
+  const slots: Slot[] = [];
+  const orders = byId.map((items) => [...items.keys()]);
+  // Rivals are placed first, so that a later insertion does not come between them.
+  const isOld = (id: string): boolean =>
+    byId.every((each) => each.has(id)) || byId.some((each) => each.get(id)?.disputed.length);
+  const old = strands.some(({ isCarried }) => isCarried) ? orders.map((ids) => ids.filter(isOld)) : [];
+  for (const id of interleaved([...old, ...orders])) {
+    const items = byId.map((each) => each.get(id));
+    const original = items.find((item) => item?.changed.length === 0);
+    if (items.some((item) => item?.changed.length === 0 && item.key !== original?.key)) return undefined;
+    slots.push(slotOf(id, items, strands));
+  }
+  return slots.at(-1)?.items.every((item, at) => item === strands[at]?.items.at(-1)) === true ? slots : undefined;
+}
+
+export function idOf({ born, index }: Item): string {
+  return born.length === 0 ? String(index) : `${born.map(formatDot).join()} ${index}`;
+}
+
+/** The last change of an item. */
+export function marksOf({ born, changed }: Item, { since }: Sequence): Marks {
+  return changed.length > 0 ? changed : born.length > 0 ? born : since;
+}
+
+/** The same, but to carry an item counts as no change. */
+export function sinceOf(item: Item, strand: Strand): Marks {
+  return strand.isCarried && item.disputed.length > 0 ? item.disputed : marksOf(item, strand);
+}
+
+/** Whether a strand has seen the item. If it lacks it, it has then removed it, or carries its rival. */
+export function knows({ clock }: Strand, item: Item, owner: Strand): boolean {
+  return coversAll(clock, item.born) || (item.disputed.length > 0 && coversAll(clock, sinceOf(item, owner)));
+}
+
+function slotOf(id: string, items: readonly (Item | undefined)[], strands: readonly Strand[]): Slot {
+  const all = strands.map((strand, place) => ({ strand, place, item: items[place] }));
+  type Held = { readonly strand: Strand; readonly place: number; readonly item: Item };
+  const having = all.filter((each): each is Held => each.item !== undefined);
+
+  const replaces = (other: (typeof all)[number], { strand, item }: Held): boolean => {
+    const { clock, isCarried } = other.strand;
+    const [marks, since] = [marksOf(item, strand), sinceOf(item, strand)];
+    if (other.item === undefined) return coversAll(clock, marks) || (!isCarried && coversAll(clock, since));
+    if (coversAll(clock, marks) && !coversAll(strand.clock, marksOf(other.item, other.strand))) return true;
+    const news = sinceOf(other.item, other.strand);
+    if (since === marks || !coversAll(clock, since) || coversAll(strand.clock, news)) return false;
+    // Another version of that write may carry this item too. It has then not replaced it, but is its rival.
+    return !having.some(
+      (each) => each.strand.isCarried && sameMarks(each.item.disputed, since) && coversAll(each.strand.clock, news),
+    );
+  };
+  const left = having.filter((one) => !all.some((other) => other !== one && replaces(other, one)));
+  const standing = left.length === 0 && having.length === all.length ? having : left;
+  const lacking = all.filter(({ item }) => item === undefined);
+  const removing = lacking.filter(({ strand }) => standing.some((each) => knows(strand, each.item, each.strand)));
+  const item = standing.at(-1)?.item;
+  const isDisputed = removing.length > 0 || standing.some((each) => each.item.key !== item?.key);
+  const gap = having.find((each) => strands.some(({ clock }) => !coversAll(clock, each.item.gap)))?.item.gap;
+  return {
+    id,
+    items,
+    item: item && gap !== undefined ? { ...item, gap } : item,
+    standing: [...standing, ...removing].map(({ place }) => place),
+    isDisputed,
+  };
+}

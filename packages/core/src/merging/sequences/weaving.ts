@@ -1,0 +1,191 @@
+/** The merge of lists without ids and of texts, after any number of writes on each side (I905). */
+import { coversAll, NO_MARKS, sameMarks } from "../record/marks.js";
+import { undisputed } from "./following.js";
+import { keysOfItems, lineEndOf, valueOf, type Item, type Sequence, type SequenceKind } from "./sequence.js";
+import { knows, marksOf, sinceOf, slotsOf, type Slot, type Strand } from "./slots.js";
+import type { Json } from "../json.js";
+
+/** The merged sequence with one strand's items in the disputed places. */
+export interface Variant extends Sequence {
+  readonly value: Json;
+  /** That strand's place. */
+  readonly holder: number;
+}
+
+/** What some strands have in a series of disputed slots. */
+interface Alternative {
+  readonly holders: number[];
+  readonly items: readonly Item[];
+}
+
+/**
+ * One variant if the merge is clean, and otherwise the candidates of a question. The strands come from the oldest change to the newest,
+ * and so do the variants. Undefined if the strands contradict each other.
+ */
+export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[] | undefined {
+  const slots = slotsOf(strands);
+  if (slots === undefined) return undefined;
+  const insertions = insertionsIn(slots, strands);
+  for (const near of kind === "text" ? insertions : [insertions.flat()]) dropTwins(near, strands);
+  for (const near of insertions) if (areRivals(near, strands)) for (const slot of near) slot.isDisputed = true;
+  widenDisputes(slots, strands);
+
+  const parts: (Item | Alternative[])[] = [];
+  for (let at = 0, end; at < slots.length; at = end) {
+    const { item, isDisputed } = slots[at] as Slot;
+    end = at + 1;
+    while (isDisputed && (slots[end]?.isDisputed === true || (end < slots.length && slots[end]?.item === undefined)))
+      end++;
+    const disputed = slots.slice(at, end).filter((slot) => slot.isDisputed);
+    const alternatives = isDisputed ? alternativesIn(disputed, strands) : [];
+    if (alternatives.length > 1) parts.push(alternatives);
+    else parts.push(...(alternatives[0]?.items ?? (item === undefined ? [] : [item])).map(undisputed));
+  }
+
+  const { since, isExact } = strands.at(-1) as Strand;
+  const ended = strands.filter(({ items }) => kind === "text" && lineEndOf(items) !== undefined);
+  const styled =
+    ended.findLast(({ lineEnds }) => strands.some(({ clock }) => !coversAll(clock, lineEnds))) ?? ended.at(-1);
+  const variants = new Map<string, Variant>();
+  const disputes = parts.filter((part) => Array.isArray(part));
+  for (const { holder, chosen } of choicesIn(disputes, strands.length)) {
+    const items = parts.flatMap((part) => (Array.isArray(part) ? (chosen.get(part) as Alternative).items : part));
+    const value = valueOf(items, kind, styled && lineEndOf(styled.items));
+    const name = disputes.length === 0 ? "" : keysOfItems(items).join("\n");
+    variants.delete(name);
+    variants.set(name, { since, isExact, lineEnds: styled?.lineEnds ?? NO_MARKS, items, value, holder });
+  }
+  return [...variants.values()];
+}
+
+/** The series of neighbouring items that some strand has not seen. */
+function insertionsIn(slots: readonly Slot[], strands: readonly Strand[]): Slot[][] {
+  const series: Slot[][] = [[]];
+  for (const slot of slots) {
+    if (slot.item !== undefined && !slot.isDisputed && slot.items.includes(undefined)) series.at(-1)?.push(slot);
+    else if (series.at(-1)?.length !== 0) series.push([]);
+  }
+  return series.filter((near) => strands.filter((_, at) => near.some(({ items }) => items[at])).length > 1);
+}
+
+/**
+ * Equal items that were inserted concurrently are one, as when a write was applied twice. All merges keep the lowest identity, so
+ * no two of them remove each other's.
+ */
+function dropTwins(slots: readonly Slot[], strands: readonly Strand[]): void {
+  const isUnknownTo = (one: Slot, other: Slot): boolean =>
+    other.items.every(
+      (item, at) =>
+        item === undefined ||
+        (one.items[at] === undefined &&
+          !knows(strands[at] as Strand, one.item as Item, strands[one.standing[0] as number] as Strand)),
+    );
+  const byKey = new Map<string, Slot[]>();
+  for (const slot of slots) {
+    const equal = byKey.get((slot.item as Item).key) ?? [];
+    byKey.set((slot.item as Item).key, equal);
+    // The oldest that have no twin yet are few, even in a list of equal elements.
+    const at = equal
+      .slice(0, strands.length)
+      .findIndex((other) => isUnknownTo(slot, other) && isUnknownTo(other, slot));
+    const [twin] = at < 0 ? [] : equal.splice(at, 1);
+    if (twin === undefined) {
+      equal.push(slot);
+      continue;
+    }
+    const [kept, dropped] = twin.id < slot.id ? [twin, slot] : [slot, twin];
+    Object.assign(kept, {
+      items: kept.items.map((item, place) => item ?? dropped.items[place]),
+      standing: [...kept.standing, ...dropped.standing],
+    });
+    Object.assign(dropped, { item: undefined, items: dropped.items.map(() => undefined), standing: [] });
+    if (kept.items.includes(undefined)) equal.push(kept);
+  }
+}
+
+/** Whether two strands have put different items where both have removed some. Mere insertions all stay. */
+function areRivals(near: readonly Slot[], strands: readonly Strand[]): boolean {
+  const replacing = strands.flatMap(({ clock, items: all }, at) => {
+    const own = near.flatMap(({ items }) => items[at] ?? []);
+    const follower = own.length === 0 ? undefined : all[all.indexOf(own.at(-1) as Item) + 1];
+    return follower === undefined ? [] : [{ at, clock, gaps: [...own, follower].map(({ gap }) => gap) }];
+  });
+  type Replacing = (typeof replacing)[number];
+  const isUnseen = (one: Replacing, other: Replacing): boolean => one.gaps.some((gap) => !coversAll(other.clock, gap));
+  const differ = (a: number, b: number): boolean => near.some(({ items }) => !items[a] !== !items[b]);
+  return replacing.some((a) => replacing.some((b) => isUnseen(a, b) && isUnseen(b, a) && differ(a.at, b.at)));
+}
+
+/** A write that has replaced one line by several has made one change. */
+function widenDisputes(slots: readonly Slot[], strands: readonly Strand[]): void {
+  const isOfSameWrite = (slot: Slot, disputed: Slot): boolean =>
+    slot.item !== undefined &&
+    slot.standing.length < strands.length &&
+    slot.standing.some((at) => {
+      const [strand, item, rival] = [strands[at] as Strand, slot.items[at], disputed.items[at]];
+      if (strand.isCarried || item === undefined || rival === undefined || !disputed.standing.includes(at))
+        return false;
+      return sameMarks(marksOf(item, strand), marksOf(rival, strand));
+    });
+  for (const series of [slots, slots.toReversed()]) {
+    let last: Slot | undefined;
+    for (const slot of series) {
+      if (last?.isDisputed === true && !slot.isDisputed) slot.isDisputed = isOfSameWrite(slot, last);
+      last = slot;
+    }
+  }
+}
+
+/** The newest last. A strand has none if another has all that stands of it. */
+function alternativesIn(slots: readonly Slot[], strands: readonly Strand[]): Alternative[] {
+  const hasAllOf = (one: number, other: number): boolean =>
+    slots.every(({ items, standing }) => !standing.includes(other) || items[one]?.key === items[other]?.key);
+  const holders = [...strands.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
+  const byContent = new Map<string, Alternative>();
+  for (const at of holders) {
+    if (holders.some((other) => hasAllOf(other, at) && !hasAllOf(at, other))) continue;
+    const strand = strands[at] as Strand;
+    const items = slots.flatMap(({ items: { [at]: item } }) =>
+      item ? [{ ...item, disputed: disputedSince(item, strand) }] : [],
+    );
+    const name = JSON.stringify(keysOfItems(items));
+    const others = byContent.get(name)?.holders ?? [];
+    byContent.delete(name);
+    byContent.set(name, { holders: [...others, at], items });
+  }
+  return [...byContent.values()];
+}
+
+/** An initial value has no marks, and none would mean that the item is not disputed. */
+function disputedSince(item: Item, strand: Strand): Item["disputed"] {
+  const since = sinceOf(item, strand);
+  return since.length > 0 ? since : strand.marks;
+}
+
+interface Choice {
+  readonly holder: number;
+  readonly chosen: ReadonlyMap<Alternative[], Alternative>;
+}
+
+/**
+ * One for each strand that has an alternative. Where a strand takes no part in a dispute it shows an older alternative of another, so
+ * that the candidates do not multiply with the disputes.
+ */
+function choicesIn(disputes: readonly Alternative[][], count: number): Choice[] {
+  const ownOf = (dispute: Alternative[], at: number): Alternative | undefined =>
+    dispute.find(({ holders }) => holders.includes(at));
+  const holders = Array.from({ length: count }, (_, at) => at).filter((at) => disputes.some((each) => ownOf(each, at)));
+  const newest = holders.pop() ?? count - 1;
+  const last = new Map(disputes.map((each) => [each, ownOf(each, newest) ?? (each.at(-1) as Alternative)]));
+  const shown = new Set(last.values());
+  const areAllWhole = [...holders, newest].every((at) => disputes.every((each) => ownOf(each, at)));
+  const choices: Choice[] = [];
+  for (const holder of holders) {
+    const other = (each: Alternative[]): Alternative => each.find((one) => !shown.has(one)) ?? (each[0] as Alternative);
+    const chosen = new Map(disputes.map((each) => [each, ownOf(each, holder) ?? other(each)]));
+    const known = shown.size;
+    for (const alternative of chosen.values()) shown.add(alternative);
+    if (areAllWhole || shown.size > known) choices.push({ holder, chosen });
+  }
+  return [...choices, { holder: newest, chosen: last }];
+}

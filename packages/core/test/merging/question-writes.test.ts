@@ -1,0 +1,241 @@
+/** A write decides a question only if it replaces the disputed part itself (I622, I906, I908). */
+import { describe, expect, it } from "vitest";
+import { meet, sites, type Site } from "./sites.js";
+
+describe("a sum that was set while a till was offline", () => {
+  function stock(first: object | undefined = { n: 100 }, changes?: "off"): [Site, Site, Site] {
+    const [office, till, other] = sites(first, { "/n": "sum" }, changes);
+    meet(office.replace({ n: 500 }), till.patch({ increment: { "/n": -1 } }), other);
+    return [office, till, other];
+  }
+
+  it.each([
+    ["an increment", (site: Site) => site.patch({ increment: { "/n": -1 } })],
+    ["an update", (site: Site) => site.update((value) => value.n--)],
+  ])("counts %s for both candidates", (_, sell) => {
+    for (const changes of [undefined, "off"] as const) {
+      const [, till] = stock(undefined, changes);
+      expect(sell(till).questions).toEqual({ "/n": [499, 98] });
+      expect(sell(till.save({ note: "" })).questions).toEqual({ "/n": [498, 97] });
+    }
+    expect(sell(stock({})[1]).questions).toEqual({ "/n": [499, -2] });
+  });
+
+  it("counts equal sales of several tills, whenever they meet", () => {
+    const [a, b, c] = stock();
+    for (let round = 1; round <= 20; round++) {
+      for (const till of [a, b, c]) till.update((value) => value.n--);
+      [a, b, c][round % 3]!.learn([a, b, c][(round + 1) % 3]!);
+    }
+    expect(meet(a, b, c).questions).toEqual({ "/n": [440, 39] });
+    expect(a.save({ note: "" }).state.siblings).toHaveLength(2);
+  });
+
+  it("takes no increment for the choice of the candidate that it happens to reach", () => {
+    expect(stock()[0].patch({ increment: { "/n": 401 } }).questions).toEqual({ "/n": [901, 500] });
+  });
+
+  it.each([
+    ["decide", (site: Site) => site.decide({ "/n": 480 }), 480],
+    ["a form", (site: Site) => site.save({ n: 480 }), 480],
+    ["a patch that sets it", (site: Site) => site.patch({ set: { "/n": 480 }, increment: { "/n": 1 } }), 481],
+    ["a put without a context", (site: Site) => site.replace({ n: 480 }), 480],
+    ["an update to another candidate", (site: Site) => site.update((value) => (value.n = 500)), 500],
+    ["an update to the sum of all changes", (site: Site) => site.update((value) => (value.n = 499)), 499],
+  ])("is decided by %s", (_, write, n) => {
+    const site = write(stock()[0]);
+    expect([site.value, site.questions, site.state.siblings.length]).toEqual([{ n }, {}, 1]);
+  });
+
+  it("takes the sales that a decision has missed from its number", () => {
+    const [office, till] = stock();
+    meet(
+      till.update((value) => value.n--),
+      office,
+    ).patch({ increment: { "/n": -2 } });
+    office.decide({ "/n": 480 }).patch({ increment: { "/n": -10 } });
+    expect([meet(office, till).value, office.questions]).toEqual([{ n: 468 }, {}]);
+  });
+
+  it("keeps the writers and the times of the candidates", () => {
+    const [office, , other] = stock();
+    const named = (): unknown => other.show().questions[0]?.candidates.map(({ writer, stamp }) => [writer, stamp]);
+    const before = named();
+    meet(other.update((value) => value.n--).save({ note: "" }), office.save({ more: 1 })).save({ note: "." });
+    expect([named(), before]).toMatchObject([
+      before,
+      [
+        ["a", expect.any(Number)],
+        ["b", expect.any(Number)],
+      ],
+    ]);
+  });
+});
+
+it("names the writer of a candidate, and not that of its version", () => {
+  const [a, b, c] = sites({ title: "" });
+  c.learn(a.save({ title: "Rome" })).save({ note: "" });
+  meet(c, b.save({ title: "Paris" }).save({ more: 1 }));
+  const writers = (): unknown => c.show().questions[0]?.candidates.map(({ writer }) => writer);
+  expect(writers()).toEqual(["a", "b"]);
+  c.replaceByCopy();
+  expect(writers()).toEqual(["a", "b"]);
+});
+
+describe("a text of which two writers have changed one line", () => {
+  const lines = (letters: string): string => letters.split("").join("\n");
+  function note(one = "xbcde", other = "ybcde", changes?: "off"): [Site, Site, Site] {
+    const [a, b, c] = sites({ t: lines("abcde") }, { "/t": "text" }, changes);
+    meet(a.save({ t: lines(one) }), b.save({ t: lines(other) }), c);
+    return [a, b, c];
+  }
+  const candidates = (site: Site): unknown =>
+    (site.questions["/t"] ?? [site.value.t]).map((t) => t.replaceAll("\n", "")).join(" ");
+
+  it.each([
+    ["an append", "ybcdef", "xbcdef ybcdef"],
+    ["an edit of another line", "yBcde", "xBcde yBcde"],
+    ["a removal of another line", "ycde", "xcde ycde"],
+    ["a line before the disputed one", "zybcde", "zxbcde zybcde"],
+    ["a rewrite of the line", "zbcde", "zbcde"],
+    ["a removal of the line", "bcde", "bcde"],
+    ["the other candidate", "xbcde", "xbcde"],
+    ["both lines", "xybcde", "xybcde"],
+    ["a new text", "new", "new"],
+  ])("after %s", (_, saved, result) => {
+    expect(candidates(note()[1].save({ t: lines(saved) }))).toBe(result);
+    if (saved[0] !== "z")
+      expect(candidates(note(undefined, undefined, "off")[1].save({ t: lines(saved) }))).toBe(result);
+  });
+
+  it("closes one dispute and leaves the other", () => {
+    const [a] = note("xbcdX", "ybcdY");
+    expect(candidates(a.save({ t: lines("zbcdY") }))).toBe("zbcdX zbcdY");
+    expect(candidates(a.save({ t: lines("zbcdZ") }))).toBe("zbcdZ");
+  });
+
+  it("stays open while only a part of the disputed lines is rewritten", () => {
+    expect(candidates(note("xXcde", "yYcde")[0].save({ t: lines("zYcde") }))).toBe("xXcde zYcde");
+  });
+
+  it("merges the concurrent edits of other lines into both candidates", () => {
+    const [a, b, c] = note();
+    meet(a.save({ t: lines("yBcde") }), b.save({ t: lines("ybcdef") }).save({ t: lines("ybcdefg") }), c.save({ n: 1 }));
+    expect(candidates(a)).toBe("xBcdefg yBcdefg");
+    expect(a.save({ n: 2 }).state.siblings).toHaveLength(2);
+  });
+
+  it("needs no further candidates for a further dispute", () => {
+    const [a, b] = note();
+    expect(candidates(meet(a.save({ t: lines("ybPde") }), b.save({ t: lines("ybQde") })))).toBe("xbPde ybQde");
+  });
+
+  it("merges a decision with an edit that it has missed", () => {
+    const [a, b] = note();
+    expect(candidates(meet(a.decide({ "/t": lines("xbcde") }), b.save({ t: lines("ybcdef") })))).toBe("xbcdef");
+  });
+
+  it("asks about two different decisions", () => {
+    const [a, b] = note();
+    expect(candidates(meet(a.decide({ "/t": lines("xbcde") }), b.decide({ "/t": lines("ybcde") })))).toBe(
+      "xbcde ybcde",
+    );
+  });
+
+  it("lets a writer that is still offline go on", () => {
+    const [a, b, c] = sites({ t: lines("abcde") }, { "/t": "text" });
+    c.learn(a.save({ t: lines("xbcde") }), b.save({ t: lines("ybcde") })).save({ t: lines("ybcdef") });
+    expect(candidates(c.learn(a.save({ t: lines("Xbcde") }), b.save({ t: lines("ybCde") })))).toBe("ybCdef XbCdef");
+  });
+});
+
+describe("two lists that have no common start", () => {
+  function carts(): [Site, Site, Site] {
+    const [a, b, c] = sites(undefined);
+    meet(a.replace({ l: ["book", "pen"] }), b.replace({ l: ["book", "ink"] }), c);
+    return [a, b, c];
+  }
+
+  it("get each append and each removal, also concurrent ones", () => {
+    const [a, b, c] = carts();
+    meet(
+      a.update(({ l }) => l.push("lamp")),
+      b.update(({ l }) => l.push("cup")),
+      c.update(({ l }) => l.shift()),
+    );
+    expect(a.questions).toEqual({
+      "/l": [
+        ["pen", "lamp", "cup"],
+        ["ink", "lamp", "cup"],
+      ],
+    });
+    expect(a.update(({ l }) => l.shift()).questions).toEqual({
+      "/l": [
+        ["pen", "lamp", "cup"],
+        ["lamp", "cup"],
+      ],
+    });
+  });
+
+  it.each([[["book", "pen"]], [["book", "ink", "pen"]], [["book", "cup"]], [["cup"]], [null]])(
+    "are decided by %j",
+    (l) => {
+      const site = carts()[0].save({ l });
+      expect([site.value, site.questions]).toEqual([{ l }, {}]);
+    },
+  );
+
+  it("are decided by a new point", () => {
+    const [a, b] = sites({ at: [3, 4] });
+    expect(meet(a.save({ at: [5, 4] }), b.save({ at: [3, 6] })).save({ at: [3, 7] }).questions).toEqual({});
+  });
+});
+
+describe("a part that one writer has removed and another has edited", () => {
+  const rules = { "/lines/*/qty": "sum", "/tags": "set" } as const;
+  function order(): [Site, Site, Site] {
+    const [a, b, c] = sites({ lines: [{ id: 1, qty: 1 }], tags: ["x"] }, rules);
+    meet(a.replace({ lines: [] }), b.save({ lines: [{ id: 1, qty: 2 }], tags: ["x", "y"] }), c);
+    return [a, b, c];
+  }
+
+  it("stays in question through edits, which merge with each other", () => {
+    const [a, b, c] = order();
+    for (let round = 0; round < 3; round++) {
+      for (const site of [a, b]) site.update(({ lines }) => lines[0].qty++).patch({ add: { "/tags": [site.name] } });
+      meet(a, b, c.update(({ lines }) => (lines[0].note = round)).patch({ remove: { "/tags": ["x"] } }));
+    }
+    expect(a.questions).toEqual({
+      "/lines/id=1": [undefined, { id: 1, qty: 8, note: 2 }],
+      "/tags": [undefined, ["y", "a", "b"]],
+    });
+  });
+
+  it("gets no more candidates while its edits conflict again and again", () => {
+    const [a, b] = order();
+    for (let round = 0; round < 8; round++) {
+      for (const site of [a, b]) site.update(({ lines: [line] }) => [line.qty++, (line.by = site.name + round)]);
+      meet(a, b);
+    }
+    expect(a.questions["/lines/id=1"]).toEqual([undefined, { id: 1, qty: 18, by: "a7" }, { id: 1, qty: 18, by: "b7" }]);
+  });
+
+  it("is kept by a decision, with the edit that this has missed", () => {
+    const [a, b] = order();
+    meet(
+      a.decide({ "/lines/id=1": { id: 1, qty: 2 }, "/tags": [] }),
+      b.update(({ lines }) => (lines[0].note = "gift")),
+    );
+    expect([a.value.lines, a.questions]).toEqual([[{ id: 1, qty: 2, note: "gift" }], {}]);
+  });
+
+  it("is decided by its removal", () => {
+    expect(order()[0].save({ lines: [], tags: undefined }).questions).toEqual({});
+  });
+
+  it("keeps the elements of the other when a program creates the list again", () => {
+    const [a, b] = sites({ l: ["book"] });
+    meet(a.save({ l: ["book", "pen"] }), b.save({ l: undefined })).save({ l: ["lamp"] });
+    expect(a.questions).toEqual({ "/l": [["book", "pen", "lamp"], ["lamp"]] });
+  });
+});

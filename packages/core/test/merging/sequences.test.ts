@@ -1,0 +1,157 @@
+/** Lists without ids, and texts, after any number of saves (I905). */
+import { describe, expect, it } from "vitest";
+import { meet, sites, type Site } from "./sites.js";
+
+const QUESTION = Symbol("a question");
+const words = (letters: string): string[] => letters.split("").map((letter) => `${letter}!`);
+const lines = (letters: string): string =>
+  letters
+    .split("")
+    .map((letter) => `${letter}\n`)
+    .join("");
+
+function merged(first: unknown, saves: readonly (readonly unknown[])[], rules = {}): Site {
+  const all = sites({ v: first }, rules);
+  for (const [at, values] of saves.entries()) for (const v of values) all[at]!.save({ v });
+  return meet(...all);
+}
+
+function expectResult(site: Site, result: unknown): void {
+  if (result === QUESTION) return void expect(Object.keys(site.questions)).toEqual(["/v"]);
+  expect([site.value.v, site.questions]).toEqual([result, {}]);
+}
+
+// A letter is an element or a line. The saves of each writer are separated by spaces.
+// prettier-ignore
+const both: [name: string, first: string, saves: string[], result: string | typeof QUESTION][] = [
+  ["two appends", "a", ["ab", "ac"], "abc"],
+  ["three writers", "a", ["ab abx", "ac", "da"], "dabxc"],
+  ["many saves", "a", ["ab abc abcd abcde", "aw awx awxy awxyz"], "abcdewxyz"],
+  ["a removal and an insertion", "abc", ["ac", "abxc"], "axc"],
+  ["two removals", "abc", ["bc", "ab"], "b"],
+  ["the same removal", "abc", ["bc", "bc bcx"], "bcx"],
+  ["the same insertion", "a", ["ax", "ax axy"], "axy"],
+  ["an insertion that was taken back", "a", ["ax axy ay", "az"], "ayz"],
+  ["a removal and a later append", "ab", ["a ax", "aby"], "axy"],
+  ["removals among equal ones", "p_q_r", ["q_r", "p_q"], "q"],
+  ["one more of an equal one", "aa", ["aaa", "aab"], "aaab"],
+  ["two replacements", "abc", ["axc", "ayc"], QUESTION],
+  ["two replacements, saved often", "abc", ["axc auc avc awc", "ayc amc anc aoc"], QUESTION],
+  ["a replacement and a removal", "abc", ["axc", "ac"], QUESTION],
+];
+
+describe("a list without ids", () => {
+  // prettier-ignore
+  const cases: typeof both = [
+    ...both,
+    ["all removed", "a", ["", "ab"], "b"],
+    ["different elements after the same removal", "ab", ["a ax", "a ay"], "axy"],
+    ["replacements in different places", "ab", ["xb", "ay"], QUESTION],
+    ["a move and a removal", "abc", ["cab", "ab"], QUESTION],
+  ];
+  it.each(cases)("%s", (_, first, saves, result) => {
+    const site = merged(
+      words(first),
+      saves.map((each) => each.split(" ").map(words)),
+    );
+    expectResult(site, result === QUESTION ? result : words(result));
+  });
+
+  it.each([
+    [
+      [5, 4],
+      [3, 6],
+    ],
+    [
+      [4, 5],
+      [2, 3],
+    ],
+  ])("asks about the points %j and %j", (one, other) => {
+    expect(merged([3, 4], [[one], [other]]).questions).toEqual({ "/v": [one, other] });
+  });
+
+  it("merges numbers and objects that are appended", () => {
+    expectResult(merged([1], [[[1, 2]], [[1, { n: 3 }]]]), [1, 2, { n: 3 }]);
+  });
+
+  it.each([
+    ["whole", QUESTION],
+    ["newest", ["a", "c"]],
+  ])("stays one value under the rule %s", (rule, result) => {
+    expectResult(merged(["a"], [[["a", "b"]], [["a", "c"]]], { "/v": rule }), result);
+  });
+
+  it("keeps what two people add to a cart when a third adds more", () => {
+    const cart = merged(["book"], [[["book", "pen"]], [["book", "ink"]]]);
+    expectResult(
+      cart.update(({ v }) => v.push("lamp")),
+      ["book", "pen", "ink", "lamp"],
+    );
+  });
+
+  it("merges with a third writer after two have made the same change", () => {
+    const [a, b, c] = sites({ v: ["x"], n: 0 });
+    meet(a.save({ v: ["x", "y"] }), b.save({ v: ["x", "y"] })).save({ n: 1 });
+    expectResult(meet(a, c.save({ v: ["z", "x"] })), ["z", "x", "y"]);
+  });
+});
+
+describe("a text", () => {
+  const rules = { "/v": "text" };
+  // prettier-ignore
+  const cases: typeof both = [
+    ...both,
+    ["the first line and the last, saved often", "abc", ["xbc ubc vbc wbc", "aby abm abn abo"], "wbo"],
+    ["neighbouring lines", "ab", ["xb", "ay"], "xy"],
+    ["the same replacement", "abc", ["axc", "axc axcd"], "axcd"],
+    ["two lines that are typed where one was deleted", "abc", ["ac axc", "ac ayc"], QUESTION],
+  ];
+  it.each(cases)("%s", (_, first, saves, result) => {
+    const site = merged(
+      lines(first),
+      saves.map((each) => each.split(" ").map(lines)),
+      rules,
+    );
+    expectResult(site, result === QUESTION ? result : lines(result));
+  });
+
+  it.each([
+    ["CRLF", "a\nb\nc\n", "a\r\nb\r\nc\r\n", "a\nx\nc\n", "a\r\nx\r\nc\r\n"],
+    ["CRLF with an edit", "a\nb\nc", "x\r\nb\r\nc", "a\nb\ny\nz", "x\r\nb\r\ny\r\nz"],
+    ["LF", "a\r\nb\r\n", "a\nb\n", "a\r\nb\r\nc\r\n", "a\nb\nc\n"],
+    ["a last line end", "a\nb", "a\nb\n", "a\nx", "a\nx\n"],
+    ["two last lines", "a\r\nb", "a\r\nb\r\nc", "a\r\nb\r\nd", "a\r\nb\r\nc\r\nd"],
+  ])("takes line ends alone for no conflict: %s", (_, first, one, other, result) => {
+    expectResult(merged(first, [[one], [other]], rules), result);
+  });
+
+  it("gives each candidate the changes that are not disputed", () => {
+    expect(merged(lines("abcde"), [[lines("xbcde"), lines("xbCde")], [lines("yzbcdE")]], rules).questions).toEqual({
+      "/v": [lines("xbCdE"), lines("yzbCdE")],
+    });
+  });
+
+  it("merges where the bucket keeps no earlier values", () => {
+    const [a, b] = sites({ v: lines("abc") }, rules, "paths");
+    expectResult(meet(a.save({ v: lines("xbc") }), b.save({ v: lines("aby") })), lines("xby"));
+  });
+
+  it("merges its copies as it has merged the originals", () => {
+    const site = merged(lines("abc"), [["xbc", "ubc", "vbc"].map(lines), ["aby", "abm", "abn"].map(lines)], rules);
+    site.replaceByCopy();
+    expectResult(site, lines("vbn"));
+  });
+});
+
+it("keeps a record that does not grow with the saves, and nothing of what they have replaced", () => {
+  const [site] = sites({ text: "", list: [] }, { "/text": "text" });
+  const sizes = [];
+  for (let save = 0; save < 300; save++) {
+    const last = Array.from({ length: 8 }, (_, at) => `secret number ${1000 + save + at}`);
+    site.save({ text: last.join("\n") }).update(({ list }) => list.push(last[7]));
+    if (save >= 8) site.update(({ list }) => list.shift());
+    sizes.push(site.state.siblings[0]!.changes!.length);
+  }
+  expect(sizes.at(-1)).toBeLessThan(sizes[50]! * 1.2);
+  expect(new TextDecoder().decode(site.state.siblings[0]!.changes)).not.toMatch(/secret/);
+});
