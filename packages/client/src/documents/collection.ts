@@ -10,11 +10,15 @@ import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } f
 /** The calls on one item, as `Documents` describes them for one key. `Sort` names the item. */
 export interface DocumentCalls<Sort, T, out Missing extends undefined = undefined> {
   get(sort: Sort, options?: ReadOptions): Promise<Document<T> | undefined>;
-  update(sort: Sort, change: (current: T) => T | Promise<T>, options: InitialOptions<T>): Promise<Document<T>>;
+  update(
+    sort: Sort,
+    change: (current: T) => T | Promise<T>,
+    options: InitialOptions<T> & { readonly initial: T },
+  ): Promise<Document<T>>;
   update(
     sort: Sort,
     change: (current: T | Missing) => T | Promise<T>,
-    options?: Partial<InitialOptions<T | undefined>>,
+    options?: InitialOptions<T>,
   ): Promise<Document<T>>;
   put(sort: Sort, value: T, options?: PutOptions): Promise<Written>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Document<T>>;
@@ -45,7 +49,7 @@ export function collectionOf<T, Missing extends undefined>(
     range,
     get: async (sort, options) => await documents.get(itemOf(key, sort), options),
     update: async (sort: string, change: (current: T) => T | Promise<T>, options?: object) =>
-      await documents.update(itemOf(key, sort), change, options as InitialOptions<T>),
+      await documents.update(itemOf(key, sort), change, options as { initial: T }),
     put: async (sort, value, options) => await documents.put(itemOf(key, sort), value, options),
     patch: async (sort, patch, options) => await documents.patch(itemOf(key, sort), patch, options),
     decide: async (sort: string, answers: object, options?: DecideOptions) =>

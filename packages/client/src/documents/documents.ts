@@ -66,17 +66,17 @@ export class Documents<T, out Missing extends undefined = undefined> {
    * Updates of one key that wait in this client share one write. The context of any but the last is valid only in this process, and a write with
    * it rejects with a ConditionFailedError if it would undo one of the later updates.
    */
-  update(key: Key, change: (current: T) => T | Promise<T>, options: InitialOptions<T>): Promise<Document<T>>;
-  /** The same without an `initial` of its own. */
-  update(
-    key: Key,
-    change: (current: T | Missing) => T | Promise<T>,
-    options?: Partial<InitialOptions<T | undefined>>,
-  ): Promise<Document<T>>;
   update(
     key: Key,
     change: (current: T) => T | Promise<T>,
-    options: Partial<InitialOptions<T | undefined>> = NO_OPTIONS,
+    options: InitialOptions<T> & { readonly initial: T },
+  ): Promise<Document<T>>;
+  /** The same without an `initial` of its own. */
+  update(key: Key, change: (current: T | Missing) => T | Promise<T>, options?: InitialOptions<T>): Promise<Document<T>>;
+  update(
+    key: Key,
+    change: (current: T) => T | Promise<T>,
+    options: InitialOptions<T> = NO_OPTIONS,
   ): Promise<Document<T>> {
     return this.#call("update", key, options, ({ steps, key, deadline }, each) => {
       if (typeof change !== "function")

@@ -35,7 +35,7 @@ export type DocumentUpdateOptions = Omit<UpdateOptions<never>, "resolve" | "hedg
 
 export interface InitialOptions<T> extends DocumentUpdateOptions {
   /** The value from which this update starts if the key has none, instead of the `initial` of `kv.documents`. */
-  readonly initial: T;
+  readonly initial?: T | undefined;
 }
 
 export interface DecideOptions extends WriteOptions, Pick<ReadOptions, "r"> {
