@@ -249,6 +249,9 @@ export class Walk {
       sides = judge.withoutUnchanged(sides);
       const differ = sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)));
       if (differ) return this.#settle(site, sides, judge);
+      // The first order prevails. All elements may count as added, as when both sides have created the list.
+      const moving = new Judge(this.options.ancestors, site, (a, b) => inSameOrder(keysOf(a), keysOf(b))).movedAmong(sides);
+      if (this.options.isOfRelease03 !== true) sides = [...new Set([...moving, ...sides])];
     }
     const ids = new Map(
       sides.flatMap(({ at }) => (at.value as Json[]).map((id, place) => [keys.get(at.value)?.[place], id])),

@@ -155,3 +155,18 @@ it("keeps a record that does not grow with the saves, and nothing of what they h
   expect(sizes.at(-1)).toBeLessThan(sizes[50]! * 1.2);
   expect(new TextDecoder().decode(site.state.siblings[0]!.changes)).not.toMatch(/secret/);
 });
+
+describe("a move in a list with ids", () => {
+  const list = (ids: string): object => ({ v: ids.split("").map((id) => ({ id })) });
+
+  it("stays if both writers have created the list", () => {
+    const [a, b] = sites({});
+    expect(meet(a.save(list("abc")), b.save(list("abc")).save(list("cab"))).value).toEqual(list("cab"));
+  });
+
+  it("stays if the list was one value while it was written", () => {
+    const [a, b] = sites(list("abc"), { "/v": "whole" }, "values");
+    meet(a.save(list("abcd")), b.save(list("cab"))).rules = {};
+    expect(a.value).toEqual(list("cabd"));
+  });
+});
