@@ -2,6 +2,7 @@
  * `npm run bench -- merge [--clusters N] [--rounds N] [--before CHECKOUT]`: what merging costs. First the processor time of updates and puts in a cluster
  * of three and its client together, beside a bucket without change records, or beside another built checkout. Then the time of one merge of two large values.
  * With `--splits N` instead: how many of N merges ask a needless question, and how large the change records get.
+ * With `--texts N`: how many of N merges of a text ask a question, beside `git merge-file`.
  */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
@@ -16,17 +17,23 @@ import { repeat } from "../measure.js";
 import { median } from "../median.js";
 import { markdown } from "../output.js";
 import { measureSplits } from "../splits.js";
+import { measureTextMerges } from "../text-merges.js";
 
 const { values: flags } = parseArgs({
   options: {
     clusters: { type: "string", default: "3" },
     rounds: { type: "string", default: "7" },
     splits: { type: "string" },
+    texts: { type: "string" },
     before: { type: "string" },
   },
 });
 if (flags.splits !== undefined) {
   console.log(markdown(measureSplits(whole("--splits", flags.splits))));
+  process.exit();
+}
+if (flags.texts !== undefined) {
+  console.log(markdown(await measureTextMerges(whole("--texts", flags.texts))));
   process.exit();
 }
 const rounds = whole("--rounds", flags.rounds);

@@ -250,7 +250,9 @@ export class Walk {
       const differ = sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)));
       if (differ) return this.#settle(site, sides, judge);
       // The first order prevails. All elements may count as added, as when both sides have created the list.
-      const moving = new Judge(this.options.ancestors, site, (a, b) => inSameOrder(keysOf(a), keysOf(b))).movedAmong(sides);
+      const moving = new Judge(this.options.ancestors, site, (a, b) => inSameOrder(keysOf(a), keysOf(b))).movedAmong(
+        sides,
+      );
       if (this.options.isOfRelease03 !== true) sides = [...new Set([...moving, ...sides])];
     }
     const ids = new Map(
