@@ -1,5 +1,5 @@
 /** `kvorum check`: reads every byte of every file of a store, without changing any, and reports what is damaged. */
-import type { Primitives } from "@kvorum/core";
+import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskFile } from "./disk.js";
 import { joined, seededHash, type Hash64 } from "./format/hash.js";
 import { decodeIndexFile } from "./format/index-file.js";
@@ -19,7 +19,6 @@ import { RecordCache } from "./record-cache.js";
 import { RecordReader, type ReadRecord } from "./record-reader.js";
 import { readWhole, recover, type Recovered } from "./recovery/recover.js";
 import { scanSegment } from "./recovery/scan-segment.js";
-import { wait, type Task } from "./task.js";
 
 /** A live record that fails its checks. */
 export interface DamagedRecord {

@@ -1,5 +1,5 @@
 /** Maintains the segments in the background: prepares the next one, writes index files, merges, and keeps disk space free for merging. */
-import { assert, limits } from "@kvorum/core";
+import { assert, limits, run, wait, type Task } from "@kvorum/core";
 import type { RecordCache } from "./record-cache.js";
 import { WriteThrottle } from "./write-throttle.js";
 import type { Disk, DiskError } from "./disk.js";
@@ -21,7 +21,6 @@ import {
 import type { Order } from "./order/order.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
-import { run, wait, type Task } from "./task.js";
 
 export interface CompactorOptions {
   readonly disk: Disk;

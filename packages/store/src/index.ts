@@ -10,4 +10,4 @@ export { factPlaceOf, placeOf, type FactPlace, type RecordPlace } from "./record
 export { readFacts } from "./read-facts.js";
 export type { RecoveryReport } from "./recovery/recover.js";
 export { SimulatedDisk, type SimulatedDiskOptions } from "./simulated-disk.js";
-export { run, wait, type Task } from "./task.js";
+export { run, wait, type Task } from "@kvorum/core";

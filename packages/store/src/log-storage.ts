@@ -5,7 +5,9 @@
 import {
   assert,
   compareBytes,
+  run,
   TAG_MAX,
+  wait,
   type Batch,
   type IndexEntry,
   type Losses,
@@ -16,6 +18,7 @@ import {
   type Span,
   type Storage,
   type StoredRecord,
+  type Task,
 } from "@kvorum/core";
 import { high32, joined, low32 } from "./format/hash.js";
 import type { Unlock } from "./disk.js";
@@ -31,7 +34,6 @@ import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordR
 import { placeIn, type RecordPlace } from "./record-place.js";
 import type { RecoveryReport } from "./recovery/recover.js";
 import type { SegmentFiles } from "./segment-files.js";
-import { run, wait, type Task } from "./task.js";
 
 /** Numbers for the metrics. */
 export interface LogStats {

@@ -1,5 +1,5 @@
 /** The segment that a merge writes. Copies are collected in memory, then appended and flushed a slice at a time. A last record seals the segment. */
-import { assert, limits } from "@kvorum/core";
+import { assert, limits, wait, type Task } from "@kvorum/core";
 import type { Counts } from "./batch-writer.js";
 import type { DiskError } from "./disk.js";
 import type { Hash64 } from "./format/hash.js";
@@ -20,7 +20,6 @@ import { listRecord } from "./list-record.js";
 import type { Segment } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
 import { Slab } from "./slab.js";
-import { wait, type Task } from "./task.js";
 
 /**
  * Throttles a merge: calls `go` when it may copy this many bytes, at once or later. `urgency` is 0 when there is time and 1 when space is short; then

@@ -2,6 +2,7 @@
  * Copies removal and drop records during a merge. They must be kept as long as an older segment, outside this merge, may hold what they remove: else
  * a start would bring it back.
  */
+import type { Task } from "@kvorum/core";
 import type { DiskError } from "./disk.js";
 import { LISTED_WORDS, listed, type EntryList } from "./format/entry-list.js";
 import type { Hash64 } from "./format/hash.js";
@@ -11,7 +12,6 @@ import { headFromWords, NOTHING, type MergeOutput } from "./merge-output.js";
 import { word } from "./index/entry-table.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
-import type { Task } from "./task.js";
 import { Window } from "./window.js";
 
 export interface PinnedOptions {

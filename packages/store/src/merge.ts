@@ -5,7 +5,7 @@
  * Of two records of a key, the one in the later segment is newer. The new segment lies behind all closed ones and in front of the one that receives
  * writes during the merge. So a copied record is the newest up to that point, and the record that replaces it lies behind it.
  */
-import { assert } from "@kvorum/core";
+import { assert, wait, type Task } from "@kvorum/core";
 import type { DiskError } from "./disk.js";
 import {
   decodeHead,
@@ -23,7 +23,6 @@ import { headFromWords, MergeOutput, NOTHING, type OutputOptions } from "./merge
 import { PinnedCopier } from "./merge-pinned.js";
 import { idAt, type RecordCache } from "./record-cache.js";
 import type { Segment, SegmentSet } from "./segment.js";
-import { wait, type Task } from "./task.js";
 import { Window, WINDOW_BYTES } from "./window.js";
 
 export interface MergeOptions extends OutputOptions {

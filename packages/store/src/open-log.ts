@@ -1,5 +1,5 @@
 /** Opens a store: locks the folder, recovers the index, completes what the last process left unfinished, and starts a new segment. */
-import type { Batch, EntryChanges, Primitives, Storage } from "@kvorum/core";
+import { wait, type Batch, type EntryChanges, type Primitives, type Storage, type Task } from "@kvorum/core";
 import type { Disk, DiskError, Unlock } from "./disk.js";
 import { decodeEntryChanges } from "./format/entry-changes.js";
 import { fingerprintOf } from "./format/fingerprint.js";
@@ -19,7 +19,6 @@ import { recover, type ReadSegment, type Recovered, type RecoveryReport } from "
 import { LISTED_WORDS, listed, EntryList } from "./format/entry-list.js";
 import { SegmentSet, type Segment } from "./segment.js";
 import { SegmentFiles } from "./segment-files.js";
-import { wait, type Task } from "./task.js";
 
 export interface LogOptions {
   readonly disk: Disk;

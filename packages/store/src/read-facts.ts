@@ -1,8 +1,7 @@
 /** Reads the facts of a store without opening or changing it, for example to tell whose data folder it is. */
-import type { Primitives } from "@kvorum/core";
+import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk } from "./disk.js";
 import { recover } from "./recovery/recover.js";
-import { wait, type Task } from "./task.js";
 
 /** A damaged fact has the value undefined. */
 export function* readFacts(

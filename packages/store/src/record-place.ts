@@ -1,5 +1,5 @@
 /** Finds where a record lies in the files, so that a test can damage it there. */
-import type { Primitives, RecordKey } from "@kvorum/core";
+import type { Primitives, RecordKey, Task } from "@kvorum/core";
 import type { Disk } from "./disk.js";
 import { fingerprintOf } from "./format/fingerprint.js";
 import { high32, low32 } from "./format/hash.js";
@@ -8,7 +8,6 @@ import { indexFile, segmentFile } from "./format/segment-header.js";
 import type { KeyIndex, Name } from "./index/key-index.js";
 import { word } from "./index/entry-table.js";
 import { recover } from "./recovery/recover.js";
-import type { Task } from "./task.js";
 
 export interface RecordPlace {
   readonly file: string;

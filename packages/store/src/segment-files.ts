@@ -1,7 +1,7 @@
 /**
  * Creates, replaces and deletes the files of a store. After each single step the folder can be recovered, so that a power cut may come at any time.
  */
-import { assert, limits, type Primitives } from "@kvorum/core";
+import { assert, limits, wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskError, DiskFile } from "./disk.js";
 import { EntryList, LISTED_WORDS, listed } from "./format/entry-list.js";
 import {
@@ -24,7 +24,7 @@ import type { KeyIndex } from "./index/key-index.js";
 import { readWhole } from "./recovery/recover.js";
 import type { Counts } from "./batch-writer.js";
 import type { Segment, SegmentSet } from "./segment.js";
-import { TaskQueue, wait, type Task } from "./task.js";
+import { TaskQueue } from "./task-queue.js";
 
 const QUARANTINED = ".bad";
 const TEMPORARY = /\.tmp$/;

@@ -1,6 +1,5 @@
 /** Reads a file from start to end in large pieces. */
-import type { Task } from "./task.js";
-import { wait } from "./task.js";
+import { wait, type Task } from "@kvorum/core";
 
 export const WINDOW_BYTES = 1024 * 1024;
 

@@ -1,7 +1,6 @@
 /** Walks over several sorted sources as if they were one. Where they have the same entry, the newest source counts. */
-import { cutBehind, restOf, type Span } from "@kvorum/core";
+import { all, cutBehind, restOf, type Span, type Task } from "@kvorum/core";
 import { emptyBlock, type Block } from "../format/run-block.js";
-import { all, type Task } from "../task.js";
 import { compareAt, countBefore, entryAt } from "./block-search.js";
 
 /** Gives the leaf with its first entry from the span's beginning on, in the span's direction. The leaf may reach beyond the span. */

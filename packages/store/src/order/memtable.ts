@@ -1,7 +1,6 @@
 /** The changes of the order that no run contains yet. */
-import { SortedSet, type EntryChanges } from "@kvorum/core";
+import { SortedSet, wait, type EntryChanges } from "@kvorum/core";
 import { emptyBlock, type Block } from "../format/run-block.js";
-import { wait } from "../task.js";
 import type { Source } from "./cursor.js";
 
 const ENTRIES_AT_ONCE = { min: 16, max: 512 };

@@ -2,13 +2,13 @@
  * The order: a set of byte strings on disk, as a log-structured merge tree (O'Neil et al., 1996). Its write-ahead log is the
  * store's log. It is derived data, so after any damage it is emptied, and the node builds it again (decision 72).
  */
-import type { EntryChanges, Span } from "@kvorum/core";
+import { run, wait, type EntryChanges, type Span, type Task } from "@kvorum/core";
 import type { Disk, DiskError } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
 import type { Watermark } from "../format/order-manifest.js";
 import type { StoreMistake } from "../mistakes.js";
 import type { Segment } from "../segment.js";
-import { run, TaskQueue, wait, type Task } from "../task.js";
+import { TaskQueue } from "../task-queue.js";
 import { BlockCache } from "./block-cache.js";
 import { Cursor, WHOLE_ORDER } from "./cursor.js";
 import { EmptySpans } from "./empty-spans.js";

@@ -1,6 +1,5 @@
 /** Takes the first entries from a cursor. It jumps over spans that are known to be empty, and notes those that it finds (I559). */
-import { restOf, type Span } from "@kvorum/core";
-import { wait, type Task } from "../task.js";
+import { restOf, wait, type Span, type Task } from "@kvorum/core";
 import { entryAt } from "./block-search.js";
 import { isRemoval, type Cursor } from "./cursor.js";
 import type { EmptySpans } from "./empty-spans.js";

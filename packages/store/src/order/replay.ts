@@ -1,12 +1,11 @@
 /** Reads the changes of the order from the log behind the watermark. */
-import type { EntryChanges } from "@kvorum/core";
+import type { EntryChanges, Task } from "@kvorum/core";
 import { decodeEntryChanges } from "../format/entry-changes.js";
 import type { Hash64 } from "../format/hash.js";
 import type { Watermark } from "../format/order-manifest.js";
 import { decodeHead, HEAD_BYTES, kinds, recordBytes, valueOf } from "../format/record.js";
 import { SEGMENT_HEADER_BYTES } from "../format/segment-header.js";
 import type { Segment } from "../segment.js";
-import type { Task } from "../task.js";
 import { Window } from "../window.js";
 
 const HEAD_AND_KEY_BYTES_MAX = HEAD_BYTES + 0xffff;

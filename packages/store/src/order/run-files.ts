@@ -2,6 +2,7 @@
  * The runs of the order and their manifest. A run is flushed before the manifest names it, and deleted after the manifest
  * has ceased to, so a power cut at any step leaves runs that are complete up to their watermark (I556).
  */
+import { wait, type Task } from "@kvorum/core";
 import type { Disk, DiskError, DiskFile } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
 import {
@@ -15,7 +16,7 @@ import {
 import type { StoreMistake } from "../mistakes.js";
 import { readWhole } from "../recovery/recover.js";
 import { replaceFile } from "../segment-files.js";
-import { TaskQueue, wait, type Task } from "../task.js";
+import { TaskQueue } from "../task-queue.js";
 import { RunWriter, type NoRun, type RunJob } from "./run-writer.js";
 import { Run } from "./run.js";
 

@@ -1,10 +1,9 @@
 /** Writes what a cursor passes into the file of a new run, in slices between which the node serves requests. */
-import { noText, Writer } from "@kvorum/core";
+import { noText, wait, Writer, type Task } from "@kvorum/core";
 import type { DiskError, DiskFile } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
 import type { RunInfo } from "../format/order-manifest.js";
 import { BlockEncoder, type BlockPlace } from "../format/run-block.js";
-import { wait, type Task } from "../task.js";
 import { isRemoval, type Cursor } from "./cursor.js";
 
 export interface RunJob {

@@ -1,11 +1,10 @@
 /** Reads a run: a file of sorted entries that never changes. */
-import type { Span } from "@kvorum/core";
+import { wait, type Span, type Task } from "@kvorum/core";
 import type { DiskFile } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
 import type { RunInfo } from "../format/order-manifest.js";
 import { decodeBlock, type Block, type BlockPlace } from "../format/run-block.js";
 import { SharedFile } from "../shared-file.js";
-import { wait, type Task } from "../task.js";
 import { Window } from "../window.js";
 import type { BlockCache } from "./block-cache.js";
 import { countBefore, entryAt } from "./block-search.js";

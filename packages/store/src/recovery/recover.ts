@@ -2,7 +2,7 @@
  * Rebuilds the index from the files of a folder: closed segments from their index files, the others by reading them. It changes nothing on disk.
  * open-log.ts writes the repairs, so that a start can be interrupted at any point and repeated.
  */
-import type { Primitives } from "@kvorum/core";
+import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskFile } from "../disk.js";
 import { EntryList } from "../format/entry-list.js";
 import { fingerprintOf } from "../format/fingerprint.js";
@@ -20,7 +20,6 @@ import {
 } from "../format/segment-header.js";
 import { KeyIndex } from "../index/key-index.js";
 import { SegmentSet, type Segment } from "../segment.js";
-import { wait, type Task } from "../task.js";
 import { expectEntries, loadEntries } from "./load-entries.js";
 import { scanSegment, type ScannedRecord, type SegmentScan } from "./scan-segment.js";
 import { listScan } from "./list-scan.js";

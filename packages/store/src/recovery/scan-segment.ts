@@ -1,8 +1,8 @@
 /** Reads every record of a segment that has no index file, and notes the stretches it cannot read. segment-verdict.ts decides what those mean. */
+import type { Task } from "@kvorum/core";
 import type { Hash64 } from "../format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, recordBytes, UNIT_BYTES, valueOf, type Head } from "../format/record.js";
 import { SEGMENT_HEADER_BYTES } from "../format/segment-header.js";
-import type { Task } from "../task.js";
 import { Window, type Readable } from "../window.js";
 
 /** A record whose head and key are intact. */

@@ -148,7 +148,7 @@ export class Overview {
     const untilMs = clock.monotonicMs() + timeoutMs;
     const earlier = alive.filter((name) => name !== self && !releases.isCurrent(name));
     if (message.kind !== "conflicts" || message.merges === undefined || earlier.length === 0)
-      return peers.gather(alive, message, untilMs, answerSelf, done);
+      return void peers.gather(alive, message, untilMs, answerSelf, done);
     // Earlier releases do not know the filter, and 0.1 would close the connection over it.
     const { merges: _, ...unfiltered } = message;
     let first: Gathered | undefined;

@@ -26,6 +26,7 @@ import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
 import { Handoff } from "../handoff/handoff.js";
 import { Hints } from "../handoff/hints.js";
+import { Jobs } from "../jobs.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { Buckets } from "../membership/buckets.js";
 import { CatchUp } from "../membership/catch-up.js";
@@ -73,6 +74,7 @@ export class NodeParts {
   readonly environment: Environment;
   /** The environment's clock. */
   readonly clock: ClusterClock;
+  readonly jobs: Jobs;
   readonly storage: WatchedStorage;
   readonly facts: FactStore;
   readonly assignments: AssignmentTable;
@@ -151,6 +153,7 @@ export class NodeParts {
     environment.access.nowMs = () => clock.wallMs();
     environment.access.members = () => membership.memberTable.places();
     this.clock = journal.clock = clock;
+    this.jobs = new Jobs(clock);
     this.journal = journal;
     this.storage = storage;
     this.facts = facts;
@@ -443,6 +446,7 @@ export class NodeParts {
 
   /** Ends all background work. */
   quiet(): void {
+    this.jobs.stop();
     for (const job of this.laterJobs) job.stop();
     this.boot.stop();
     this.cuts.stop();

@@ -4,14 +4,14 @@ import type { Clock } from "../../ports/clock.js";
 import type { Scanned, Storage } from "../../ports/storage.js";
 
 /** A record, or its entry in the store's index. */
-interface Visited {
+export interface Visited {
   readonly hash: bigint;
   readonly value?: Uint8Array;
 }
 
 export type Scan<T> = (visit: (each: T) => boolean, done: (result: Scanned) => void) => void;
 
-const STEP = { records: 1_024, bytes: 1024 * 1024 };
+export const STEP = { records: 1_024, bytes: 1024 * 1024 };
 
 /** Visits the beginning of a scan. `next`: the hash at which the next step begins; undefined at the scan's end. */
 export function scanStep<T extends Visited>(

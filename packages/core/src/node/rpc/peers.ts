@@ -69,7 +69,7 @@ export class Peers {
 
   /**
    * Sends the same request to several members. Calls `done` once, when all have replied or the deadline has passed. If
-   * this node is one of them, `answerSelf` gives its answer.
+   * this node is one of them, `answerSelf` gives its answer. The returned function ends the wait, and `done` is not called then.
    */
   gather(
     names: readonly string[],
@@ -77,7 +77,7 @@ export class Peers {
     deadlineAtMs: number,
     answerSelf: (answer: (reply: Message) => void) => void,
     done: (replies: Gathered) => void,
-  ): void {
+  ): () => void {
     const { self, clock, deadlines } = this.#options;
     const replies = new Map<string, Message | NoReply>();
     const requestIds: number[] = [];
@@ -98,11 +98,16 @@ export class Peers {
       replies.set(name, reply);
       if (replies.size === names.length) finish();
     };
-    if (names.length === 0) return finish();
+    if (names.length === 0) finish();
     for (const name of names) {
       const leftMs = deadlineAtMs - clock.monotonicMs();
       if (name === self) answerSelf((reply) => take(name, reply));
       else requestIds.push(this.ask(name, message, leftMs, (reply) => take(name, reply)));
     }
+    return () => {
+      isFinished = true;
+      deadline.cancel();
+      for (const requestId of requestIds) this.abandon(requestId);
+    };
   }
 }

@@ -1,0 +1,172 @@
+/**
+ * Sequences that wait, written as generators: a task yields what it waits for, and is resumed with the result (decision 1). Promises would
+ * read the same, but their continuations would escape the simulator's virtual time.
+ *
+ * Anything may change while a task waits. So read the ring and its epochs again after each `yield*`, and copy borrowed bytes in the callback.
+ */
+import { assert } from "./assert.js";
+
+/** Ends a wait early. It does not recall a message that was sent, or a write that has begun. */
+export type Cancel = () => void;
+
+/** What a task may ask of the scope that owns it (scope.ts). */
+export interface Owner {
+  start<T>(task: Task<T>, done?: (result: T) => void): Cancel;
+  noteFailure(reason: string): void;
+}
+
+export interface Wait {
+  /** For operators, such as "the next round". */
+  readonly what: string | undefined;
+  /** Calls `resume` once, within the call or later. Calls after the first, and after a stop, are ignored. */
+  readonly begin: (resume: (answer: unknown) => void, owner: Owner) => Cancel | undefined | void;
+}
+
+export type Task<T = void> = Generator<Wait, T, unknown>;
+
+/** Inside a task: `const reply = yield* waitFor("n2", (done) => peers.askWithin("n2", message, 500, done))`. */
+export function* waitFor<T = void>(
+  what: string | undefined,
+  begin: (done: (answer: T) => void, owner: Owner) => Cancel | undefined | void,
+): Task<T> {
+  return (yield { what, begin } as Wait) as T;
+}
+
+/** For a short wait that cannot be cancelled, such as one for the disk: `const bytes = yield* wait((done) => file.read(0, 16, done))`. */
+export function* wait<T>(begin: (done: (answer: T) => void) => unknown): Task<T> {
+  return (yield { what: "the disk", begin: (done) => void begin(done) }) as T;
+}
+
+export function sleep(clock: { after(delayMs: number, run: () => void): Cancel }, delayMs: number, what: string): Task {
+  return waitFor(what, (done) => clock.after(delayMs, done));
+}
+
+/** Tells operators why the job has to try again. The task goes on at once. */
+export function noteFailure(reason: string): Task {
+  return waitFor(undefined, (done, owner) => {
+    owner.noteFailure(reason);
+    done();
+  });
+}
+
+/** Runs tasks side by side, `atOnce` at a time, and gives their results in their order. They are stopped with the task that waits for them. */
+export function all<T>(tasks: readonly Task<T>[], atOnce = Infinity): Task<T[]> {
+  return waitFor(undefined, (done, owner) => {
+    const results: T[] = [];
+    let [begun, working] = [0, Math.min(atOnce, tasks.length) + 1];
+    function* work(): Task {
+      for (let at; (at = begun++) < tasks.length;) results[at] = yield* tasks[at] as Task<T>;
+    }
+    const end = (): void => void (--working === 0 && done(results));
+    const stops = Array.from({ length: working - 1 }, () => owner.start(work(), end));
+    end();
+    return () => stops.forEach((stop) => stop());
+  });
+}
+
+/** Gives the result of the task that ends first, and stops the others. */
+export function first<T>(...tasks: readonly Task<T>[]): Task<T> {
+  return waitFor(undefined, (done, owner) => {
+    const stops: Cancel[] = [];
+    let hasEnded = false;
+    const stopAll = (): void => stops.forEach((stop) => stop());
+    const end = (result: T): void => {
+      hasEnded = true;
+      stopAll();
+      done(result);
+    };
+    for (const task of tasks) if (!hasEnded) stops.push(owner.start(task, end));
+    return stopAll;
+  });
+}
+
+/** Lets an event wake the tasks that wait for it. It has no memory, so a task checks its condition before it waits. */
+export class Signal {
+  #waiting = new Set<() => void>();
+
+  wait(what: string | undefined): Task {
+    return waitFor(what, (done) => {
+      const waiting = this.#waiting.add(done);
+      return () => void waiting.delete(done);
+    });
+  }
+
+  /** Waits until the condition holds. It is checked at once, and after each wake. */
+  *until(what: string, holds: () => boolean): Task {
+    while (!holds()) yield* this.wait(what);
+  }
+
+  /** The tasks go on before this returns. */
+  wake(): void {
+    if (this.#waiting.size === 0) return;
+    const woken = this.#waiting;
+    this.#waiting = new Set();
+    for (const resume of woken) resume();
+  }
+}
+
+/** One task on its way. */
+export class Running<T> {
+  /** Undefined while it runs, and after its end. */
+  waiting: Wait | undefined;
+  #cancel: Cancel | undefined | void = undefined;
+  #isAdvancing = false;
+  #isStopped = false;
+
+  constructor(
+    private readonly task: Task<T>,
+    private readonly owner: Owner,
+    private readonly done: (result: T) => void,
+    private readonly onWait?: () => void,
+  ) {}
+
+  /** Answers that arrive within their call are handled in this loop, so that many of them do not overflow the stack. */
+  advance(given?: unknown): void {
+    let answer = given;
+    this.#isAdvancing = true;
+    for (let isAnswered = true; isAnswered && !this.#isStopped;) {
+      this.waiting = this.#cancel = undefined;
+      const next = this.task.next(answer);
+      if (this.#isStopped) break;
+      if (next.done === true) {
+        this.#isStopped = true;
+        return this.done(next.value);
+      }
+      isAnswered = false;
+      this.waiting = next.value;
+      const resume = (result: unknown): void => {
+        if (this.waiting !== next.value) return;
+        this.waiting = undefined;
+        if (!this.#isAdvancing) return this.advance(result);
+        [answer, isAnswered] = [result, true];
+      };
+      this.#cancel = next.value.begin(resume, this.owner);
+    }
+    this.#isAdvancing = false;
+    if (this.#isStopped) this.#unwind();
+    else this.onWait?.();
+  }
+
+  /** Cancels what it waits for, and runs its `finally` blocks, which must not wait. A task that stops itself runs on to its next wait. */
+  stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    if (!this.#isAdvancing) this.#unwind();
+  }
+
+  #unwind(): void {
+    const cancel = this.waiting && this.#cancel;
+    this.waiting = undefined;
+    cancel?.();
+    assert(this.task.return(undefined as T).done === true, "a task does not wait in a finally block");
+  }
+}
+
+const NO_OWNER: Owner = { start: run, noteFailure() {} };
+
+/** Runs a task that no scope owns, as the store does: its work always comes to an end. */
+export function run<T>(task: Task<T>, done: (result: T) => void = () => {}): Cancel {
+  const running = new Running(task, NO_OWNER, done);
+  running.advance();
+  return () => running.stop();
+}
