@@ -34,7 +34,7 @@ export class LogDiskStorage implements Storage {
       pace: (_bytes: number, _haste: number, go: () => void): void => later(PACE_MS, go),
     };
     const begin = (): void =>
-      run(openLog(disk.logOptions(files, turns)), (opened) => {
+      void run(openLog(disk.logOptions(files, turns)), (opened) => {
         if (typeof opened === "string") return later(PACE_MS * 100, begin);
         disk.opened(opened);
         this.#log = opened;
