@@ -6,7 +6,7 @@ import * as today from "@kvorum/client";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
-import { useRelease } from "./releases.js";
+import { upgradeAllAtOnce, useRelease } from "./releases.js";
 import { add, documentAt, send } from "./sites.mjs";
 import { nodeOn, succeeds } from "./stored.js";
 
@@ -118,6 +118,22 @@ describe("a cluster that goes through 0.3", () => {
   it("keeps the meaning of each release", async () => {
     await goThrough(cluster(), ["0.3", "today"]);
     await expectMeanings(cluster().node(1), "stock", ["0.3", "today"]);
+  });
+});
+
+describe("a cluster whose members are all stopped", () => {
+  const cluster = useCluster({ program: release02.program });
+
+  it("ends the time of 0.2 at the first start, also while a member stays down", async () => {
+    await goThrough(cluster(), []);
+    const [first, second] = [cluster().node(0), cluster().node(1)];
+    await Promise.all(cluster().nodes.map((node) => node.stop()));
+    await Promise.all([first, second].map((node) => node.start({ program: undefined })));
+    await cluster().sees(second.name, "up");
+    await putTwice(first, "today");
+    await expectMeanings(second, "stock", ["today"]);
+    await upgradeAllAtOnce(cluster());
+    for (const node of cluster().nodes) await expectMeanings(node, "stock", ["today"]);
   });
 });
 

@@ -1,12 +1,11 @@
 // tier: more
-/** Lists during a rolling upgrade: a cursor leads on at any member, whichever release gave it (I562). */
+/** Lists across an upgrade: a cursor leads on at any member, whichever release gave it (I562). */
 import { expect, it } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
-import { until } from "../support/until.js";
 import { useRelease } from "./releases.js";
 
-const release = useRelease("cddfcbf4");
+const [release, release03] = [useRelease("cddfcbf4"), useRelease("e7eaa80e")];
 const cluster = useCluster({ program: release.program });
 
 interface Page {
@@ -49,10 +48,7 @@ it("a list names each key once while its pages go through old and new members", 
     "ordered?limit=3&items=true": items.map((item) => item.join("")),
   });
   const begun = await Promise.all(lists.map(([list]) => pageOf(0, list)));
-  for (const node of cluster().nodes) {
-    await node.stop();
-    await node.start({ program: undefined });
-    await cluster().settled();
+  const expectLists = async (): Promise<void> => {
     for (const [at, [list, names]] of lists.entries())
       for (const first of [begun[at] as Page, await pageOf(0, list)])
         expect([list, await allFrom(first, list)]).toEqual([list, names.toSorted()]);
@@ -60,9 +56,14 @@ it("a list names each key once while its pages go through old and new members", 
       const { entries } = await cluster().node(at).http.json<{ entries: unknown[] }>("/v1/kv/consistent?values=true");
       expect(entries).toHaveLength(20);
     }
+  };
+  for (const program of [release03.program, undefined]) {
+    for (const node of cluster().nodes) {
+      await node.stop();
+      await node.start({ program });
+      await cluster().settled();
+      if (program === undefined) await expectLists();
+    }
   }
-  await until(
-    "lists use the order",
-    async () => (await pageOf(0, "plain?limit=3")).cursor?.startsWith("__8B") === true,
-  );
+  expect((await pageOf(0, "plain?limit=3")).cursor).toMatch(/^__8B/);
 }, 180_000);

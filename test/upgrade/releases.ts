@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliDecompressSync } from "node:zlib";
 import { afterAll } from "vitest";
+import type { Cluster } from "../support/cluster.js";
 
 /** A row of `versions.json`. */
 export interface Version {
@@ -18,8 +19,17 @@ const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta
 
 export const versions = JSON.parse(readFileSync(pathOf("versions.json"), "utf8")) as readonly Version[];
 export const releases = versions.flatMap(({ release }) => release ?? []);
-/** The only release whose members and clients cannot be in one cluster with today's. */
+/** The only release whose clients cannot talk to today's members. */
 export const FIRST_RELEASE = "b8fd16d";
+/** The releases whose members can be in one cluster with today's. */
+export const rollingReleases = versions.flatMap(({ release, protocol }) => (protocol >= 3 ? (release ?? []) : []));
+
+/** The way from the other releases: stops all members, and then starts them with today's. */
+export async function upgradeAllAtOnce(cluster: Cluster): Promise<void> {
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  await Promise.all(cluster.nodes.map((node) => node.start({ program: undefined })));
+  await cluster.settled();
+}
 
 export interface Unpacked {
   /** Its command, `kvorum`. */

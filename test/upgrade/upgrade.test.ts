@@ -16,7 +16,7 @@ import { kvorum } from "../support/program.js";
 import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
 import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
-import { FIRST_RELEASE, releases, useRelease } from "./releases.js";
+import { FIRST_RELEASE, releases, rollingReleases, upgradeAllAtOnce, useRelease } from "./releases.js";
 import { inRounds, keyWrites, tableWrites } from "./retried-writes.js";
 import { nodeOn } from "./stored.js";
 
@@ -117,7 +117,7 @@ function keepTransferring(client: Client, kvorum: today.Kvorum): () => Promise<n
   };
 }
 
-describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %s", (releaseName) => {
+describe.each(rollingReleases)("a cluster of %s", (releaseName) => {
   const release = useRelease(releaseName);
   // With tokens, because then members also prove to each other who they are.
   const cluster = useCluster({
@@ -139,13 +139,11 @@ describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %
     );
     const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
     const names = current.kvorum.consistentBucket("names", { codec: today.text() });
-    const hasRegisters = releaseName !== "e6a9945";
-    if (!hasRegisters) await expectNewCallsRefused(current.kvorum);
-    const transfers = hasRegisters ? programs.map(({ client, kvorum }) => keepTransferring(client, kvorum)) : [];
+    const transfers = programs.map(({ client, kvorum }) => keepTransferring(client, kvorum));
     const settings = {};
     await changeSettings(nodes, settings);
-    const retry = hasRegisters ? inRounds(await keyWrites(programs)) : undefined;
-    await retry?.(nodes);
+    const retry = inRounds(await keyWrites(programs));
+    await retry(nodes);
     const ready = new Set(nodes);
     const clients = new ServiceClients(ready, 500, 20);
     const upgrade = async (node: KvorumNode): Promise<void> => {
@@ -153,20 +151,16 @@ describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %
       // Both kinds of members have to see each other as up, and agree on the ring.
       await cluster().settled();
       await changeSettings(nodes, settings);
-      await retry?.(nodes);
+      await retry(nodes);
       for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-${node.name}`);
     };
     await restartAll(nodes, ready, { delayMs: 100, readyMs: 500, start: upgrade });
     await clients.stop();
     expect(clients.failures).toEqual([]);
     for (const { check } of programs) await check();
-    if (hasRegisters) {
-      const moved = (await Promise.all(transfers.map((stop) => stop()))).reduce((a, b) => a + b);
-      const balances = await current.kvorum
-        .consistentBucket("accounts", { codec: today.json() })
-        .getMany(["from", "to"]);
-      expect(balances).toMatchObject([{ found: { value: -moved } }, { found: { value: moved } }]);
-    }
+    const moved = (await Promise.all(transfers.map((stop) => stop()))).reduce((a, b) => a + b);
+    const balances = await current.kvorum.consistentBucket("accounts", { codec: today.json() }).getMany(["from", "to"]);
+    expect(balances).toMatchObject([{ found: { value: -moved } }, { found: { value: moved } }]);
     for (const [at, key] of clients.written.entries()) {
       if (at % 10 > 0) continue;
       const { status, body } = await cluster()
@@ -185,9 +179,8 @@ describe.each(releases.filter((name) => name !== FIRST_RELEASE))("a cluster of %
   });
 });
 
-describe("a cluster of cddfcbf4 with a table", () => {
-  const release = useRelease("cddfcbf4");
-  const cluster = useCluster({ count: 4, program: release.program, hasDynamodb: true });
+describe.each(rollingReleases)("a cluster of %s with a table", (releaseName) => {
+  const cluster = useCluster({ count: 4, program: useRelease(releaseName).program, hasDynamodb: true });
 
   it("I574: serves ranges, lists, indexes and retries while the operator goes on after each `ready`", async () => {
     const { nodes } = cluster();
@@ -212,24 +205,65 @@ describe("a cluster of cddfcbf4 with a table", () => {
     }
     await work(nodes);
     await retry(nodes);
-    const late = await cluster().plan("late");
-    // It never gets ready.
-    late.start().catch(() => {});
-    await until("I613: the node of 0.2 is refused", () =>
-      late.log.some((line) => line.includes("0.2.0 cannot read; upgrade this node")),
-    );
     expect(nodes.flatMap(({ log }) => log).filter((line) => line.includes("invalid message"))).toEqual([]);
   });
 });
 
-describe("a member of cddfcbf4", () => {
-  const cluster = useCluster({ count: 1, program: useRelease("cddfcbf4").program });
+describe.each(rollingReleases)("a member of %s", (releaseName) => {
+  const cluster = useCluster({ count: 1, program: useRelease(releaseName).program });
 
-  it("admits a node of today, which admits another of 0.2", async () => {
+  it("admits a node of today, which admits another of that release", async () => {
     const current = await cluster().plan("current");
     await current.start({ program: undefined });
     await (await cluster().plan("old")).start({ seeds: [current.peer] });
     await until("it has admitted the node", () => current.log.some((line) => line.includes("member joined")));
+    await cluster().settled();
+  });
+});
+
+const stoppedReleases = releases.filter((name) => name !== FIRST_RELEASE && !rollingReleases.includes(name));
+
+describe.each(stoppedReleases)("a cluster of %s whose members are all stopped", (releaseName) => {
+  const release = useRelease(releaseName);
+  const cluster = useCluster({
+    program: release.program,
+    flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`],
+  });
+
+  it("is upgraded with its data and settings, and its clients and today's go on", async () => {
+    const { nodes } = cluster();
+    const programs = await Promise.all(
+      Object.entries({ old: await load(release.client), new: today }).map(async ([name, client]) => {
+        const kvorum = await client.connect(
+          nodes.map(({ peer }) => peer),
+          { token: cluster().node(0).http.token, timeout: 60_000 },
+        );
+        onTestFinished(() => kvorum.close());
+        return { name, client, kvorum };
+      }),
+    );
+    const hasRegisters = releaseName !== "e6a9945";
+    if (!hasRegisters) await expectNewCallsRefused(programs[1]?.kvorum as today.Kvorum);
+    const settings = {};
+    await changeSettings(nodes, settings);
+    const retry = hasRegisters ? inRounds(await keyWrites(programs)) : undefined;
+    await retry?.(nodes);
+    for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-before`);
+
+    await upgradeAllAtOnce(cluster());
+    await changeSettings(nodes, settings);
+    await retry?.(nodes, { repeatsLast: false });
+    await retry?.(nodes);
+    for (const { name, client, kvorum } of programs) {
+      const before = kvorum.bucket(`${name}-before`, { codec: client.text() });
+      expect((await before.get("k1", { r: "all" }))?.value).toBe("k1!");
+      await useEverything(client, kvorum, `${name}-after`);
+    }
+    const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
+    await current.kvorum.consistentBucket("names", { codec: today.text() }).put("ada", "1", { ifAbsent: true });
+    const plain = old.kvorum.bucket("names", { codec: old.client.text() });
+    await expect(plain.update("ada", () => "2")).rejects.toThrow("consistentBucket");
+    expect(nodes.flatMap(({ log }) => log).filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
   });
 });
 
@@ -271,18 +305,14 @@ describe("the first release", () => {
     expect(node.log.filter((line) => line.includes("invalid message"))).toEqual([]);
   });
 
-  it.each([
-    ["its node dials today's", "joiner", () => [old(), current()] as const],
-    ["today's node dials its node", "member", () => [current(), old()] as const],
-  ])("%s: today's writes both versions and the steps to its log", async (_, role, sides) => {
-    const [from, to] = sides();
-    const joining = await from.plan("joining");
+  it("its node dials today's, which writes both versions and the steps to its log", async () => {
+    const joining = await old().plan("joining");
+    const node = current().node(0);
     // It never gets ready.
-    joining.start({ seeds: [to.node(0).peer] }).catch(() => {});
-    const node = from === current() ? joining : to.node(0);
-    await until("the line is in the log", () => linesOf(node, `"${role}"`).length > 0);
+    joining.start({ seeds: [node.peer] }).catch(() => {});
+    await until("the line is in the log", () => linesOf(node, '"joiner"').length > 0);
     await joining.kill();
-    expect(linesOf(node, `"${role}"`)).toEqual([expect.stringMatching(both)]);
+    expect(linesOf(node, '"joiner"')).toEqual([expect.stringMatching(both)]);
   });
 
   it("a release that is too far ahead is refused in its own protocol, with both numbers", async () => {

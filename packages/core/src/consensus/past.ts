@@ -29,9 +29,8 @@ export interface Past {
 /** Which receipts a proposal keeps. */
 export interface Keeping {
   readonly sinceSeconds: number;
+  /** Those beyond this count go to the journals. */
   readonly countMax: number;
-  /** Whether those beyond `countMax` go to the journals. */
-  readonly hasJournals: boolean;
 }
 
 export const NO_SPANS: readonly Span[] = [];
@@ -58,13 +57,13 @@ export function latest(a: Place | undefined, b: Place): Place {
 
 /** The past after a round with these new receipts and refusals. */
 export function extended(past: Past, done: readonly Receipt[], refused: readonly Receipt[], keeping: Keeping): Past {
-  const { sinceSeconds, countMax, hasJournals } = keeping;
+  const { sinceSeconds, countMax } = keeping;
   let { spans, dropped } = past;
   const listWith = (list: Uint8Array, added: readonly Receipt[], areDone: boolean): Uint8Array => {
     // A full list is halved, so that many receipts share one record of the journal.
-    const isHalved = hasJournals && countOf(list) + added.length > countMax;
+    const isHalved = countOf(list) + added.length > countMax;
     return withReceipts(list, added, isHalved ? Math.ceil(countMax / 2) : countMax, sinceSeconds, (place) => {
-      if (hasJournals && place.atSeconds >= sinceSeconds) spans = spanning(spans, place);
+      if (place.atSeconds >= sinceSeconds) spans = spanning(spans, place);
       else if (areDone) dropped = latest(dropped, place);
     });
   };

@@ -14,7 +14,7 @@ import type { Answer, Occasion, Operation, Seen, Step, Work } from "./operation.
 import { covers, extended } from "./past.js";
 import { countOf, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
-import { isBeyond, type Attempt, type Horizon, type Now, type Searched } from "./retries.js";
+import { isBeyond, type Attempt, type Now, type Searched } from "./retries.js";
 import { isFull, withFloors, without, type Outbox } from "./streams/outbox.js";
 
 /** Records the changes of a key's value for a stream. */
@@ -37,10 +37,6 @@ export interface RoundSetting extends Now {
   readonly isBaseChosen: boolean;
   /** Asked if the base has spans. Undefined until the owners have answered. */
   readonly searched: (round: Round, attempt: Attempt) => Searched | undefined;
-  /** False while the cluster has members of 0.2. */
-  readonly hasJournals: boolean;
-  /** What this owner remembers of the receipts that the state has dropped in that time. It must lead to the state. */
-  readonly archive: { readonly horizon: Horizon | undefined; find(id: bigint): Receipt | undefined } | undefined;
   readonly receiptsMax: number;
   /** If the key's bucket has a stream. */
   readonly recorder?: Recorder | undefined;
@@ -109,8 +105,7 @@ export class Round {
     this.#content = base.content;
     this.#outbox = setting.floorOf === undefined ? base.outbox : withFloors(base.outbox, setting.floorOf);
     this.#stamp = base.stamp || setting.stamp;
-    this.#mayDrop =
-      setting.isBaseChosen || !setting.hasJournals || setting.injectedBugs.has("first-round-drops-receipts");
+    this.#mayDrop = setting.isBaseChosen || setting.injectedBugs.has("first-round-drops-receipts");
     this.#isCrowded = !this.#mayDrop && countOf(base.receipts) + countOf(base.refusals) >= CROWDED_RECEIPTS;
   }
 
@@ -136,11 +131,6 @@ export class Round {
   /** Whether the owners must be asked for the attempt's receipts before it is applied. */
   needsSearch(attempt: Attempt): boolean {
     return attempt.operation.name !== undefined && this.#searched(attempt) === UNSEARCHED && this.isUnsettled(attempt);
-  }
-
-  /** Whether a longer archive may settle it. */
-  needsArchive(attempt: Attempt): boolean {
-    return !this.#isBeyondDropped(attempt) && this.isUnsettled(attempt);
   }
 
   /** What the attempt would compute if it were applied next. */
@@ -190,9 +180,9 @@ export class Round {
   /** The state to propose. Its ballot is that of the last operation. */
   get proposal(): Register {
     const { base } = this;
-    const { receiptsMax, earliestMs, isAgeInDoubt, hasJournals } = this.setting;
+    const { receiptsMax, earliestMs, isAgeInDoubt } = this.setting;
     const sinceSeconds = isAgeInDoubt ? 0 : Math.floor((earliestMs - limits.receiptLifeMs) / 1000);
-    const keeping = { sinceSeconds, countMax: this.#mayDrop ? receiptsMax : Infinity, hasJournals };
+    const keeping = { sinceSeconds, countMax: this.#mayDrop ? receiptsMax : Infinity };
     const { receipts, refusals, spans, dropped } = extended(base, this.#receipts, this.#refusals, keeping);
     return {
       ballot: this.#ballot,
@@ -258,7 +248,7 @@ export class Round {
     const { id, check } = name;
     const { base, setting } = this;
     const hasId = (receipt: Receipt): boolean => receipt.id === id;
-    const done = this.#receipts.find(hasId) ?? findReceipt(base.receipts, id) ?? setting.archive?.find(id);
+    const done = this.#receipts.find(hasId) ?? findReceipt(base.receipts, id);
     const own = done ?? this.#refusals.find(hasId) ?? findReceipt(base.refusals, id, true);
     const searched = own === undefined ? (given ?? this.#searched(attempt)) : { receipts: [own], isComplete: true };
     // Another owner's state may be a proposal that was never chosen.
@@ -279,11 +269,9 @@ export class Round {
   }
 
   #isBeyondDropped(attempt: Attempt): boolean {
-    const { archive, monotonicMs: madeByMs } = this.setting;
+    const { monotonicMs: madeByMs } = this.setting;
     const { dropped } = this.base;
-    const horizon = archive
-      ? archive.horizon
-      : dropped && { ballot: dropped.ballot, atSeconds: dropped.atSeconds, madeByMs };
+    const horizon = dropped && { ballot: dropped.ballot, atSeconds: dropped.atSeconds, madeByMs };
     return isBeyond(horizon, attempt, this.#content, this.setting);
   }
 

@@ -43,12 +43,11 @@ import type { Rebalancing } from "./rebalancing/rebalancing.js";
 import type { TransferService } from "./rebalancing/transfer-service.js";
 import type { JournalCopies } from "./receipts/journal-copies.js";
 import type { ReceiptService } from "./receipts/receipt-service.js";
-import { answerRecall } from "./receipts/release-0.2/recall.js";
 import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./requests/command-check.js";
 import type { Coordinator } from "./requests/coordinator.js";
-import { forProtocol1, fromProtocol1 } from "./requests/earlier-release.js";
+import { forProtocol1 } from "./requests/earlier-release.js";
 import { withFirstRecord } from "./requests/first-updates.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import { fencingStrays } from "./requests/stray-fence.js";
@@ -104,6 +103,9 @@ export interface DispatcherOptions {
   readonly refusal: () => Outcome<never> | undefined;
 }
 
+/** Members of 0.3 may ask for receipts in the ways of 0.2. They take a failure as they take a member that does not answer. */
+const NO_OLD_RECEIPTS = fail("bad-parameter", "this member keeps receipts only in its journal");
+
 export class Dispatcher {
   readonly #options: DispatcherOptions;
   readonly #messageCheck: MessageCheck;
@@ -143,8 +145,7 @@ export class Dispatcher {
     if (carries === "writes" && this.#options.storage.isBacklogged) return answer(messageOf(DISK_BACKLOGGED));
     if (taker === "caller") this.#options.calls.answer(requestId, message, link.hello);
     if (taker !== "handler") return;
-    const request = link.protocol > 1 ? message : fromProtocol1(message, this.#options.placements);
-    this.#handle(request as MessageFor<"handler">, envelope, link, answer);
+    this.#handle(message as MessageFor<"handler">, envelope, link, answer);
   }
 
   #handle(message: MessageFor<"handler">, { requestId, deadlineMs }: Envelope, link: Link, answer: Answer): void {
@@ -164,7 +165,8 @@ export class Dispatcher {
       case "find-receipts":
         return this.#options.receiptService.find(message, answer);
       case "recall":
-        return answerRecall(this.#options.receiptService, message, answer);
+      case "archive":
+        return answer(messageOf(NO_OLD_RECEIPTS));
       case "pull-excerpt":
       case "store-excerpt":
         return this.#options.journalCopies.handle(message, answer);
@@ -175,7 +177,7 @@ export class Dispatcher {
         return this.#options.hashLists.handle(message, fencingStrays(buckets, message, answer));
       case "range":
       case "names":
-        return this.#options.rangeService.handle(message, link.hello.name, answer);
+        return this.#options.rangeService.handle(message, answer);
       case "candidates":
         return this.#options.ownIndexes.handle(message, answer);
       case "compare":
@@ -203,7 +205,6 @@ export class Dispatcher {
       case "surveys":
       case "accepts":
       case "propose":
-      case "archive":
       case "result":
         return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
       case "link-feed":
@@ -286,12 +287,7 @@ export class Dispatcher {
     return membership.memberTable.refusalOf(name, instance) !== undefined;
   }
 
-  #command(
-    command: GetCommand | PutCommand,
-    { hello: from, hangup, protocol }: Link,
-    deadlineMs: number,
-    answer: Answer,
-  ): void {
+  #command(command: GetCommand | PutCommand, { hello: from, hangup }: Link, deadlineMs: number, answer: Answer): void {
     const { environment, api, fence, buckets } = this.#options;
     const door = from.role === "member" ? "member" : "client";
     // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
@@ -310,7 +306,7 @@ export class Dispatcher {
     });
     const reply = (outcome: Outcome<Message>): void => {
       // The member may have missed a change of the owners.
-      const isAstray = !outcome.ok && outcome.failure.code === "not-owner" && door === "member" && protocol > 1;
+      const isAstray = !outcome.ok && outcome.failure.code === "not-owner" && door === "member";
       answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
     };
     if (command.kind === "get") api.get(request, command, reply);

@@ -41,6 +41,7 @@ import type { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
 import type { Membership } from "./membership/membership.js";
+import { oldMemberRefusal } from "./membership/old-members.js";
 import { settleOwnZone } from "./membership/own-zone.js";
 import { isCopyRefusal, isFinalRefusal, refusals } from "./membership/refusals.js";
 import { encodeBoot } from "./replica/actors.js";
@@ -68,7 +69,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly links: api.NodeApi["links"];
   readonly linkAdmin: api.NodeApi["linkAdmin"];
   readonly streams: StreamAccess;
-  readonly releases: NodeParts["releases"];
   readonly cuts: NodeParts["cuts"];
   readonly backupPauses: api.NodeApi["backupPauses"];
   afterDeletion = (_bucket: string, done: () => void): void => done();
@@ -82,6 +82,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #admin: AdminParts;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
+  /** The old members that the log has named. They greet every second. */
+  readonly #refusedOld = new Set<number>();
   #startedAtMs = 0;
   #stopping = false;
 
@@ -90,7 +92,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const requests = composeRequests(parts, () => this.#refusal());
     this.self = parts.environment.self;
     this.streams = parts.streams;
-    this.releases = parts.releases;
     this.names = new WriteNames(parts.environment.primitives, parts.releases);
     this.cuts = parts.cuts;
     this.backupPauses = parts.backupPauses;
@@ -443,7 +444,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   /** The bytes that the core holds of each share of memory, and in hash trees. */
   memoryUse(): Record<"reads" | "writes" | "retries" | "watches" | "hashTrees", number> {
-    const { heldPages, repairWaits, storage, hints, streams, replica, registers, trees } = this.#parts;
+    const { heldPages, repairWaits, storage, hints, streams, replica, trees } = this.#parts;
     const { recent } = replica;
     return {
       reads: heldPages.bytes + repairWaits.bytes,
@@ -453,8 +454,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
         hints.waits.bytes +
         streams.memoryBytes +
         this.#linking.memoryBytes(),
-      retries:
-        this.#parts.journal.memoryBytes + recent.memoryBytes + registers.retryBytes + this.#coordinator.retryBytes,
+      retries: this.#parts.journal.memoryBytes + recent.memoryBytes + this.#coordinator.retryBytes,
       watches: this.#watch.memoryBytes(),
       hashTrees: trees.forest.memoryBytes,
     };
@@ -474,6 +474,15 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   // ── Connections (NetworkHandler) ──
+
+  oldMemberRefusal(hello: Hello): string | undefined {
+    const { facts, environment } = this.#parts;
+    const reason = oldMemberRefusal(facts.gossip, hello);
+    if (reason === undefined || this.#refusedOld.has(hello.instance)) return reason;
+    this.#refusedOld.add(hello.instance);
+    environment.log("error", "met a release that cannot work with this one", { reason });
+    return reason;
+  }
 
   admit(hello: Hello): string | undefined {
     // A member that could not ask for its permits would write beside the requests that still run here (I912).

@@ -23,7 +23,7 @@ export type Taker = "handler" | "caller" | "connection";
 /** Those rights of access/rights.ts that a message can need. */
 type Right = "read" | "write" | "list" | "configure";
 
-/** The protocol of the greeting, and of every message that has not changed since release 0.2.0. */
+/** The protocol of a client's greeting, and of every message that has not changed since release 0.2.0. */
 export const BASE_PROTOCOL = 2;
 
 /** For a message with later fields that it seldom has. Without them, earlier releases must still be able to read it. */

@@ -1,7 +1,7 @@
 /** The messages with which each connection begins (handshake.ts). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { present, readOneOf, writeOneOf } from "./codec-parts.js";
-import { unserved } from "./descriptor.js";
+import { BASE_PROTOCOL, unserved } from "./descriptor.js";
 
 /** Asks the other side to prove anew who it is. */
 export interface Challenge {
@@ -23,6 +23,11 @@ export interface Hello {
   readonly credential?: string | undefined;
   /** Between members: what the other side's proof must cover. */
   readonly challenge?: Challenge | undefined;
+  /**
+   * The protocol of the frame. Between members it is the sender's own, so that a release which is too old ends the
+   * connection. Undefined towards clients and joiners, and from releases up to 0.3.
+   */
+  readonly protocol?: number | undefined;
 }
 
 /** The second frame of the side that opened the connection, if the answer to its greeting contains a challenge. */
@@ -43,6 +48,7 @@ export const CHALLENGE_BYTES = 16;
 export const greetingMessages = {
   hello: unserved<Hello>({
     number: 1,
+    protocol: ({ protocol = BASE_PROTOCOL }) => protocol,
     size: "small",
     senders: ["stranger"],
     write(writer, message) {
@@ -54,8 +60,12 @@ export const greetingMessages = {
       if (credential !== "" || challenge !== undefined) writer.string(credential);
       if (challenge !== undefined) writeChallenge(writer, challenge);
     },
-    read(reader) {
-      const who = { role: readOneOf(reader, roles), name: reader.string() };
+    read(reader, protocol) {
+      const who = {
+        role: readOneOf(reader, roles),
+        name: reader.string(),
+        ...(protocol > BASE_PROTOCOL && { protocol }),
+      };
       const hello = { kind: "hello", ...who, instance: reader.u48(), process: reader.u48() } as const;
       if (reader.remaining === 0) return hello;
       const credential = reader.string();

@@ -24,7 +24,7 @@ export interface Join {
   readonly instance: number;
   readonly zone: string;
   readonly weight: number;
-  /** The latest that the joiner speaks. Its greeting tells none above 2. */
+  /** The latest that the joiner speaks. */
   readonly protocol: number;
 }
 

@@ -102,7 +102,7 @@ export interface Proposed {
   readonly ending: Ending;
 }
 
-/** Asks for the receipts that a key has dropped, up to the one with this ballot (node/consensus/release-0.2/). */
+/** Asks for the receipts that a key has dropped, up to the one with this ballot. Only earlier releases ask and answer. */
 export interface AskArchive {
   readonly kind: "archive";
   readonly id: Uint8Array;

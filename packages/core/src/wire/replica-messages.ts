@@ -56,7 +56,7 @@ export interface Stored {
 /**
  * Asks a replica what it remembers of a write whose version was replaced. Sent for a retry of a write that the key's
  * state shows no trace of.
- */
+ Only earlier releases ask and answer. */
 export interface Recall {
   readonly kind: "recall";
   readonly id: Uint8Array;

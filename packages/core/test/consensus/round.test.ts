@@ -5,7 +5,7 @@ import { stampAt } from "../../src/base/hlc.js";
 import type { Condition } from "../../src/consensus/conditions.js";
 import { READ, WRITE } from "../../src/consensus/functions.js";
 import type { Answer } from "../../src/consensus/operation.js";
-import { receiptsLeaving } from "../../src/consensus/past.js";
+import { latest, receiptsLeaving } from "../../src/consensus/past.js";
 import { countOf, fromJournal, type Receipt } from "../../src/consensus/receipts.js";
 import {
   encodeRegister,
@@ -16,7 +16,6 @@ import {
 } from "../../src/consensus/register.js";
 import type { Attempt } from "../../src/consensus/retries.js";
 import { Round } from "../../src/consensus/round.js";
-import { Archive } from "../../src/node/consensus/release-0.2/archive.js";
 import { testPrimitives as primitives } from "../primitives.js";
 
 const MINUTE = 60_000;
@@ -24,30 +23,30 @@ const MINUTE = 60_000;
 /** One key at its proposer. Its state has room for three receipts, and passes through its bytes after each round. */
 class Key {
   register: Register = NO_REGISTER;
-  archive: Archive | undefined;
   nowMs = 1_700_000_000_000;
   term = 1;
   #n = 0;
 
-  /** Without a journal, the key is kept as beside members of 0.2. */
+  /** Without a journal, the receipts that leave the state are given up, as in the states that release 0.2 has stored. */
   constructor(readonly journal?: Receipt[]) {}
 
   round(...attempts: Attempt[]): string[] {
-    const { nowMs, register: before, archive } = this;
+    const { nowMs, register: before } = this;
     const round = new Round(before, {
       ...{ wallMs: nowMs, monotonicMs: 0, earliestMs: nowMs, latestMs: nowMs, stamp: stampAt(nowMs) },
-      ...{ archive, receiptsMax: 3, primitives, injectedBugs: new Set() },
+      ...{ receiptsMax: 3, primitives, injectedBugs: new Set() },
       nextBallot: () => ({ epoch: 1, round: this.term, n: ++this.#n }),
       isBaseChosen: before.ballot.round === this.term,
-      hasJournals: this.journal !== undefined,
       searched: () => ({ receipts: this.journal ?? [], isComplete: true }),
     });
     const answers = attempts.map((attempt) => textOf(round.apply(attempt)));
     const writer = new Writer(primitives.text);
     encodeRegister(writer, round.proposal);
     this.register = receiveRegister(primitives.text, writer.take());
-    expect(archive?.follow(before, this.register, 0)).not.toBe(false);
     this.journal?.push(...receiptsLeaving(before, this.register).map(fromJournal));
+    const { spans, dropped } = this.register;
+    if (this.journal === undefined && spans.length > 0)
+      this.register = { ...this.register, spans: [], dropped: spans.reduce(latest, dropped) };
     return answers;
   }
 
@@ -132,7 +131,7 @@ describe("I348: a retry", () => {
   });
 
   it("keeps its receipt however many others are refused", () => {
-    const key = new Key();
+    const key = new Key([]);
     key.round(put(1, ifAbsent));
     for (let client = 2; client < 50; client++) expect(key.round(retry(put(client, ifAbsent)))).toEqual(["exists"]);
     expect(key.round(retry(put(1, ifAbsent)))).toEqual(["version 1"]);
@@ -159,7 +158,7 @@ describe("I348: a retry", () => {
   it("is settled without a clock if it names a version that is newer than the dropped receipts", () => {
     const key = new Key();
     key.busy(10);
-    expect(key.round(retry(put(1, ifVersion(6))), retry(put(2, ifVersion(7))), retry(put(3, ifVersion(10))))).toEqual([
+    expect(key.round(retry(put(1, ifVersion(7))), retry(put(2, ifVersion(8))), retry(put(3, ifVersion(10))))).toEqual([
       "outcome-unknown",
       "condition-failed",
       "version 13",
@@ -197,29 +196,6 @@ describe("receipts", () => {
     expect(key.round(retry(put(3), 10 * MINUTE))).toEqual(["version 3"]);
     expect(countOf(key.register.receipts)).toBe(1);
     expect(key.round(retry(put(4), 10 * MINUTE))).toEqual(["version 4"]);
-  });
-
-  it("I353: are found in an archive after the state has dropped them, until that forgets them too", () => {
-    const key = new Key();
-    key.archive = new Archive(undefined);
-    key.round(put(1));
-    key.busy(300);
-    expect(key.round(retry(put(1)), put(1), retry(put(2)))).toEqual(["version 1", "version 1", "version 304"]);
-    key.archive.shrink(4_000);
-    expect(key.round(retry(put(1)), retry(put(1_290)))).toEqual(["outcome-unknown", "version 291"]);
-  });
-
-  it("I353: of a proposal that was not chosen make an archive useless for the one that was", () => {
-    const key = new Key();
-    const archive = (key.archive = new Archive(undefined));
-    key.busy(3);
-    const chosen = key.register;
-    key.busy(5);
-    expect([archive.leadsTo(key.register), archive.leadsTo(chosen), archive.follow(key.register, chosen, 0)]).toEqual([
-      true,
-      false,
-      false,
-    ]);
   });
 });
 

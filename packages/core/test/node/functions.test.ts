@@ -3,7 +3,6 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { fail, ok, type Outcome } from "../../src/base/failure.js";
 import type { VersionsFunction } from "../../src/merging/versions-function.js";
 import type { Ran } from "../../src/node/api/functions.js";
-import { Releases } from "../../src/node/membership/releases.js";
 import { TestCluster } from "./cluster.js";
 import { split } from "./patching.js";
 
@@ -77,12 +76,4 @@ it("I470: a fallback that reaches no owner runs only what needs no stored value"
     expect([run(at, "far", "lax", 1), run(at, "far", "blind", 2)]).toEqual(["quorum-not-met", 0]);
   });
   expect(valuesOf("far")).toEqual(["blind"]);
-});
-
-it("I602: a member runs the function itself for owners of release 0.2", () => {
-  const at = strangerTo("old");
-  const isCurrent = vi.spyOn(Releases.prototype, "isCurrent").mockImplementation((name) => name === at);
-  onTestFinished(() => isCurrent.mockRestore());
-  expect([run(at, "old", "a b", 1), run(at, "old", "c", 2), run(at, "old", "a b", 1, true)]).toEqual([0, 2, 1]);
-  expect(cluster.stateOf(cluster.get(at, "old")).siblings).toMatchObject([{ origin: { node: at } }]);
 });

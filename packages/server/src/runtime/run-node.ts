@@ -3,6 +3,8 @@
  * clock and random numbers.
  */
 import { getRandomValues, randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createPrimitives, mergeText, systemClock } from "@kvorum/client/internal";
 import {
@@ -49,9 +51,10 @@ import { RequestMeter } from "../observability/metrics/request-meter.js";
 import { spanObserver } from "../observability/metrics/spans.js";
 import { watchUsage } from "../observability/metrics/usage.js";
 import { SlowRequests } from "../observability/traffic/slow-requests.js";
-import { FORMAT_OF_RELEASE_02 } from "../data-folder/format-file.js";
+import { FORMAT, FORMAT_FILE, FORMAT_OF_RELEASE_02 } from "../data-folder/format-file.js";
 import { openMigrated } from "../migration/migrate-folder.js";
-import { loadEngine, type OpenedStorage } from "../storage/open-storage.js";
+import { refuseOldMembers, refuseOldSeeds } from "../migration/old-members.js";
+import { loadEngine, readMeta, type OpenedStorage } from "../storage/open-storage.js";
 import { Catalogue } from "../tables/catalogue.js";
 import { tableHooks } from "../tables/hooks.js";
 import { activateIndexes } from "../tables/index-activation.js";
@@ -91,6 +94,14 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   const { name, tls, tlsOptional: isOptional } = config;
   const certificates =
     tls === undefined ? undefined : await Certificates.load({ folder: tls, name, isOptional, clock: systemClock, log });
+  const primitives = { ...(await createPrimitives()), mergeText };
+  const probing = { primitives, certificates, seeds: settingsOf(config, memory.limits).seeds };
+  if (!existsSync(join(config.data, FORMAT_FILE))) {
+    await refuseOldSeeds(probing).catch((error: unknown) => {
+      certificates?.close();
+      throw error;
+    });
+  }
   const opened = await openDataFolder(config.data, { engine: config.engine, createdBy: `kvorum ${version}` });
   const endWatch = endProcessOnBrokenInvariant();
   const release = (): Promise<void> => {
@@ -101,7 +112,11 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   const folder = { ...opened, release };
   if (folder.warning !== undefined) log("warn", folder.warning);
   try {
-    const primitives = { ...(await createPrimitives()), mergeText };
+    if (folder.format < FORMAT)
+      await refuseOldMembers(
+        probing,
+        await readMeta(config.engine, folder.storagePath, primitives).catch(asStorageError),
+      );
     const { storage, stats, snapshot } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path) : undefined;
     const parts = { storage, stats, snapshot, snapshots, certificates, memory, availableBytes: available.bytes };

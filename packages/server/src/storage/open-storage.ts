@@ -1,9 +1,10 @@
 /** Opens the storage engine of a data folder: the log or LMDB. */
 import { ampleMemory, type Primitives, type Storage } from "@kvorum/core";
-import type { LogSnapshot, LogStats } from "@kvorum/store";
+import { readFacts, run, type LogSnapshot, type LogStats } from "@kvorum/store";
 import { ConfigError } from "../config/config-error.js";
 import type { Engine } from "../config/engine.js";
 import { loadLmdb, openLmdb } from "./lmdb-storage.js";
+import { NodeDisk } from "./node-disk.js";
 import { openLogStorage } from "./open-log-storage.js";
 
 export interface OpenedStorage {
@@ -31,6 +32,30 @@ export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<
       await loadLmdb().catch(notInstalled);
       return async (path) => ({ storage: await openLmdb({ path }) });
   }
+}
+
+/** The facts of a store that is not open, by name, without changing it. Empty if it cannot be read: opening it then says why. */
+export async function readMeta(
+  engine: Engine,
+  path: string,
+  primitives: Primitives,
+): Promise<ReadonlyMap<string, Uint8Array | undefined>> {
+  if (engine === "log") {
+    const facts = await new Promise<ReadonlyMap<string, Uint8Array | undefined> | "failed">((done) =>
+      run(readFacts(new NodeDisk(path), primitives), done),
+    );
+    return facts === "failed" ? new Map() : facts;
+  }
+  const meta = new Map<string, Uint8Array>();
+  const storage = await openLmdb({ path });
+  await new Promise<void>((done) =>
+    storage.scanMeta(
+      "",
+      (name, value) => void meta.set(name, Uint8Array.from(value)),
+      () => storage.close(done),
+    ),
+  );
+  return meta;
 }
 
 function notInstalled(error: NodeJS.ErrnoException): never {

@@ -3,7 +3,7 @@
  * simultaneous creations one wins (I446). What the register has decided is then published for all catalogues.
  */
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
-import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK, WRITE_MARKED } from "@kvorum/core";
+import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK } from "@kvorum/core";
 import type {
   Ballot,
   Clock,
@@ -23,12 +23,12 @@ import type { Table } from "../dynamodb/table.js";
 import { asked, NodeFailure } from "../node-failure.js";
 import { encodeTable, type Catalogue } from "./catalogue.js";
 import { CHANGE_TABLE, replacing, type Answer, type Entry, type Named, type TableChange } from "./entry.js";
-import { isPastLists, listedAnswer, withListed, withoutOldLists } from "./release-0.2/listed-changes.js";
+import { listedAnswer, withoutOldLists } from "./release-0.2/listed-changes.js";
 
 export interface Errand {
   /** The same for each attempt of one change. */
   readonly name?: OperationName;
-  /** Its name among members of 0.2. */
+  /** Its name in the lists that release 0.2 has stored. */
   readonly listedId?: string | undefined;
   /** Of a retry: at most how long ago the first attempt began. */
   readonly ageMs?: number | undefined;
@@ -174,7 +174,7 @@ export class Registry {
   /** Undefined if no attempt was decided so far, and so none is part of `entry`. */
   async #firstAnswer(change: Change, entry: Entry): Promise<Answer | undefined> {
     const listed = listedAnswer(entry, change.listedId);
-    if (listed !== undefined || this.#needsLists(entry)) return listed;
+    if (listed !== undefined) return listed;
     try {
       const { result } = await this.#runChange(change, ONLY_ASKING);
       if (result.length === 0) throw new DynamoError("InternalServerError", FORGOTTEN);
@@ -190,19 +190,11 @@ export class Registry {
   /** Makes `answer` that of all attempts, if the register is still as it was read. Without `next`, the entry stays. */
   async #decide(change: Change, { entry, version }: Stored, next: Entry | undefined, answer: Answer): Promise<Ran> {
     const written = { ...(next ?? entry), cluster: this.#cluster };
-    if (this.#needsLists(entry)) {
-      const argument = replacing(version, withListed(written, change.listedId, answer));
-      return this.#run(change.name, { function: WRITE_MARKED, argument, name: newName() });
-    }
     const bytes = Buffer.from(JSON.stringify(answer));
     const write = replacing(version, next && withoutOldLists(written, this.#options.clock.wallMs()));
     const ran = await this.#runChange(change, { ...write, answer: bytes });
     if (!bytes.equals(ran.result)) throw new NodeFailure(OVERTAKEN);
     return ran;
-  }
-
-  #needsLists(entry: Entry): boolean {
-    return !this.#options.node.releases.areAllCurrent && !isPastLists(entry);
   }
 
   /** A change between the snapshots of a backup could be restored in the facts and not in the register, which has the tags (I408). */

@@ -2,7 +2,9 @@
 import { limits } from "@kvorum/core";
 import { expect, test, vi } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import type { TableChange } from "../../src/tables/entry.js";
 import { Registry } from "../../src/tables/registry.js";
+import { listedIdOf } from "../../src/tables/release-0.2/listed-changes.js";
 import { tableInput } from "./door.js";
 import { ask, type Door } from "../../src/testing/virtual-door.js";
 import { VirtualTables } from "./virtual-tables.js";
@@ -43,26 +45,36 @@ test("a retry gets its first answer after 70 further changes", async () => {
   expect((await other.entry()).tags).toEqual([["team", "69"]]);
 });
 
-test("changes are listed for members of 0.2, and the lists go when no retry needs them", async () => {
+test("the lists that release 0.2 has stored answer retries, and go when no retry needs them", async () => {
   const world = new VirtualTables();
-  const [ahead, behind] = [doorOf(world, "n1"), doorOf(world, "n2")];
-  const [isUpgraded] = ["n1", "n2"].map((member) =>
-    vi.spyOn(world.cluster.node(member).releases, "areAllCurrent", "get").mockReturnValue(false),
-  );
-  const run = vi.spyOn(world.cluster.node("n1").functions, "run");
-  const refused = await ahead.send("DeleteTable", { TableName }, "delete", 2);
-  const created = await ahead.send("CreateTable", tableInput(TableName), "create");
-  expect(run.mock.calls.map(([, operation]) => operation.function.name)).not.toContain("change-table");
-  expect(await ahead.entry()).toMatchObject({ receipts: [expect.any(String)], refusals: [{ type: refused["error"] }] });
+  const ahead = doorOf(world, "n1");
+  const listed = (operation: string, request: object, invocationId: string) =>
+    listedIdOf({ accessKeyId: "key", invocationId, operation, body: Buffer.from(JSON.stringify(request)) });
+  const lists = {
+    receipts: [listed("CreateTable", tableInput(TableName), "create")],
+    refusals: [
+      { id: listed("DeleteTable", { TableName }, "delete"), type: "ResourceNotFoundException", message: "none" },
+    ],
+  };
+  // As that release decides: the answers stand in the entry, and the register has no receipts under these calls' names.
+  const { functions } = world.cluster.node("n1");
+  const run = functions.run.bind(functions);
+  const spy = vi.spyOn(functions, "run").mockImplementation((request, operation, ...rest) => {
+    const { value } = (operation.argument ?? {}) as TableChange;
+    if (operation.function.name !== "change-table" || value === undefined) return run(request, operation, ...rest);
+    const bytes = Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(value.bytes).toString()), ...lists }));
+    run(request, { ...operation, argument: { ...operation.argument, value: { ...value, bytes } } }, ...rest);
+  });
+  await ahead.send("CreateTable", tableInput(TableName), "another");
+  spy.mockRestore();
 
-  isUpgraded?.mockReturnValue(true);
   for (const team of ["a", "b"]) await ahead.send("TagResource", tagging(team), team);
-  for (const { send, entry } of [ahead, behind]) {
-    expect(await send("CreateTable", tableInput(TableName), "create", 2)).toEqual(created);
-    expect(await send("DeleteTable", { TableName }, "delete")).toEqual(refused);
-    await send("TagResource", tagging("a"), "a", 2);
-    expect((await entry()).tags).toEqual([["team", "b"]]);
-  }
+  const { send, entry } = doorOf(world, "n2");
+  expect(await send("CreateTable", tableInput(TableName), "create", 2)).toMatchObject({
+    TableDescription: { TableName },
+  });
+  expect(await send("DeleteTable", { TableName }, "delete")).toMatchObject({ error: "ResourceNotFoundException" });
+  expect((await entry()).tags).toEqual([["team", "b"]]);
   const laterMs = world.clock.wallMs() + limits.receiptLifeMs;
   vi.spyOn(world.clock, "wallMs").mockReturnValue(laterMs);
   await ahead.send("TagResource", tagging("c"), "c");

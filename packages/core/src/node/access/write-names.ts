@@ -43,7 +43,6 @@ export class WriteNames implements Names {
   }
 
   puts(token: string, batch: ClientPuts): ClientPuts {
-    if (!this.releases.areAllCurrent) return batch;
     const entries = batch.entries.map(({ key, value, operationId }) => {
       return { key, value, operationId: this.#idOf(token, operationId, OPERATION_CLIENT_BYTES) };
     });

@@ -174,7 +174,6 @@ export class NodeParts {
       environment,
       facts,
       stamp: (floor) => membership.stamp(floor),
-      needsMirrors: () => memberTable.members().some(({ instance }) => facts.isEarlier(instance)),
       onDeleted: (bucket) => {
         this.bucketSweeper.add(bucket);
         this.changes.invalidate(bucket);
@@ -294,7 +293,6 @@ export class NodeParts {
     this.outbidding = new Outbidding({
       environment,
       peers,
-      facts,
       memberTable,
       placements,
       buckets: this.buckets,

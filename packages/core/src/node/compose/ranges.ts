@@ -29,7 +29,7 @@ export function composeRanges(
   indexesOf: IndexesOf | undefined,
 ): RangeParts {
   const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
-  const { replica, states, stats, deleted, registers, suffrage, releases } = parts;
+  const { replica, states, stats, deleted, registers, suffrage } = parts;
   const tombstones = new ChosenTombstones(parts);
   const expired = new ExpiredValues(parts);
   replica.writer.onTombstone = () => tombstones.expect();
@@ -45,7 +45,6 @@ export function composeRanges(
     stats,
     registers,
     membership,
-    releases,
     deleted,
     order: parts.order,
     tombstones,
@@ -64,7 +63,6 @@ export function composeRanges(
     calls: parts.calls,
     peers,
     membership,
-    releases,
     placements,
     fence,
     buckets,

@@ -56,7 +56,6 @@ export function gossipRound(parts: Parts, lateMs: number): void {
   parts.catchUp.beginIfPaused();
   parts.registers.tick();
   parts.streams.tick();
-  parts.buckets.checkMirrors();
   parts.boot.ask();
 }
 

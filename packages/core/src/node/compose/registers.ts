@@ -18,7 +18,7 @@ type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "hasLeft" | "receiptS
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
-  const { replica, deleted, promises, suffrage, releases, journal } = parts;
+  const { replica, deleted, promises, suffrage, journal } = parts;
   const mergeFrom: RegistersOptions["mergeFrom"] = (partition, from, onEnd) => {
     const source = new TransferSource(parts, { partition, from, fromHash: 0n, onPage: () => {}, onEnd });
     source.run();
@@ -47,7 +47,6 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     deleted,
     promises,
     suffrage,
-    releases,
     journal,
     receiptService: parts.receipts.receiptService,
     mergeFrom,

@@ -100,7 +100,6 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     putting,
     fastWrites,
     dotSearch: parts.receipts.dotSearch,
-    stateFormat: parts.stateFormat,
     releases,
     peers,
     membership,

@@ -17,7 +17,7 @@ export interface WatchParts {
 }
 
 export function composeWatch(parts: NodeParts, requests: RequestParts): WatchParts {
-  const { environment, peers, membership, placements, buckets, states, deleted, registers, stateFormat } = parts;
+  const { environment, peers, membership, placements, buckets, states, deleted, registers } = parts;
   const { changes, catchUp } = parts;
   const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
   const moments = new Moments();
@@ -38,11 +38,9 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
     return Math.min(needed.kind === "needed" ? needed.count : owners, majority(owners));
   };
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);
-  const hasEarlierMember = (): boolean =>
-    membership.memberTable.members().some(({ instance }) => parts.facts.isEarlier(instance));
   const watches = new Watches({
-    ...{ environment, membership, buckets, catchUp, stateFormat, moments, memory, reads, stats },
-    ...{ ask, copiesOf, isStray, hasEarlierMember },
+    ...{ environment, membership, buckets, catchUp, moments, memory, reads, stats },
+    ...{ ask, copiesOf, isStray },
     refusal: () => requests.intake.refusal(),
   });
   return {

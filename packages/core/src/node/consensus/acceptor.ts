@@ -3,7 +3,7 @@ import { BusyKeys } from "../../base/busy-keys.js";
 import { MalformedError } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { compareBallots, NO_BALLOT, type Term } from "../../consensus/ballot.js";
-import { ballotIn, decodeRegister, NO_REGISTER, receiveRegister, type Register } from "../../consensus/register.js";
+import { ballotIn, receiveRegister, type Register } from "../../consensus/register.js";
 import { judgeAccept, judgePrepare, judgeReadRound, type Standing, type Verdict } from "../../consensus/voting.js";
 import type { StorageError } from "../../ports/storage.js";
 import { bodyIn, votedIn } from "../../replication/record.js";
@@ -20,7 +20,6 @@ import type { Answers } from "./answers.js";
 import type { Suffrage } from "./api.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Promises } from "./promises.js";
-import type { Archives } from "./release-0.2/archives.js";
 
 export interface AcceptorOptions {
   readonly environment: Environment;
@@ -32,7 +31,6 @@ export interface AcceptorOptions {
   readonly promises: Promises;
   readonly suffrage: Suffrage;
   readonly proposers: KnownProposers;
-  readonly archives: Archives;
   readonly answers: Answers;
 }
 
@@ -143,19 +141,12 @@ export class Acceptor {
 
   /** Undefined if this node votes for the state, which must then be stored in place of `before`. */
   #vote(key: KeyId, before: Uint8Array | undefined, register: Register, proposer: string): OwnerSaid | undefined {
-    const { environment, proposers, archives } = this.#options;
+    const { proposers } = this.#options;
     const { partition, hash } = key;
     const held = before === undefined ? NO_BALLOT : ballotIn(before);
     const refusal = this.#refusal(partition, judgeAccept(this.#standing(partition), held, register.ballot), "mayVote");
     if (refusal !== undefined) return refusal;
     proposers.saw(partition, proposer, register.ballot);
-    if (register.dropped !== undefined) {
-      archives.follow(
-        key,
-        before === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, before),
-        register,
-      );
-    }
     this.#unflushed.set(hash, (this.#unflushed.get(hash) ?? 0) + 1);
     return undefined;
   }

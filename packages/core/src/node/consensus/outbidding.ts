@@ -11,7 +11,6 @@ import type { Message } from "../../wire/messages.js";
 import type { Outbid } from "../../wire/outbid-messages.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
-import type { FactStore } from "../membership/fact-store.js";
 import type { Fence } from "../membership/fence.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { Placements } from "../membership/placements.js";
@@ -28,7 +27,6 @@ export type Outbidden = "outbid" | "needless" | "failed";
 export interface OutbiddingOptions {
   readonly environment: Environment;
   readonly peers: Peers;
-  readonly facts: Pick<FactStore, "isEarlier">;
   readonly memberTable: Pick<MemberTable, "instanceOf" | "nameOf" | "isCounted">;
   readonly placements: Pick<Placements, "of" | "isEmptied">;
   readonly buckets: Pick<Buckets, "hasConsistent">;
@@ -53,9 +51,7 @@ export class Outbidding {
 
   /** `others`: the owners from which this node merges what it has lost. */
   run(partition: number, others: readonly string[], done: (result: Outbidden) => void): void {
-    const { environment, facts, memberTable, placements, buckets, promises } = this.#options;
-    // While a member runs the earlier release, there are no consistent buckets.
-    if (others.some((name) => facts.isEarlier(memberTable.instanceOf(name)))) return done("needless");
+    const { environment, placements, buckets, promises } = this.#options;
     // The question below would show the other epoch too.
     if (environment.injectedBugs.has("index-without-epoch")) return done("needless");
     const { epoch } = placements.of(partition);

@@ -19,7 +19,6 @@ import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
@@ -28,7 +27,6 @@ import type { Outboxes, TimeBounds } from "./api.js";
 import type { BallotSearch } from "./ballot-search.js";
 import type { Job } from "./job.js";
 import type { Phases } from "./phases.js";
-import type { Archives } from "./release-0.2/archives.js";
 import { BUCKET_DELETED, ownSetback, type Setback } from "./setback.js";
 import { Tenure, type Terms } from "./terms.js";
 
@@ -41,8 +39,6 @@ export interface ProposerOptions {
   readonly terms: Terms;
   readonly phases: Phases;
   readonly search: BallotSearch;
-  readonly releases: Pick<Releases, "areAllCurrent">;
-  readonly archives: Archives;
   readonly outboxes: () => Outboxes;
   readonly stats: ConsensusStats;
   readonly time: (nowMs: number) => TimeBounds;
@@ -121,28 +117,24 @@ export class Proposer {
 
   /** Finds the highest state. A proposal on an older one would outrank a chosen value. */
   #findBase(line: Line, tenure: Tenure, body: Uint8Array | undefined): void {
-    const { environment, terms, phases, archives } = this.#options;
+    const { environment, terms, phases } = this.#options;
     const own = body === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, body);
     const isHighest = tenure.isCaughtUp || tenure.hasProposed(own) || environment.injectedBugs.has("no-read-round");
     if (isHighest) return this.#propose(line, tenure, own);
     terms.neededReadRound(tenure);
     phases.survey({ tenure, key: line.key, jobs: line.waiting }, own, (found) => {
       if ("failure" in found) return this.#fail(line, found);
-      // The owner of a higher state may have restarted. Then only this node remembers the earlier receipts (I353).
-      if (found !== own) archives.follow(line.key, own, found);
       this.#propose(line, tenure, found);
     });
   }
 
-  #propose(line: Line, tenure: Tenure, found: Register, mayBorrow = true, ahead?: Ahead): void {
-    const { environment, terms, phases, search, archives, stats } = this.#options;
+  #propose(line: Line, tenure: Tenure, found: Register, ahead?: Ahead): void {
+    const { environment, terms, phases, search, stats } = this.#options;
     const { key } = line;
     if (terms.of(key.partition) !== tenure)
       return this.#fail(line, ownSetback(environment.self, { kind: "outranked" }));
     const round = this.#roundOn(key, tenure, found);
     line.waiting = search.divert(key, tenure, round, line.waiting, (job) => this.submit(key, job));
-    const isShort = mayBorrow && found.dropped !== undefined && line.waiting.some((job) => round.needsArchive(job));
-    if (isShort && archives.borrow(key, round.base, () => this.#propose(line, tenure, found, false))) return;
     const first = line.waiting.find(({ isGivenUp }) => !isGivenUp);
     // While the work was done, its job may have been given up, or the value may have expired or lost its bucket.
     const on = hasExpired(round.base.content, round.setting.earliestMs) ? undefined : round.base.content.value;
@@ -153,7 +145,7 @@ export class Proposer {
         // A refusal would leave a receipt, and refuse every retry too.
         if (!outcome.ok && outcome.failure.code === "overloaded")
           this.#fail(line, { failure: outcome.failure, isOutranked: true });
-        else this.#propose(line, tenure, found, false, { job: first, on, outcome });
+        else this.#propose(line, tenure, found, { job: first, on, outcome });
       });
     }
     const { jobs, answers } = applyWaiting(line, round, computed);
@@ -193,7 +185,7 @@ export class Proposer {
   }
 
   #roundOn(key: KeyId, tenure: Tenure, found: Register): Round {
-    const { environment, membership, buckets, deleted, search, releases, archives, time } = this.#options;
+    const { environment, membership, buckets, deleted, search, time } = this.#options;
     const { clock, settings, primitives, injectedBugs } = environment;
     const floor = buckets.floorOf(key.id);
     // An owner that has not heard of the deletion of the bucket may still have the key.
@@ -214,8 +206,6 @@ export class Proposer {
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
       isBaseChosen: tenure.hasProposed(base),
       searched: (round, attempt) => search.atHand(key, tenure, round, attempt),
-      hasJournals: releases.areAllCurrent || base.spans.length > 0,
-      archive: archives.of(key, base),
       receiptsMax: receiptsMaxOf(base, settings.receiptsMax),
       recorder: outboxes.recorderOf(key.id),
       floorOf: outboxes.floorOf,

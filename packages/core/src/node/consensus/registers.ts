@@ -8,7 +8,7 @@ import { clientFunctions, READ } from "../../consensus/functions.js";
 import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
 import { hasExpired, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { Message } from "../../wire/messages.js";
-import type { Accepts, AskArchive, Prepare, Propose, AskResult, Surveys } from "../../wire/register-messages.js";
+import type { Accepts, Prepare, Propose, AskResult, Surveys } from "../../wire/register-messages.js";
 import type { Reply } from "../api/api.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { CallRecord } from "../api/request.js";
@@ -25,14 +25,12 @@ import { Pace } from "./pace.js";
 import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
-import { Archives } from "./release-0.2/archives.js";
 import { Stalls } from "./stalls.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
 type Own =
   | "acceptor"
   | "answers"
-  | "archives"
   | "outboxes"
   | "owners"
   | "pace"
@@ -72,7 +70,6 @@ export class Registers implements RegisterAccess {
   readonly answers: Answers;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
-  readonly #archives: Archives;
   readonly #terms: Terms;
   readonly #parts: ErrandParts;
   readonly #stalls: Stalls;
@@ -83,9 +80,8 @@ export class Registers implements RegisterAccess {
     const proposers = new KnownProposers(options);
     const stalls = new Stalls(clock, settings.gossipIntervalMs);
     const pace = new Pace(clock, stalls);
-    const archives = new Archives(options);
     this.answers = new Answers(options);
-    const acceptor = new Acceptor({ ...options, proposers, archives, answers: this.answers });
+    const acceptor = new Acceptor({ ...options, proposers, answers: this.answers });
     const owners = new Owners({ ...options, acceptor, proposers, pace });
     const terms = new Terms({ ...options, proposers, owners, pace, stats });
     const outboxes = (): Outboxes => this.outboxes;
@@ -95,14 +91,12 @@ export class Registers implements RegisterAccess {
       outboxes,
       phases: new Phases({ ...options, terms, owners }),
       search: new BallotSearch({ ...options, owners }),
-      archives,
       stats,
     });
     const forwarding = new Forwarding({ ...options, outboxes, proposers, proposer, pace, stalls });
     const { environment, deadlines, placements, buckets, hasLeft } = options;
     this.#options = options;
     this.#acceptor = acceptor;
-    this.#archives = archives;
     this.#terms = terms;
     this.#parts = {
       environment,
@@ -119,11 +113,6 @@ export class Registers implements RegisterAccess {
     this.#stalls = stalls;
     this.versions = new VersionTexts(identity.clusterId);
     for (const each of clientFunctions) this.define(each);
-  }
-
-  /** The memory of receipts that are kept for retries, beside the journal. */
-  get retryBytes(): number {
-    return this.#archives.memoryBytes;
   }
 
   define<Argument>(registerFunction: RegisterFunction<Argument>): void {
@@ -182,7 +171,7 @@ export class Registers implements RegisterAccess {
 
   /** @throws MalformedError */
   handle(
-    message: Prepare | Surveys | Accepts | Propose | AskArchive | AskResult,
+    message: Prepare | Surveys | Accepts | Propose | AskResult,
     from: string,
     leftMs: number,
     answer: (reply: Message) => void,
@@ -200,8 +189,6 @@ export class Registers implements RegisterAccess {
       }
       case "propose":
         return this.#parts.forwarding.serve(message, from, Math.min(leftMs, limits.requestTimeoutMaxMs), answer);
-      case "archive":
-        return answer(this.#archives.lend(message));
       case "result":
         return this.answers.find(this.#options.placements.keyOf(message.id), message.ballot, (result) =>
           answer({ kind: "result-said", result }),

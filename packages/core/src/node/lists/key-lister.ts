@@ -89,9 +89,9 @@ export class KeyLister {
     });
   }
 
-  /** A list keeps the order in which it has begun. Its next page may be asked of any member, also of one that is down now (I562). */
+  /** A list that has begun under release 0.2 keeps the order of hashes, because its cursor cannot be translated (I562). */
   #goesByHash({ cursor }: KeyQuery): boolean {
-    return cursor === undefined ? !this.parts.releases.areAllCurrent : !cursor.startsWith(CURSOR_MARK);
+    return cursor !== undefined && !cursor.startsWith(CURSOR_MARK);
   }
 
   #stateOf(item: PageItem): Uint8Array {

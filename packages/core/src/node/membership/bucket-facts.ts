@@ -2,12 +2,12 @@
  * The facts of all members about buckets, merged by bucket, and the facts that this member publishes (decision 61).
  *
  * Releases up to 0.1 publish all settings of a bucket as one fact. Such a fact counts as a change of every setting.
- * While a member runs such a release, the others publish the merged settings in that form too, as a *mirror*.
+ * Releases 0.2 and 0.3 have repeated the merged settings in that form for them. Such a *mirror* counts as no change.
  */
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { StorageError } from "../../ports/storage.js";
-import { entryOf, isNewer, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from "./bucket-entry.js";
+import { entryOf, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from "./bucket-entry.js";
 import type { FactStore } from "./fact-store.js";
 import * as facts from "./facts.js";
 
@@ -86,12 +86,6 @@ export class BucketFacts {
     });
   }
 
-  /** The fact that members of the earlier release apply. */
-  newestWhole(bucket: string): (facts.BucketFact & { readonly by: number }) | undefined {
-    const all = this.#of(bucket).flatMap(({ whole, by }) => (whole === undefined ? [] : [{ ...whole, by }]));
-    return all.sort((a, b) => (isNewer(a, b) ? -1 : 1))[0];
-  }
-
   /** What keeps an entry from being published, such as its size. */
   problemOf(bucket: string, entry: BucketEntry): string | undefined {
     const slot = facts.encodeSlot(this.primitives, { ...entry, bucket, serial: Number.MAX_SAFE_INTEGER });
@@ -111,11 +105,10 @@ export class BucketFacts {
     });
   }
 
-  /** Replaces this member's fact of the earlier form. The settings in it must be in its entry by now. */
-  mirror(bucket: string, fact: facts.BucketFact | undefined, done: Done): void {
+  /** Withdraws this member's fact of the earlier form. The settings in it must be in its entry by now. */
+  withdrawWhole(bucket: string, done: Done): void {
     const key = facts.bucketPrefix + bucket;
-    if (fact !== undefined) this.#publish(key, facts.encodeBucketFact(this.primitives, fact), done);
-    else if (this.#of(bucket).some((each) => each.by === this.#self && each.key === key))
+    if (this.#of(bucket).some((each) => each.by === this.#self && each.key === key))
       this.#publish(key, WITHDRAWN, done);
     else done(undefined);
   }

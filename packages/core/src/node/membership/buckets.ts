@@ -10,10 +10,9 @@ import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
 import { defaultBucketSettings, kindOfBucket } from "../api/bucket-change.js";
 import type { TableBucket } from "../api/table-buckets.js";
 import type { Environment } from "../environment.js";
-import { entryOf, isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "./bucket-entry.js";
+import { entryOf, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "./bucket-entry.js";
 import { BucketFacts } from "./bucket-facts.js";
 import type { FactStore } from "./fact-store.js";
-import type { BucketFact } from "./facts.js";
 import { TableDefinitions, tableEntryOf } from "./table-definitions.js";
 
 export interface BucketsOptions {
@@ -21,8 +20,6 @@ export interface BucketsOptions {
   readonly facts: FactStore;
   /** A new stamp above `floor`. */
   readonly stamp: (floor: Stamp) => Stamp;
-  /** Whether a member runs a release that knows only facts with all settings of a bucket. */
-  readonly needsMirrors: () => boolean;
   /** Called when this node learns of a deletion, and for each one that it knows at its start. */
   readonly onDeleted: (bucket: string) => void;
 }
@@ -48,7 +45,6 @@ export class Buckets {
   readonly #turns = new Map<string, (() => void)[]>();
   /** The number of buckets whose first settings are being written. */
   #arriving = 0;
-  #isMirroring = false;
 
   constructor(options: BucketsOptions) {
     const { primitives, identity } = options.environment;
@@ -69,13 +65,6 @@ export class Buckets {
 
   start(): void {
     for (const bucket of this.#facts.buckets()) this.#tidy(bucket);
-  }
-
-  /** Call this from time to time: a member of the earlier release may have joined. */
-  checkMirrors(): void {
-    const wasMirroring = this.#isMirroring;
-    this.#isMirroring = this.#options.needsMirrors();
-    if (this.#isMirroring && !wasMirroring) this.start();
   }
 
   configured(): readonly string[] {
@@ -213,9 +202,9 @@ export class Buckets {
     this.#edit(bucket, edit, () => {});
   }
 
-  /** Withdraws this member's settings from before a deletion, and brings the mirror up to date. */
+  /** Withdraws this member's settings from before a deletion. */
   #tidy(bucket: string): void {
-    const isDue = this.#facts.hasOutdated(bucket, this.#self) || this.#dueMirror(bucket) !== undefined;
+    const isDue = this.#facts.hasOutdated(bucket, this.#self);
     if (isDue && !this.#turns.has(bucket)) this.#edit(bucket, ok, () => {});
   }
 
@@ -252,25 +241,9 @@ export class Buckets {
       this.#arriving -= arriving;
       if (error !== undefined) return done(notKept(error, "none"));
       this.#apply(bucket);
-      const mirror = this.#dueMirror(bucket);
-      if (mirror === undefined && !facts.hasOutdated(bucket, this.#self)) return done(ok(true));
-      facts.mirror(bucket, mirror, (failed) => done(failed === undefined ? ok(true) : notKept(failed, "unknown")));
+      if (!facts.hasOutdated(bucket, this.#self)) return done(ok(true));
+      facts.withdrawWhole(bucket, (failed) => done(failed === undefined ? ok(true) : notKept(failed, "unknown")));
     });
-  }
-
-  /**
-   * The mirror that this member must publish: if members of the earlier release apply other settings than this one,
-   * and it has made the last change or the last mirror. If all members did, they would answer each other's mirrors.
-   */
-  #dueMirror(bucket: string): BucketFact | undefined {
-    if (!this.#options.needsMirrors()) return undefined;
-    const whole = this.#facts.newestWhole(bucket);
-    const { r, w, conflicts, ttl } = this.config(bucket);
-    const isSame = whole?.r === r && whole.w === w && whole.conflicts === conflicts && whole.ttlSeconds === ttl;
-    const [last] = [...this.#facts.merged(bucket).settings.values()].sort((a, b) => (isNewer(a, b) ? -1 : 1));
-    if (isSame || (last?.by !== this.#self && whole?.by !== this.#self)) return undefined;
-    const stamp = (this.#facts.newestStamp(bucket) + 1) as Stamp;
-    return { stamp, r, w, conflicts, ...(ttl !== undefined && { ttlSeconds: ttl }), isMirror: true };
   }
 
   #apply(bucket: string): void {

@@ -291,6 +291,17 @@ function snapshotOf(primitives: Primitives, bytes: Uint8Array | undefined): Orig
   }
 }
 
+/** The readable facts of other members, from the `meta` of a store that is not open. */
+export function storedOrigins(
+  primitives: Primitives,
+  meta: ReadonlyMap<string, Uint8Array | undefined>,
+): OriginSnapshot[] {
+  return [...meta].flatMap(([name, value]) => {
+    const bytes = name.startsWith(originPrefix) ? value && unseal(primitives, name, value) : undefined;
+    return snapshotOf(primitives, bytes) ?? [];
+  });
+}
+
 /** Encodes the facts of all members, for a node that joins. */
 export function encodeSnapshots(primitives: Primitives, snapshots: readonly OriginSnapshot[]): Uint8Array {
   const writer = new Writer(primitives.text);

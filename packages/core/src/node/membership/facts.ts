@@ -33,7 +33,7 @@ export const bucketPrefix = "fact/bucket/";
 export const slotPrefix = "fact/buckets/";
 /** The member's release knows these, tells when facts are on its disk (decision 61), and reads states of format 3. */
 export const adminKey = "fact/admin";
-/** The member has founded the cluster, or has seen that all members publish {@link adminKey}. */
+/** No member runs release 0.1. Members of 0.3 look for these facts before they use later formats. */
 export const upgradedKey = "fact/upgraded";
 /** The same pair for the messages of protocol 3, and for the journal of receipts. */
 export const protocol3Key = "fact/protocol3";

@@ -1,4 +1,4 @@
-/** Says which members know the messages and formats of protocol 3 (decision 47). */
+/** Says which protocol a member speaks, and when the cluster has stopped running release 0.2 (decision 47). */
 import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
@@ -7,11 +7,10 @@ import type { TimeOfRelease02 } from "../../merging/release-0.2.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Ring } from "../../ring/ring.js";
 import type { FactStore } from "./fact-store.js";
-import { allProtocol3Key, protocol3Key, protocol4Key, YES } from "./facts.js";
+import { allProtocol3Key, protocol4Key, upgradedKey, YES } from "./facts.js";
 import type { MemberTable } from "./member-table.js";
-import { StateFormat } from "./state-format.js";
 
-/** A member's fact that all run this release. */
+/** A member's fact that no member runs release 0.2 any more. */
 interface Upgraded {
   /** 0 for the fact of a founder: its cluster has never run 0.2. */
   readonly atMs: number;
@@ -20,7 +19,6 @@ interface Upgraded {
 }
 
 export class Releases {
-  readonly #format: StateFormat;
   #upgrades: readonly Upgraded[] | undefined;
   /** Every read asks for it, and it changes only with these two. */
   #last: { readonly upgrades: readonly Upgraded[]; readonly ring: Ring; readonly time: TimeOfRelease02 } | undefined;
@@ -32,22 +30,23 @@ export class Releases {
     readonly clock: Pick<Clock, "wallMs">,
     readonly isDirect: boolean,
   ) {
-    const fact = (): Uint8Array => encodeUpgraded({ atMs: clock.wallMs(), isDirect });
-    this.#format = new StateFormat(facts, memberTable, protocol3Key, allProtocol3Key, fact);
     facts.watch(allProtocol3Key, () => (this.#upgrades = undefined));
   }
 
-  /** A cluster's only member hears no gossip, which would make it note the time of its upgrade. */
+  /**
+   * No member of 0.2 runs beside this release. So if no member has noted the end of that upgrade, it ends now, also
+   * while other members are still stopped. Members of 0.3 learn from the same facts that they may use all formats.
+   */
   start(): void {
-    void this.areAllCurrent;
+    const { facts, clock, isDirect } = this;
+    // If this disk refuses a fact, another member or the next start publishes it.
+    if (facts.entries(upgradedKey).length === 0) facts.publish(upgradedKey, YES, () => {});
+    if (this.#earliestFirst.length > 0) return;
+    const fact = encodeUpgraded({ atMs: clock.wallMs(), isDirect });
+    facts.publish(allProtocol3Key, fact, () => (this.#upgrades = undefined));
   }
 
-  /** Every member, up or down. That stays so, also after a restart. */
-  get areAllCurrent(): boolean {
-    return this.#format.isKnownToAll;
-  }
-
-  /** Whether a write may still be retried whose first attempt came before {@link areAllCurrent}. */
+  /** Whether a write may still be retried whose first attempt has reached a member of 0.2. */
   get isUpgrading(): boolean {
     const upgrades = this.#earliestFirst;
     const last = upgrades.at(-1);
@@ -78,20 +77,21 @@ export class Releases {
     return `{"release02":{"certainFrom":${time.certainFrom},"until":${time.until}}${rest}`;
   }
 
-  isCurrent(name: string): boolean {
-    if (this.areAllCurrent) return true;
+  /** The latest protocol that the member is known to speak. Until its facts arrive, that is the oldest one in a cluster. */
+  protocolOf(name: string): number {
     const instance = this.memberTable.instanceOf(name);
-    return instance !== undefined && this.facts.isCurrent(instance, protocol3Key);
+    return instance !== undefined && this.facts.gossip.get(instance, protocol4Key) !== undefined ? 4 : 3;
   }
 
-  knowsProtocol4(name: string): boolean {
-    const instance = this.memberTable.instanceOf(name);
-    return instance !== undefined && this.facts.isCurrent(instance, protocol4Key);
+  isCurrent(_name: string): boolean {
+    return true;
+  }
+
+  get areAllCurrent(): boolean {
+    return true;
   }
 
   get #earliestFirst(): readonly Upgraded[] {
-    // An empty list is not kept, because no watch reports this node's own fact when it reaches the disk.
-    if (this.#upgrades?.length === 0) this.#upgrades = undefined;
     return (this.#upgrades ??= this.facts
       .entries(allProtocol3Key)
       .map(({ value }) => decodeUpgraded(value))

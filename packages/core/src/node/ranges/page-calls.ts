@@ -10,7 +10,6 @@ import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering
 import { within } from "../../ordering/span.js";
 import type { AskNames, AskRange, Message, PartSaid } from "../../wire/messages.js";
 import type { Fence } from "../membership/fence.js";
-import type { Releases } from "../membership/releases.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
@@ -20,7 +19,6 @@ import type { RangeService } from "./range-service.js";
 export interface PageCallsParts extends PageReadParts {
   readonly calls: Pick<Calls, "atTurnsEnd">;
   readonly peers: Peers;
-  readonly releases: Releases;
   readonly fence: Fence;
   readonly service: RangeService;
 }
@@ -171,7 +169,7 @@ export class PageCalls {
   }
 
   #send(member: string, asked: readonly { readonly question: Question; readonly withStates: boolean }[]): void {
-    const { environment, releases, peers, service } = this.parts;
+    const { environment, peers, service } = this.parts;
     const { ask, send } = this.asking;
     const { from, to, reverse, limit, prefix, bytesMax } = ask;
     const parts = asked.map(({ question: { partition, epoch }, withStates }) => ({ partition, epoch, withStates }));
@@ -194,8 +192,7 @@ export class PageCalls {
     };
     if (this.#isOver) return;
     if (send !== undefined) send(member, message, hear);
-    else if (member === environment.self) service.handle(message, member, hear);
-    else if (ask.kind === "names" && !releases.isCurrent(member)) hear({ kind: "unsent" });
+    else if (member === environment.self) service.handle(message, hear);
     else this.#requestIds.push(peers.ask(member, message, this.read.leftMs, hear));
   }
 
@@ -274,11 +271,6 @@ function failureOf({ partition, needed, pages, obstacle, waiting }: Question): O
       "the owners are still sorting their keys, as they do once after an upgrade, a restore or damage; try again shortly";
     return fail("overloaded", detail, "none", { retryAfterMs: limits.sortingRetryMs });
   }
-  if (obstacle === "too-large")
-    return fail(
-      "too-large",
-      "the sort keys of a collection do not fit into the memory of owners that run release 0.2; upgrade them",
-    );
   const detail = `partition ${partition} needs the items of ${needed} owners and ${pages.length} answered in time; try again`;
   return fail("quorum-not-met", detail, "none", { needed, received: pages.length });
 }

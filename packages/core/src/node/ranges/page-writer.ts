@@ -12,7 +12,6 @@ import type { AskNames, AskRange } from "../../wire/messages.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import type { Placements } from "../membership/placements.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
@@ -26,7 +25,6 @@ import { OwnPositions, type Stretch } from "./own-positions.js";
 export interface PageWriterParts {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "clockDoubt">;
-  readonly releases: Releases;
   readonly placements: Placements;
   readonly replica: Pick<Replica, "glance" | "read">;
   readonly states: States;

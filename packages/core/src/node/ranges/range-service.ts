@@ -30,13 +30,11 @@ export class RangeService {
     this.#names = new BucketNames(parts.environment.primitives);
   }
 
-  handle(ask: Ask, from: string, answer: (said: RangeSaid) => void): void {
-    const { order, releases, expired } = this.parts;
+  handle(ask: Ask, answer: (said: RangeSaid) => void): void {
+    const { order, expired } = this.parts;
     const say = (parts: readonly PartSaid[]): void => answer({ kind: "range-said", parts });
     const read = (): void => expired.check((isListed) => this.#read(ask, isListed && order.base.isBuilt, say));
     if (!isInOrder(ask)) say(ask.parts.map(() => UNKNOWN));
-    // Such a member asks again without a pause.
-    else if (!order.base.isBuilt && !releases.isCurrent(from)) order.waitBriefly(read);
     else read();
   }
 

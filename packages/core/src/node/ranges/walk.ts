@@ -6,7 +6,6 @@ import { groupsOf, idAt, keyAt, partitionOfGroup, spanOfPart, isUnder } from "..
 import { mergePages, type Entry } from "../../ordering/owner-page.js";
 import type { Got } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { ONE_VALUE } from "../replica/states.js";
 import type { Coordinator } from "../requests/coordinator.js";
@@ -16,7 +15,6 @@ import type { PageRead, Source } from "./page-read.js";
 
 export interface WalkParts extends PageCallsParts {
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
-  readonly releases: Releases;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
   readonly coordinator: Pick<Coordinator, "gotOf">;
 }

@@ -23,14 +23,13 @@ import type { NoReply } from "../rpc/calls.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import type { ReceiptService } from "./receipt-service.js";
-import { askByRecall } from "./release-0.2/recall.js";
 
 export interface DotSearchOptions {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly peers: Peers;
   readonly membership: Pick<Membership, "seemsAlive">;
-  readonly releases: Releases;
+  readonly releases: Pick<Releases, "isUpgrading">;
   readonly journal: Journal;
   readonly receiptService: ReceiptService;
 }
@@ -157,10 +156,9 @@ export class DotSearch {
   }
 
   #ask(name: string, question: FindReceipts, waitMs: number, done: (reply: Message | NoReply) => void): void {
-    const { environment, peers, releases, receiptService } = this.#options;
+    const { environment, peers, receiptService } = this.#options;
     if (name === environment.self) receiptService.find(question, done);
-    else if (releases.isCurrent(name)) peers.askWithin(name, question, waitMs, done);
-    else askByRecall(peers, name, question, waitMs, done);
+    else peers.askWithin(name, question, waitMs, done);
   }
 }
 

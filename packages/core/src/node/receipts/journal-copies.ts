@@ -9,7 +9,6 @@ import type { Message } from "../../wire/messages.js";
 import type { Excerpt, PullExcerpt, StoreExcerpt } from "../../wire/receipt-messages.js";
 import type { Environment } from "../environment.js";
 import type { MemberTable } from "../membership/member-table.js";
-import type { Releases } from "../membership/releases.js";
 import type { Budget } from "../rpc/budget.js";
 import type { Peers } from "../rpc/peers.js";
 import { isReceipt } from "./receipt-service.js";
@@ -20,7 +19,6 @@ export interface JournalCopiesOptions {
   readonly peers: Peers;
   readonly budget: Budget;
   readonly memberTable: Pick<MemberTable, "instanceOf">;
-  readonly releases: Releases;
   readonly journal: Journal;
   readonly secondDots: SecondDots;
 }
@@ -58,8 +56,8 @@ export class JournalCopies {
 
   /** Call it after the states are merged: until a state is read, its receipts may move to the source's journal. */
   pull(from: string, partition: number, done: Done, after = 0): void {
-    const { environment, peers, budget, releases } = this.#options;
-    if (!releases.isCurrent(from) || environment.injectedBugs.has("operations-stay-behind")) return done(true);
+    const { environment, peers, budget } = this.#options;
+    if (environment.injectedBugs.has("operations-stay-behind")) return done(true);
     peers.askWithin(from, { kind: "pull-excerpt", partition, after }, TIMEOUT_MS, (reply) => {
       if (reply.kind !== "excerpt-reply" || (reply.more && reply.last <= after)) return done(false);
       const horizons = environment.injectedBugs.has("refill-leaves-horizon") ? [] : reply.horizons;
@@ -73,10 +71,9 @@ export class JournalCopies {
 
   /** Brings the partition's receipts to the member's disk. Call it after a state is read, and before it is sent. */
   send(to: string, partition: number, done: Done): void {
-    const { environment, memberTable, releases, journal } = this.#options;
+    const { environment, memberTable, journal } = this.#options;
     const changes = journal.dot.changesIn(partition);
-    if (changes === 0 || !releases.isCurrent(to) || environment.injectedBugs.has("fallback-keeps-what-it-knows"))
-      return done(true);
+    if (changes === 0 || environment.injectedBugs.has("fallback-keeps-what-it-knows")) return done(true);
     const name = `${memberTable.instanceOf(to)} ${partition}`;
     const sent = this.#sent.get(name) ?? { after: 0, changes: 0, waiting: undefined };
     this.#sent.set(name, sent);

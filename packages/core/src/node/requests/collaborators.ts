@@ -16,7 +16,6 @@ import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { SiteNames } from "../membership/site-names.js";
 import type { Releases } from "../membership/releases.js";
-import type { StateFormat } from "../membership/state-format.js";
 import type { Actors } from "../replica/actors.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
@@ -80,7 +79,6 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
 
 /** The change record and the touch of a new version. */
 export interface ExtensionParts extends Pick<Environment, "clock" | "injectedBugs"> {
-  readonly stateFormat: StateFormat;
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly buckets: Pick<Buckets, "configOf">;
   readonly replica: Pick<Replica, "recent">;
@@ -96,7 +94,6 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable" | "seemsAlive">;
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
-  readonly stateFormat: StateFormat;
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly dotSearch: DotSearch;
@@ -116,7 +113,7 @@ export interface FunctionParts extends Pick<
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
   readonly placements: Pick<Placements, "fallbacks">;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf" | "isStray">;
-  readonly releases: Releases;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly dotSearch: DotSearch;
   readonly replica: Pick<Replica, "hold">;
   readonly mergedUpdates: MergedUpdates;
@@ -130,13 +127,12 @@ export interface PermitParts extends Pick<Environment, "self" | "clock"> {
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly membership: Pick<Membership, "seemsAlive" | "heardFrom">;
   readonly placements: Pick<Placements, "of">;
-  readonly releases: Pick<Releases, "knowsProtocol4">;
+  readonly releases: Pick<Releases, "protocolOf">;
   readonly silentOwners: SilentOwners;
 }
 
 /** Passing a request on to an owner. */
 export interface ForwardingParts extends Pick<Environment, "self" | "identity" | "clock" | "rng"> {
-  readonly releases: Pick<Releases, "isCurrent">;
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;

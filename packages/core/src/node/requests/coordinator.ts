@@ -41,14 +41,6 @@ import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
 
-const NOT_UPGRADED: RefusedWrite = {
-  path: "refuse",
-  failure: fail(
-    "quorum-not-met",
-    "patches and documents need every member to run release 0.2 or later, and not all are known to",
-  ).failure,
-};
-
 type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
 export class Coordinator {
@@ -296,8 +288,7 @@ export class Coordinator {
   }
 
   #plan(command: PutCommand): WritePlan | RegisterPlan | RefusedWrite {
-    const { buckets, settings, writing } = this.node;
-    if ((command.patch ?? command.document) !== undefined && !writing.stateFormat.isKnownToAll) return NOT_UPGRADED;
+    const { buckets, settings } = this.node;
     return planWrite(command, buckets.configOf(command.id), settings.valueBytesMax);
   }
 }

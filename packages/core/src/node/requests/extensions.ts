@@ -25,9 +25,8 @@ interface Extended {
 
 const NO_RULES = {};
 
-export function hasExtension({ stateFormat }: ExtensionParts, { command, plan }: Extended): boolean {
-  const isWanted = plan.changes !== undefined || (command.touch !== undefined && command.value !== undefined);
-  return isWanted && stateFormat.isKnownToAll;
+export function hasExtension({ command, plan }: Extended): boolean {
+  return plan.changes !== undefined || (command.touch !== undefined && command.value !== undefined);
 }
 
 /**

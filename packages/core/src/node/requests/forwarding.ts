@@ -97,10 +97,7 @@ export class Forwarding {
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.pass({
       ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
-      message: (again, owner) => {
-        const put = { ...named(again), hops: 1 };
-        return this.node.releases.isCurrent(owner) ? packAlias(put) : put;
-      },
+      message: (again) => packAlias({ ...named(again), hops: 1 }),
       reply,
       here: (again, answer) => here(named(again), answer),
       asFallback,
@@ -118,13 +115,11 @@ export class Forwarding {
   /** The requests of a document meet at one owner. An owner asks only those before itself. */
   #routeOf(request: Request, command: GetCommand | PutCommand): Pick<Passed<Got>, "rank" | "staysWithBusy"> {
     if (!isOfDocument(command)) return {};
-    const { self, releases, silentOwners } = this.node;
+    const { self, silentOwners } = this.node;
     const rank = (owners: readonly string[]): readonly string[] => {
       const { reads, all } = request.placement;
       const order = [...reads, ...all, self];
-      return owners.filter(
-        (owner) => order.indexOf(owner) < order.indexOf(self) && releases.isCurrent(owner) && !silentOwners.has(owner),
-      );
+      return owners.filter((owner) => order.indexOf(owner) < order.indexOf(self) && !silentOwners.has(owner));
     };
     return { rank, staysWithBusy: true };
   }

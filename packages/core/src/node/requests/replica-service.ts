@@ -5,7 +5,6 @@ import { bucketProblem } from "../../base/names.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
-import { excerptOfRemembered } from "../receipts/release-0.2/recall.js";
 import { listConflicts } from "./conflict-page.js";
 import { ConflictVerdicts } from "./conflict-verdicts.js";
 import type { ServiceParts } from "./collaborators.js";
@@ -71,11 +70,6 @@ export class ReplicaService {
     // Checked before it is stored: a state that can't be decoded later would make the key unreadable here.
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
-    const { remembered } = request;
-    if (remembered !== undefined) {
-      const excerpt = excerptOfRemembered([{ hash: key.hash, past: remembered }], this.node.clock.wallMs());
-      this.node.journalCopies.add(key.partition, excerpt, () => {});
-    }
     // Only its repair makes a damaged register complete: it has to end the rounds that may count on the lost vote.
     const isComplete = request.complete && !isRegister(key.id);
     this.node.replica.merge(key, arrived, isComplete, (status) =>

@@ -239,7 +239,7 @@ export class Writes {
     if (fastWrites === undefined || !placements.isOwner(request.key.partition)) return undefined;
     const expiry = this.#expiryOf(order);
     if (!expiry.ok) return undefined;
-    const extend = hasExtension(this.node, order) ? extensionOf.bind(undefined, this.node, order) : undefined;
+    const extend = hasExtension(order) ? extensionOf.bind(undefined, this.node, order) : undefined;
     const write = fastWrites.write(request, command, context, plan.mode, expiry.value, extend);
     if (write === undefined) return undefined;
     return {
@@ -330,7 +330,7 @@ export class Writes {
     const stamp = this.node.membership.stamp(
       Math.max(stampFloor(state, context), this.node.buckets.floorOf(order.request.key.id)) as Stamp,
     );
-    const extension = hasExtension(this.node, order)
+    const extension = hasExtension(order)
       ? (extensionOf(this.node, order, () => state) ?? { changes: undefined, touch: touchOf(this.node, order) })
       : undefined;
     const written = write(state, {

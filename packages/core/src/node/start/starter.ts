@@ -11,7 +11,7 @@ import { decodeAssignments } from "../../ring/assignment-codec.js";
 import type { Assignment } from "../../ring/assignment.js";
 import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
 import { isRingConfig, PARTITIONS_DEFAULT, REPLICAS_DEFAULT } from "../../ring/ring.js";
-import { NO_CLUSTER } from "../../wire/frame.js";
+import { NO_CLUSTER, PROTOCOL_VERSION } from "../../wire/frame.js";
 import type { Certified } from "../../wire/handshake.js";
 import type { Envelope, Hello, Proof, Welcome, Message } from "../../wire/messages.js";
 import { Access } from "../access/access.js";
@@ -32,6 +32,7 @@ import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
 import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
 import { allProtocol3Key, encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
+import { oldClusterRefusal } from "../membership/old-members.js";
 import { Node } from "../node.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
@@ -72,7 +73,8 @@ export class Starter implements NetworkHandler {
 
   /** The greeting that opens a connection to the address `to`, or answers the greeting `to`. */
   hello(to?: Address | Hello): Hello {
-    const who = { kind: "hello", name: this.#options.name, process: this.#process } as const;
+    const protocol = typeof to === "object" && to.role !== "member" ? undefined : PROTOCOL_VERSION;
+    const who = { kind: "hello", name: this.#options.name, process: this.#process, protocol } as const;
     if (this.#identity === undefined) {
       const credential = typeof to === "string" ? this.#credentials.joinToken : undefined;
       return { ...who, role: "joiner", instance: this.#joining?.instance ?? 0, ...(credential && { credential }) };
@@ -82,6 +84,8 @@ export class Starter implements NetworkHandler {
   }
 
   challenge(hello: Hello): Hello | undefined {
+    // An old member could read no challenge, but it can read why it is refused.
+    if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
     return this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
   }
 
@@ -140,7 +144,10 @@ export class Starter implements NetworkHandler {
   // ── NetworkHandler ──
 
   admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
-    if (this.#node !== undefined) return this.#access?.refusalOf(hello, certified, own) ?? this.#node.admit(hello);
+    if (this.#node !== undefined)
+      return (
+        this.#node.oldMemberRefusal(hello) ?? this.#access?.refusalOf(hello, certified, own) ?? this.#node.admit(hello)
+      );
     // This node is waiting for its seeds. Another waiting node may connect, so that they can elect a founder.
     const isWaiting = this.#joining?.answer !== undefined && hello.role === "joiner";
     return isWaiting ? undefined : "this node is still starting";
@@ -275,6 +282,8 @@ export class Starter implements NetworkHandler {
       const records = decodeAssignments(primitives.text, welcome.owners.slice());
       const problem = welcomeProblem(welcome, records);
       if (problem !== undefined) throw new MalformedError(problem);
+      const refusal = oldClusterRefusal(primitives, known, records);
+      if (refusal !== undefined) return this.#options.onFatal("config", refusal);
       const owners = AssignmentTable.firstMeta(primitives, records);
       this.#warnOfFoundingSettings(identity);
       const first = [encodeIdentity(primitives, identity), joined, ...origins, ...owners];

@@ -24,7 +24,6 @@ import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intent
 import type { Registers } from "../consensus/registers.js";
 import { WRITE_SIBLINGS } from "../requests/functions/write-siblings.js";
 import type { Placements } from "../membership/placements.js";
-import type { Releases } from "../membership/releases.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import type { Intake } from "../requests/intake.js";
 import { firstAttemptName, runAsOwnCall } from "./first-attempts.js";
@@ -39,7 +38,6 @@ export interface FunctionCallsOptions {
   readonly registers: Registers;
   readonly intents: MetIntents;
   readonly placements: Placements;
-  readonly releases: Releases;
   readonly epochs: InFlightEpochs;
   readonly functions: readonly KeyFunction[];
 }
@@ -99,11 +97,8 @@ export class FunctionCalls implements Functions {
   }
 
   nameOfCall(id: bigint, isFirst: boolean): OperationName {
-    const { releases, intents } = this.#options;
-    // A member of 0.2 would refuse a retry whose check differs from that of its first attempt.
-    return isFirst && releases.areAllCurrent
-      ? firstAttemptName(intents.environment.rng, id)
-      : { id, check: ANY_ATTEMPT };
+    const { intents } = this.#options;
+    return isFirst ? firstAttemptName(intents.environment.rng, id) : { id, check: ANY_ATTEMPT };
   }
 
   run<Argument>(

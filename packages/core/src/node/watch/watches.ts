@@ -9,7 +9,6 @@ import type { Reply } from "../api/api.js";
 import type { WatchApi, WatchQuery, WatchStats } from "../api/watch.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { CatchUp } from "../membership/catch-up.js";
-import type { StateFormat } from "../membership/state-format.js";
 import { Feed, type FeedOptions } from "./feed.js";
 import { TOO_MANY_BUCKETS } from "./own-changes.js";
 import { Poll, type Page } from "./poll.js";
@@ -20,8 +19,6 @@ export interface WatchesOptions extends FeedOptions, WatcherOptions {
   readonly membership: FeedOptions["membership"];
   readonly buckets: Pick<Buckets, "kindOf">;
   readonly catchUp: Pick<CatchUp, "whenDone">;
-  readonly stateFormat: Pick<StateFormat, "isKnownToAll">;
-  readonly hasEarlierMember: () => boolean;
   readonly stats: WatchStats;
   /** Why this node accepts no requests, if it does not. */
   readonly refusal: () => Outcome<never> | undefined;
@@ -31,7 +28,6 @@ const LOOK_MS = 1_000;
 /** How long a feed, and a watcher between two pages, stay in memory without a request. */
 const IDLE_MS = 20_000;
 
-const NOT_UPGRADED = "watching needs every member to run release 0.2 or later, and not all are known to";
 const TOO_MANY = fail("overloaded", `${limits.watchersMax} watchers wait at this node already; ask another node`);
 const CUT_OFF = fail("quorum-not-met", "this node hears less than half of the members; ask again, or another node");
 const BAD_CURSOR = fail("bad-parameter", "the position is not one that a watch gave; begin again without it");
@@ -91,12 +87,10 @@ export class Watches implements WatchApi {
   }
 
   #refusal(query: WatchQuery): Outcome<never> | undefined {
-    const { buckets, stateFormat, hasEarlierMember, refusal } = this.#options;
+    const { buckets, refusal } = this.#options;
     // A watch outlives the deletion of its bucket, and so its order.
     const problem = scopeProblem(query, query.cursor !== "" || isOrderedKind(buckets.kindOf(query.bucket)));
     if (problem !== undefined) return fail("bad-parameter", problem);
-    // A member's release may only be unknown yet, and then a client should ask again.
-    if (!stateFormat.isKnownToAll) return fail(hasEarlierMember() ? "bad-parameter" : "quorum-not-met", NOT_UPGRADED);
     if (this.#polls.size >= limits.watchersMax) return TOO_MANY;
     if (this.#feeds.size >= limits.watchedBucketsMax && !this.#feeds.has(query.bucket)) return TOO_MANY_BUCKETS;
     return refusal();

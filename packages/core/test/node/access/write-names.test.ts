@@ -4,14 +4,13 @@ import { limits } from "../../../src/base/limits.js";
 import { WriteNames } from "../../../src/node/access/write-names.js";
 import { Releases } from "../../../src/node/membership/releases.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
-import type { PutCommand } from "../../../src/wire/messages.js";
+import type { OperationTag, PutCommand } from "../../../src/wire/messages.js";
 import { operationTag, operationTagOf } from "../../../src/wire/operation-tag.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
-const MIXED = new WriteNames(testPrimitives, { areAllCurrent: false, isUpgrading: true });
-const UPGRADED = new WriteNames(testPrimitives, { areAllCurrent: true, isUpgrading: true });
-const LATER = new WriteNames(testPrimitives, { areAllCurrent: true, isUpgrading: false });
+const UPGRADED = new WriteNames(testPrimitives, { isUpgrading: true });
+const LATER = new WriteNames(testPrimitives, { isUpgrading: false });
 
 type Entrance = (names: WriteNames, token: string, put: PutCommand, key: string) => PutCommand;
 const entrances: Record<string, Entrance> = {
@@ -20,6 +19,12 @@ const entrances: Record<string, Entrance> = {
   http: (names, token, put, key) => names.keyedPut(token, put, key, undefined),
   command: (names, token, put, key) => names.keyedPut(token, { ...put, context: CURRENT_CONTEXT }, key, undefined),
 };
+
+/** The write as release 0.2 has named it. */
+function formerly(put: PutCommand): PutCommand {
+  const { alias, ...tag } = put.operation as OperationTag;
+  return { ...put, operation: { ...tag, ...alias } };
+}
 
 let cluster: TestCluster;
 let items = 0;
@@ -55,17 +60,17 @@ describe.each(["shop", ""])("with the token %j", (token) => {
     },
   );
 
-  test("I610: a retry is recognised on the other side of the upgrade's end", () => {
+  test("I610: after the upgrade, the retry of a write of release 0.2 is recognised", () => {
     const spy = vi.spyOn(Releases.prototype, "isUpgrading", "get").mockReturnValue(true);
     onTestFinished(() => spy.mockRestore());
     const { item, send, overwrite, values } = newItem();
     const put = cluster.putCommand(item, "v");
     for (const [key, entrance] of Object.entries(entrances)) {
-      send(entrance(MIXED, token, put, `${item} ${key} before`));
+      send(formerly(entrance(UPGRADED, token, put, `${item} ${key} before`)));
       send(entrance(UPGRADED, token, put, `${item} ${key} after`));
       overwrite();
       send(entrance(UPGRADED, token, put, `${item} ${key} before`));
-      send(entrance(MIXED, token, put, `${item} ${key} after`));
+      send(entrance(UPGRADED, token, put, `${item} ${key} after`));
       expect(values(), key).toEqual(["last"]);
     }
   });
@@ -73,34 +78,33 @@ describe.each(["shop", ""])("with the token %j", (token) => {
 
 test("a client replaces its own writes, also those from before the upgrade and those of a batch", () => {
   const { item, send, values } = newItem();
-  for (const [count, names] of [MIXED, LATER, LATER].entries()) {
+  for (const count of [0, 1, 2]) {
     const operationId = new Uint8Array(16).fill(7).fill(count, 15);
     const put = cluster.putCommand(item, `${count}`, { replacesOwn: true, w: "all" });
-    const named = names.put("shop", { ...put, operation: operationTagOf(testPrimitives, operationId, put, 1) });
-    send(named);
+    const named = LATER.put("shop", { ...put, operation: operationTagOf(testPrimitives, operationId, put, 1) });
+    send(count === 0 ? formerly(named) : named);
     expect(values()).toEqual([`${count}`]);
-    expect(names.puts("shop", { entries: [{ operationId }] } as never).entries[0]?.operationId).toEqual(
+    expect(LATER.puts("shop", { entries: [{ operationId }] } as never).entries[0]?.operationId).toEqual(
       named.operation?.id,
     );
   }
 });
 
 test("both names are searched until eleven minutes after the upgrade, across restarts, and never in a new cluster", () => {
-  const published: { value: Uint8Array }[] = [];
-  let [isCurrent, nowMs] = [false, 1e12];
+  const published: { key: string; value: Uint8Array }[] = [];
+  let nowMs = 1e12;
   const facts = {
-    entries: () => published,
-    isCurrent: () => isCurrent,
+    entries: (prefix: string) => published.filter(({ key }) => key === prefix),
     watch: () => {},
-    publish: (_key: string, value: Uint8Array) => published.push({ value }),
+    publish: (key: string, value: Uint8Array, done: () => void) => (published.push({ key, value }), done()),
   };
-  const afterStart = (): boolean[] => {
-    const releases = new Releases(facts as never, { members: () => [{}] } as never, { wallMs: () => nowMs });
-    return [releases.areAllCurrent, releases.isUpgrading];
+  const afterStart = (): boolean => {
+    const releases = new Releases(facts as never, {} as never, { wallMs: () => nowMs }, true);
+    releases.start();
+    return releases.isUpgrading;
   };
-  expect(afterStart()).toEqual([false, true]);
-  isCurrent = true;
-  for (; nowMs < 1e12 + limits.receiptLifeMs; nowMs += 60_000) expect(afterStart()).toEqual([true, true]);
-  expect(afterStart()).toEqual([true, false]);
+  for (; nowMs < 1e12 + limits.receiptLifeMs; nowMs += 60_000) expect(afterStart()).toBe(true);
+  expect(afterStart()).toBe(false);
+  expect(published.map(({ key }) => key)).toEqual(["fact/upgraded", "fact/all-protocol3"]);
   expect(cluster.node("n2").names.releases.isUpgrading).toBe(false);
 });

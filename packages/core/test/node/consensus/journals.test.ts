@@ -1,7 +1,6 @@
 /** Retries of writes whose receipts have left their register's state. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
-import { Releases } from "../../../src/node/membership/releases.js";
 import { ReceiptService } from "../../../src/node/receipts/receipt-service.js";
 import { Volume } from "../../../src/receipts/volume.js";
 import type { OperationTag, PutDone } from "../../../src/wire/messages.js";
@@ -72,27 +71,6 @@ describe("I597, I598: a retry gets its first answer, and a new write runs", () =
     const r = new Counter({ journalMemoryBytes: 100_000 });
     r.expectOnce();
     expect(r.increment("n2", tag(200)).ok).toBe(true);
-    r.expectOnce();
-  });
-
-  it("I353: beside members of 0.2, which get no state with spans, and after their upgrade", () => {
-    const areAllCurrent = vi.spyOn(Releases.prototype, "areAllCurrent", "get").mockReturnValue(false);
-    const added = vi.spyOn(Volume.prototype, "add");
-    const hasJournals = (): boolean => added.mock.contexts.some((volume) => (volume as Volume).kind === "ballot");
-    const r = new Counter();
-    for (const name of r.owners("k")) {
-      r.restart(name);
-      for (let n = 0; n < 3; n++) {
-        r.expectOnce();
-        r.cluster.timeline.run(300);
-      }
-    }
-    expect(hasJournals()).toBe(false);
-    areAllCurrent.mockRestore();
-    r.busy(300);
-    expect(hasJournals()).toBe(true);
-    r.restart(r.owners("k")[0]);
-    expect(r.increment("n1", tag(200, "unknown")).ok).toBe(true);
     r.expectOnce();
   });
 });

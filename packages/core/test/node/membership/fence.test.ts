@@ -50,17 +50,12 @@ describe("a replica", () => {
     ];
   }
 
-  const refused = (epoch: number, protocol?: number): string[] =>
-    requests(epoch).flatMap((request) => (isRefusal(send(cluster, request, protocol)()) ? request.kind : []));
+  const refused = (epoch: number): string[] =>
+    requests(epoch).flatMap((request) => (isRefusal(send(cluster, request)()) ? request.kind : []));
 
   it("serves its own epoch, and refuses the one before and the one after", () => {
     const all = requests(0).map(({ kind }) => kind);
     expect([-1, 0, 1].map((ahead) => refused(epochNow() + ahead))).toEqual([all, [], all]);
-  });
-
-  it("serves these too for a member of release 0.1, which names no epoch for whole partitions", () => {
-    expect([-1, 1].map((ahead) => refused(epochNow() + ahead, 1))).toEqual([[], []]);
-    expect(refused(epochNow() + 2, 1)).toEqual(["fetch", "digest", "digests", "store", "stores"]);
   });
 
   it("does not acknowledge a state that reaches its disk after the next assignment", () => {

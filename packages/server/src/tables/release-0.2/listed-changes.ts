@@ -1,7 +1,7 @@
-/** Members of 0.2 cannot run `change-table`. They recognise a retry by lists of the last changes in the entry itself. */
+/** Release 0.2 recognised a retry by lists of the last changes in a table's entry. Stored entries may still have them. */
 import { createHash } from "node:crypto";
 import { limits } from "@kvorum/core";
-import { decodeTable, encodeTable } from "../catalogue.js";
+import { decodeTable } from "../catalogue.js";
 import type { Answer, Entry } from "../entry.js";
 
 interface Listing extends Entry {
@@ -21,32 +21,15 @@ interface Call {
   readonly body: Uint8Array;
 }
 
-const LISTED_MAX = 64;
-
 export function listedIdOf({ accessKeyId, invocationId, operation, body }: Call): string | undefined {
   const hash = createHash("sha256").update(`${accessKeyId}\n${invocationId}\n${operation}\n`).update(body);
   return invocationId === undefined ? undefined : hash.digest("base64").slice(0, 22);
-}
-
-/** Whether a member that knew of the upgrade's end has written the entry. This member may not have heard of that yet. */
-export function isPastLists({ cluster, receipts, listedUntilMs }: Listing): boolean {
-  return cluster !== undefined && (receipts === undefined || listedUntilMs !== undefined);
 }
 
 export function listedAnswer({ table, receipts, tables, refusals }: Listing, id: string): Answer | undefined {
   if (receipts?.includes(id) === true) return { table: decodeTable(tables?.[id] ?? "") ?? table };
   const refusal = refusals?.find((each) => each.id === id);
   return refusal && { refusal };
-}
-
-export function withListed(entry: Listing, id: string, { table, refusal }: Answer): Listing {
-  const { receipts: before = [], refusals = [] } = entry;
-  if (refusal !== undefined)
-    return { ...entry, receipts: before, refusals: [...refusals, { id, ...refusal }].slice(-LISTED_MAX) };
-  const receipts = [...before, id].slice(-LISTED_MAX);
-  const tables = Object.entries(entry.tables ?? {}).filter(([each]) => receipts.includes(each));
-  if (table !== undefined) tables.push([id, encodeTable(table)]);
-  return { ...entry, receipts, tables: Object.fromEntries(tables) };
 }
 
 /** The lists stay while a change in them may be retried. */

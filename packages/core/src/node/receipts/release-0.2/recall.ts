@@ -3,38 +3,8 @@ import { Writer } from "../../../base/bytes.js";
 import { noText } from "../../../base/no-text.js";
 import { writeEntry } from "../../../receipts/entries.js";
 import { decodePast, encodePast, isPast } from "../../../versions/past-operation.js";
-import type { Message, MessageOf } from "../../../wire/messages.js";
-import type { Excerpt, FindReceipts } from "../../../wire/receipt-messages.js";
-import type { NoReply } from "../../rpc/calls.js";
-import type { Peers } from "../../rpc/peers.js";
-import type { ReceiptService } from "../receipt-service.js";
-
-export function askByRecall(
-  peers: Peers,
-  name: string,
-  { id, ids }: FindReceipts,
-  waitMs: number,
-  done: (reply: Message | NoReply) => void,
-): void {
-  const receipts: Uint8Array[] = [];
-  let open = ids.length;
-  for (const operationId of ids) {
-    peers.askWithin(name, { kind: "recall", id, operationId }, waitMs, (reply) => {
-      if (reply.kind === "recalled") receipts.push(reply.operations);
-      if (--open === 0) done(receipts.length > 0 ? { kind: "receipts-reply", receipts, horizon: undefined } : reply);
-    });
-  }
-}
-
-export function answerRecall(
-  service: ReceiptService,
-  { id, operationId }: MessageOf<"recall">,
-  answer: (reply: Message) => void,
-): void {
-  service.find({ kind: "find-receipts", id, of: "dot", ids: [operationId] }, ({ receipts }) =>
-    answer({ kind: "recalled", operations: encodePast(receipts.flatMap((receipt) => decodePast(receipt))) }),
-  );
-}
+import type { MessageOf } from "../../../wire/messages.js";
+import type { Excerpt } from "../../../wire/receipt-messages.js";
 
 const PAGE_BYTES = 4_096;
 

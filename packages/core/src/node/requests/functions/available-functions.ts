@@ -14,7 +14,6 @@ import { notOwner, type Forwarding } from "../forwarding.js";
 import { kindRefusal, tableRefusal } from "../kind-check.js";
 import { writeQuorum } from "../quorum-plan.js";
 import { livingOwners } from "./quorum-or-one.js";
-import { mustStandIn } from "./release-0.2/standing-in.js";
 import type { Rounds } from "./rounds.js";
 
 export class AvailableFunctions {
@@ -31,7 +30,7 @@ export class AvailableFunctions {
   }
 
   run(request: Request, operation: VersionsOperation, isRetry: boolean, reply: Reply<FunctionReply>): void {
-    const { self, buckets, primitives, releases, settings } = this.node;
+    const { self, buckets, primitives, settings } = this.node;
     const { function: called, argument, name } = operation;
     const { id } = request.key;
     const refusal = tableRefusal(buckets.nameOf(id), request.door) ?? kindRefusal(buckets, request);
@@ -40,10 +39,8 @@ export class AvailableFunctions {
     const named = name && { id: operationIdOf(primitives, name.id.toString(16)), check: BigInt(name.check >>> 0) };
     const tag = (again: boolean): OperationTag | undefined => named && { ...named, maybeRetry: isRetry || again };
     const isOwner = (): boolean => request.placement.all.includes(self);
-    const [first = self] =
-      operation.prefersFirstOwner && releases.areAllCurrent ? livingOwners(this.node, request) : [];
+    const [first = self] = operation.prefersFirstOwner ? livingOwners(this.node, request) : [];
     if (isOwner() && first === self) return this.#runHere(request, operation, tag(false), reply);
-    if (mustStandIn(this.node, request)) return this.#runHere(request, operation, tag(false), reply, false);
     const writer = new Writer(primitives.text);
     called.write(writer, argument);
     this.forwarding.pass({
@@ -61,7 +58,7 @@ export class AvailableFunctions {
       here: (again, answer) => this.#runHere(request, operation, tag(again), answer),
       asFallback: isOwner() || (settings.hints && (called.needs?.(argument) ?? "quorum") !== "quorum"),
       // Calls that go to the same owner make no siblings.
-      rank: (owners) => owners.filter((owner) => (isOwner() ? owner === first : releases.isCurrent(owner))),
+      rank: (owners) => (isOwner() ? owners.filter((owner) => owner === first) : owners),
     });
   }
 
@@ -93,7 +90,6 @@ export class AvailableFunctions {
     { function: called, argument }: VersionsOperation,
     operation: OperationTag | undefined,
     reply: Reply<FunctionReply>,
-    sloppy = true,
   ): void {
     const { w } = this.node.buckets.configOf(request.key.id);
     const quorum = writeQuorum(request.placement, w, this.node.putting.identity.replicas);
@@ -110,7 +106,7 @@ export class AvailableFunctions {
       needs,
       r: "quorum",
       w,
-      sloppy,
+      sloppy: true,
       copies,
     } as const;
     this.rounds.start(call, (outcome) => {

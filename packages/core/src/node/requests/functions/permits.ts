@@ -177,7 +177,7 @@ export class Permits {
     const missing = [...new Set([...placement.all, ...desk.given])].filter(
       (name) => name !== self && !desk.held.has(name),
     );
-    const askable = missing.filter((name) => desk.given.has(name) || releases.knowsProtocol4(name));
+    const askable = missing.filter((name) => desk.given.has(name) || releases.protocolOf(name) >= 4);
     for (const name of askable) if (!desk.asked.has(name) && !desk.unreached.has(name)) this.#ask(desk, name);
     if (askable.some((name) => desk.asked.has(name) && this.#answers(name))) return;
     desk.unreached.clear();

@@ -1,9 +1,7 @@
 /** Tokens over HTTP, for administrators: list, create and revoke them, and admit new members (decision 50). */
 import { randomBytes } from "node:crypto";
 import {
-  ALL_BUCKETS,
   hashOfToken,
-  isBucketPrefix,
   TOKEN_BYTES,
   tokenIdOf,
   tokenText,
@@ -17,14 +15,12 @@ import { readBody } from "../../../http/body.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
-import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { joinTokenOrder, tokenOrder } from "./schemas.js";
 
 const PLACE_OF_NAME = 3;
 const JOIN_SECONDS = 3_600;
-const BEFORE_PREFIXES = /^0\.[0-2]\./;
 
 export const tokenRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: list },
@@ -77,7 +73,6 @@ function order<S extends z.ZodType>(
   const { access, primitives, limits } = exchange.door;
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
     const { dynamodb, ...asked } = tokenFor(readDocument(schema, body));
-    if (asked.buckets.some((entry) => isBucketPrefix(entry) && entry !== ALL_BUCKETS)) refuseEarlierMembers(exchange);
     const { text, record } = newToken(primitives, asked);
     const key = dynamodb === true ? access.memberKey && accessKeyOf(access.memberKey, record) : undefined;
     exchange.ask<TokenRecord>(
@@ -85,17 +80,6 @@ function order<S extends z.ZodType>(
       (added) => exchange.json(201, { ...documentOf(added), token: text, ...key }),
     );
   });
-}
-
-/** They would refuse the token, and could neither list nor revoke it. */
-function refuseEarlierMembers({ door }: Exchange): void {
-  const earlier = door.node.cluster().members.filter(({ version }) => BEFORE_PREFIXES.test(version ?? ""));
-  if (earlier.length === 0) return;
-  const names = earlier.map(({ name }) => name).join(", ");
-  throw new ProblemError(
-    "bad-parameter",
-    `a prefix needs release 0.3 on all members: upgrade ${names}, or name each bucket`,
-  );
 }
 
 function revoke(exchange: Exchange, target: Target): void {
