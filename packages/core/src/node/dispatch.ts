@@ -39,8 +39,7 @@ import type { Placements } from "./membership/placements.js";
 import type { OwnIndexes } from "./indexes/own-indexes.js";
 import type { HashLists } from "./lists/by-hash/hash-lists.js";
 import type { RangeService } from "./ranges/range-service.js";
-import type { Rebalancing } from "./rebalancing/rebalancing.js";
-import type { TransferService } from "./rebalancing/transfer-service.js";
+import type { Rebalancing } from "./rebalancing/compose.js";
 import type { JournalCopies } from "./receipts/journal-copies.js";
 import type { ReceiptService } from "./receipts/receipt-service.js";
 import type { States } from "./replica/states.js";
@@ -93,7 +92,6 @@ export interface DispatcherOptions {
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
-  readonly transferService: TransferService;
   readonly riskReport: RiskReport;
   readonly doorReports: DoorReports;
   readonly admission: Admission;
@@ -195,7 +193,7 @@ export class Dispatcher {
       case "pull":
       case "verify":
       case "weigh":
-        return this.#options.transferService.handle(message, notes.answering(link.hello.name, answer));
+        return rebalancing.transferService.handle(message, notes.answering(link.hello.name, answer));
       case "owners-seen":
         // Without a request id it is no reply: a new owner reports on its own that it has merged a partition.
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);

@@ -126,6 +126,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { environment, membership, keyCount, overwritten, antiEntropy, scrub, reaper } = this.#parts;
     const { clock, identity } = environment;
     this.#startedAtMs = clock.monotonicMs();
+    this.#parts.rebalancing.start();
     this.#parts.ringChanged(membership.memberTable.ring);
     if (this.#parts.ended) return;
     // Without its promise, this node might vote against it (I360).
@@ -493,7 +494,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   refused(address: Address, reason: string): void {
-    const { environment, departure, boot, facts } = this.#parts;
+    const { environment, rebalancing, boot, facts } = this.#parts;
+    const { departure } = rebalancing;
     const { log, clock, settings, injectedBugs } = environment;
     if (reason === OWN_PROCESS) {
       if (injectedBugs.has("own-echo-believed")) boot.disown(refusals.copied(this.self));

@@ -18,7 +18,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { StateFormat } from "../membership/state-format.js";
-import type { Rebalancing } from "../rebalancing/rebalancing.js";
+import type { Rebalancing } from "../rebalancing/compose.js";
 import type { TransferService } from "../rebalancing/transfer-service.js";
 import type { Peers } from "../rpc/peers.js";
 import type { AdminQuorum } from "./admin-quorum.js";

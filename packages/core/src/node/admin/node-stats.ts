@@ -10,7 +10,7 @@ import type { Handoff } from "../handoff/handoff.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { Rebalancing } from "../rebalancing/rebalancing.js";
+import type { Rebalancing } from "../rebalancing/compose.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";

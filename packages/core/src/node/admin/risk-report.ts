@@ -28,7 +28,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { OwnOrder } from "../order/own-order.js";
-import type { Rebalancing } from "../rebalancing/rebalancing.js";
+import type { Rebalancing } from "../rebalancing/compose.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
 import type { Collections } from "./collections.js";

@@ -13,7 +13,6 @@ import { RoomWatch } from "../admin/room-watch.js";
 import { Strays } from "../admin/strays.js";
 import { TableAdmin } from "../admin/table-admin.js";
 import { MembersHistory } from "../admin/value-history.js";
-import { TransferService } from "../rebalancing/transfer-service.js";
 import { healthyFallbacks } from "../requests/fallbacks.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { NodeParts } from "./parts.js";
@@ -24,7 +23,6 @@ export interface AdminParts {
   readonly confirmations: Confirmations;
   readonly bucketAdmin: BucketAdmin;
   readonly tableBuckets: TableAdmin;
-  readonly transferService: TransferService;
   readonly explainer: Explainer;
   readonly overview: Overview;
   readonly membershipAdmin: MembershipAdmin;
@@ -47,7 +45,7 @@ export function composeAdmin(
   { intake, replicaService }: RequestParts,
   { afterDeletion, hasEnded, lister }: OfNode,
 ): AdminParts {
-  const { environment, storage, peers, membership, placements, buckets, states, stats, replica } = parts;
+  const { environment, storage, peers, membership, placements, buckets, states, stats } = parts;
   const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
   const { facts, bucketSweeper: sweeper } = parts;
   const quorum = new AdminQuorum({ environment, facts, peers, membership, placements, storage });
@@ -75,14 +73,6 @@ export function composeAdmin(
   const tableBuckets = new TableAdmin({
     ...{ facts, membership, buckets, quorum, intake, bucketAdmin },
     afterDeletion,
-  });
-  const transferService = new TransferService({
-    environment,
-    storage,
-    placements,
-    fence: parts.fence,
-    replica,
-    stats,
   });
   const explainer = new Explainer({
     environment,
@@ -131,7 +121,7 @@ export function composeAdmin(
     peers,
     membership,
     placements,
-    transferService,
+    transferService: rebalancing.transferService,
     buckets,
     quorum,
     rebalancing,
@@ -140,7 +130,7 @@ export function composeAdmin(
   });
   const roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });
   return {
-    ...{ bucketAdmin, tableBuckets, transferService, explainer, overview, membershipAdmin },
+    ...{ bucketAdmin, tableBuckets, explainer, overview, membershipAdmin },
     ...{ repairAdmin, doorReports, valueHistory, riskReport, roomWatch, confirmations, quorum },
   };
 }

@@ -41,8 +41,7 @@ import { refusals } from "../membership/refusals.js";
 import { Builds } from "../order/builds.js";
 import { EntryWriter } from "../order/entry-writer.js";
 import { OwnOrder } from "../order/own-order.js";
-import { Departure } from "../rebalancing/departure.js";
-import { Rebalancing } from "../rebalancing/rebalancing.js";
+import { Rebalancing } from "../rebalancing/compose.js";
 import { Actors, type BootRecord } from "../replica/actors.js";
 import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
@@ -129,7 +128,6 @@ export class NodeParts {
   readonly stateFormat: StateFormat;
   readonly scrub: Scrub;
   readonly rebalancing: Rebalancing;
-  readonly departure: Departure;
   readonly readRepair: ReadRepair;
   readonly repairWaits: RepairWaits;
   /** The memory of all pages that are being collected. */
@@ -382,7 +380,10 @@ export class NodeParts {
 
     // rebalancing
     this.rebalancing = new Rebalancing({
+      jobs: this.jobs,
       environment,
+      memberTable,
+      stats,
       storage,
       peers,
       membership,
@@ -404,13 +405,7 @@ export class NodeParts {
         notes.placementsChanged(partitions);
       },
       onProgress: () => reactions.reportProgress(this),
-    });
-    this.departure = new Departure({
-      environment,
-      membership,
-      hints,
       handoff: this.handoff,
-      rebalancing: this.rebalancing,
       dismissClients: options.dismissClients,
       onDeparted: options.onDeparted,
       onLeftBefore: () => this.end("identity", memberTable.refusalOf(self, identity.instance) ?? ""),
@@ -425,14 +420,13 @@ export class NodeParts {
     const { self, identity, log } = this.environment;
     const { memberTable } = this.membership;
     const refusal = memberTable.refusalOf(self, identity.instance);
-    if (refusal !== undefined && !this.departure.isRemoved) {
+    if (refusal !== undefined && !this.rebalancing.departure.isRemoved) {
       if (!memberTable.hasLeftByItself(identity.instance)) return this.end("identity", refusal);
       log("info", "this member had left; the others are told, if they have not heard");
-      this.departure.resume();
+      this.rebalancing.departure.resume();
     }
     log("info", "ring", { version: ring.version, members: ring.members.length });
     this.rebalancing.ringChanged();
-    this.departure.ringChanged();
   }
 
   /** Ends all background work, and tells the operator why the node cannot continue. */
@@ -454,8 +448,6 @@ export class NodeParts {
     this.changes.stop();
     this.budget.stop();
     this.membership.stop();
-    this.rebalancing.stop();
-    this.departure.stop();
     this.order.stop();
     this.keyCount.stop();
     this.entryCount.stop();

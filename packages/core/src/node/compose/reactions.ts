@@ -17,7 +17,7 @@ import type { Backlog } from "../membership/backlog-report.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { Membership } from "../membership/membership.js";
-import type { Rebalancing } from "../rebalancing/rebalancing.js";
+import type { Rebalancing } from "../rebalancing/compose.js";
 import type { LinkHolds } from "../tombstones/link-holds.js";
 import type { OwnChanges } from "../watch/own-changes.js";
 

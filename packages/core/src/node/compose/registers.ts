@@ -4,26 +4,19 @@ import type { TimeBounds } from "../consensus/api.js";
 import { Registers, type RegistersOptions } from "../consensus/registers.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
-import type { Departure } from "../rebalancing/departure.js";
-import { TransferSource, type TransferSourceParts } from "../rebalancing/transfer-source.js";
+import type { Rebalancing } from "../rebalancing/compose.js";
 import type { ReapTime } from "../tombstones/reap-time.js";
 
-type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "hasLeft" | "receiptService"> &
-  TransferSourceParts & {
-    readonly membership: Membership;
-    readonly clock: ClusterClock;
-    readonly departure: Departure;
-    readonly receipts: Pick<RegistersOptions, "receiptService">;
-  };
+type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "hasLeft" | "receiptService"> & {
+  readonly membership: Membership;
+  readonly clock: ClusterClock;
+  readonly rebalancing: Rebalancing;
+  readonly receipts: Pick<RegistersOptions, "receiptService">;
+};
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
   const { replica, deleted, promises, suffrage, journal } = parts;
-  const mergeFrom: RegistersOptions["mergeFrom"] = (partition, from, onEnd) => {
-    const source = new TransferSource(parts, { partition, from, fromHash: 0n, onPage: () => {}, onEnd });
-    source.run();
-    return () => source.stop();
-  };
   // Deleting an expired value cannot be undone, so a leap of the clock is doubted as it is for reaping (I83).
   const time = (nowMs: number): TimeBounds => {
     if (!parts.clock.isKnown) return { earliestMs: 0, latestMs: nowMs };
@@ -49,8 +42,8 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     suffrage,
     journal,
     receiptService: parts.receipts.receiptService,
-    mergeFrom,
+    mergeFrom: (partition, from, done) => parts.rebalancing.mergeFrom(partition, from, done),
     time,
-    hasLeft: () => parts.departure.isRemoved,
+    hasLeft: () => parts.rebalancing.departure.isRemoved,
   });
 }

@@ -56,7 +56,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     requestLog,
     faults,
     refusal,
-    hasLeft: () => parts.departure.isRemoved,
+    hasLeft: () => parts.rebalancing.departure.isRemoved,
   });
   return { intake, coordinator, replicaService, sharedService };
 }

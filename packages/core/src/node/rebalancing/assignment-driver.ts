@@ -3,9 +3,14 @@
  * assignments. It sends the current assignment to the participants, waits until all have it on disk and the new owners
  * have received the data, proposes the next one to them, and then puts that in force. ring/assignment-step.ts decides
  * what is due, and participant-calls.ts does the asking.
+ *
+ * Answers, finished writes and changes of the ring arrive in any order, and one message serves many partitions. So no
+ * task follows a partition through its phases: each event starts a run, which takes the next step of all open ones.
  */
 import { assert } from "../../base/assert.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, sleep, wait, type Cancel, type Task } from "../../base/task.js";
 import { stepAfter, type Step } from "../../ring/assignment-step.js";
 import { authorOf, isOpen, type PartitionAssignment } from "../../ring/assignment.js";
 import type { MessageOf } from "../../wire/messages.js";
@@ -24,6 +29,7 @@ export interface AssignmentDriverOptions extends ParticipantCallsParts {
 
 export class AssignmentDriver {
   readonly #options: AssignmentDriverOptions;
+  readonly #scope: Scope;
   readonly #calls: ParticipantCalls;
   /** Partitions for which this node may have something to do as their author. */
   readonly #open = new Set<number>();
@@ -31,12 +37,12 @@ export class AssignmentDriver {
   readonly #writing = new Set<number>();
   #ringVersion = "";
   #scheduled = false;
-  #retry: { readonly inMs: number; readonly cancel: () => void } | undefined;
-  #stopped = false;
+  #retry: { readonly inMs: number; readonly cancel: Cancel } | undefined;
 
-  constructor(options: AssignmentDriverOptions) {
+  constructor(options: AssignmentDriverOptions, scope: Scope) {
     this.#options = options;
-    this.#calls = new ParticipantCalls(options, (isNews) => (isNews ? this.#schedule() : this.#runIn(RETRY_MS)));
+    this.#scope = scope;
+    this.#calls = new ParticipantCalls(options, scope, (isNews) => (isNews ? this.#schedule() : this.#runIn(RETRY_MS)));
   }
 
   /** The ring has changed, so any partition may have to move, and may have another author. */
@@ -53,12 +59,6 @@ export class AssignmentDriver {
     this.#schedule();
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#calls.stop();
-    this.#retry?.cancel();
-  }
-
   /** A member reports which assignments it has on disk, and which partitions it has merged. */
   heard(instance: number, said: MessageOf<"owners-seen">): void {
     this.#calls.heard(instance, said);
@@ -66,11 +66,11 @@ export class AssignmentDriver {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#stopped) return;
+    if (this.#scheduled) return;
     this.#scheduled = true;
-    this.#options.environment.clock.after(0, () => {
+    this.#scope.after(0, () => {
       this.#scheduled = false;
-      if (!this.#stopped) this.#run();
+      this.#run();
     });
   }
 
@@ -116,8 +116,8 @@ export class AssignmentDriver {
     // Few partitions change owners at once, because each write to them goes to two sets of owners. Those that wait for a
     // member that is down do not count: they would keep all others from moving.
     proposed.push(...opening.slice(0, Math.max(0, limits.partitionsChangingMax - moving)));
-    if (proposed.length > 0) this.#write(proposed, (done) => this.#calls.propose(proposed, done));
-    if (next.length > 0) this.#write(next, (done) => table.take(next, done));
+    if (proposed.length > 0) this.#scope.start(this.#write(proposed, "proposals"));
+    if (next.length > 0) this.#scope.start(this.#write(next, "assignments"));
     for (const [name, told] of toTell) this.#calls.tell(name, told);
     if (this.#open.size > 0) this.#runIn(toTell.size > 0 ? RETRY_MS : RETRY_DOWN_MS);
   }
@@ -158,23 +158,29 @@ export class AssignmentDriver {
     };
   }
 
-  #write(next: readonly PartitionAssignment[], store: (done: (kept: boolean) => void) => void): void {
+  /** Stores the next assignments of partitions, as proposals or to be in force. Runs skip those partitions meanwhile. */
+  *#write(next: readonly PartitionAssignment[], as: "proposals" | "assignments"): Task {
+    const { table } = this.#options;
     for (const { partition, assignment } of next) {
-      const { epoch } = this.#options.table.record(partition);
+      const { epoch } = table.record(partition);
       assert(assignment.epoch === epoch + 1, "an assignment has the epoch after the one that it replaces");
       this.#writing.add(partition);
     }
-    store((kept) => {
-      for (const { partition } of next) this.#writing.delete(partition);
-      if (kept) this.#schedule();
-      else this.#runIn(RETRY_MS);
-    });
+    const isKept = yield* as === "proposals"
+      ? this.#calls.propose(next)
+      : wait<boolean>((done) => table.take(next, done));
+    for (const { partition } of next) this.#writing.delete(partition);
+    if (isKept) return this.#schedule();
+    yield* noteFailure(`its ${as} could not be stored`);
+    this.#runIn(RETRY_MS);
   }
 
+  /** Plans a run for the case that no event starts one, unless an earlier run is planned. */
   #runIn(inMs: number): void {
-    if (this.#stopped || (this.#retry !== undefined && this.#retry.inMs <= inMs)) return;
+    if (this.#retry !== undefined && this.#retry.inMs <= inMs) return;
     this.#retry?.cancel();
-    const cancel = this.#options.environment.clock.after(inMs, () => {
+    const pause = sleep(this.#options.environment.clock, inMs, "the participants of partitions that change owners");
+    const cancel = this.#scope.start(pause, () => {
       this.#retry = undefined;
       this.#run();
     });

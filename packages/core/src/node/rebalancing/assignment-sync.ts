@@ -3,6 +3,8 @@
  * sends it to the participants, gossip shows that another member knows others, or a replica refuses a request
  * (membership/fence.ts). All of them are stored in the assignment table.
  */
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
 import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
 import { compareAssignments, type PartitionAssignment } from "../../ring/assignment.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
@@ -10,6 +12,7 @@ import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask } from "../rpc/waits.js";
 import type { Transfers } from "./transfers.js";
 
 /**
@@ -35,16 +38,32 @@ export class AssignmentSync {
   readonly #options: AssignmentSyncOptions;
   /** Members whose digest differs from this node's, with the digest. */
   readonly #differing = new Map<string, bigint>();
-  #cancel: (() => void) | undefined;
-  #stopped = false;
+  /** Whether gossip has shown a difference, or a request has ended, since `run` last chose a member. */
+  #isDue = false;
+  readonly #becameDue = new Signal();
 
   constructor(options: AssignmentSyncOptions) {
     this.#options = options;
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
+  /**
+   * Asks all members with other assignments, one after the other, until none is left. One is not enough: each may know
+   * assignments that the others lack, and answers can be lost.
+   */
+  *run(scope: Scope): Task {
+    const { environment, membership } = this.#options;
+    const isUp = ([name]: [string, bigint]): boolean => membership.seemsOf(name) !== "down";
+    for (;;) {
+      while (!this.#isDue) yield* this.#becameDue.wait(undefined);
+      yield* sleep(environment.clock, SYNC_DELAY_MS, "assignments that may be on their way");
+      let members;
+      while ((members = this.#stillDiffering()).length > 0 && !members.some(isUp))
+        yield* sleep(environment.clock, SYNC_DOWN_MS, "members with other assignments, which seem down");
+      this.#isDue = false;
+      const next = members.find(isUp);
+      // In a task of its own, so that a member that does not answer delays no request to the others.
+      if (next !== undefined) scope.start(this.#fetch(...next), () => this.#syncSoon());
+    }
   }
 
   /** Stores the assignments and proposals that their author has sent, and answers when they are on disk. */
@@ -82,10 +101,7 @@ export class AssignmentSync {
 
   /** Compares the digest that a member has gossiped with this node's. */
   gossiped(name: string, digest: bigint): void {
-    if (digest === this.#options.table.digest) {
-      this.#differing.delete(name);
-      return;
-    }
+    if (digest === this.#options.table.digest) return void this.#differing.delete(name);
     this.#differing.set(name, digest);
     this.#syncSoon();
   }
@@ -106,48 +122,30 @@ export class AssignmentSync {
     return { kind: "owners-seen", ring, seen, newer: this.#encode(newer), proposed: this.#encode(proposed) };
   }
 
-  #syncSoon(delayMs = SYNC_DELAY_MS): void {
-    if (this.#stopped) return;
-    this.#cancel ??= this.#options.environment.clock.after(delayMs, () => {
-      this.#cancel = undefined;
-      this.#sync();
-    });
+  #syncSoon(): void {
+    this.#isDue = true;
+    this.#becameDue.wake();
   }
 
-  /**
-   * Asks all members with other assignments, one after the other, until none is left. One is not enough: each may know
-   * assignments that the others lack, and answers can be lost.
-   */
-  #sync(): void {
+  #stillDiffering(): [string, bigint][] {
     const { membership, table } = this.#options;
-    for (const [name, digest] of this.#differing) {
+    for (const [name, digest] of this.#differing)
       if (digest === table.digest || !membership.memberTable.isMember(name)) this.#differing.delete(name);
-    }
-    if (this.#differing.size === 0) return;
-    const next = [...this.#differing].find(([name]) => membership.seemsOf(name) !== "down");
-    if (next === undefined) return this.#syncSoon(SYNC_DOWN_MS);
-    const [name, digest] = next;
+    return [...this.#differing];
+  }
+
+  /** Asks a member for the assignments that differ, and stores the newer ones. */
+  *#fetch(name: string, digest: bigint): Task {
+    const { peers, table } = this.#options;
     // Moves the member to the end, so that all others are asked before it is asked again.
     this.#differing.delete(name);
     this.#differing.set(name, digest);
-    this.#ask(name, (records) => {
-      if (records === undefined) return this.#syncSoon();
-      table.take(this.#decode(records), (kept) => {
-        // The member has sent everything that this node lacked. If it has gossiped another digest in the meantime,
-        // there is a new difference.
-        if (kept && this.#differing.get(name) === digest) this.#differing.delete(name);
-        this.#syncSoon();
-      });
-    });
-  }
-
-  /** Asks for the assignments that differ. `done` receives undefined if no answer arrived in time. */
-  #ask(name: string, done: (records: Uint8Array | undefined) => void): void {
-    const { peers, table } = this.#options;
-    const message: Message = { kind: "owners-sync", digests: table.blockDigests() };
-    peers.askWithin(name, message, SYNC_TIMEOUT_MS, (reply) => {
-      if (!this.#stopped) done(reply.kind === "owners-synced" ? reply.records : undefined);
-    });
+    const reply = yield* ask(peers, name, { kind: "owners-sync", digests: table.blockDigests() }, SYNC_TIMEOUT_MS);
+    if (reply.kind !== "owners-synced") return yield* noteFailure(`no assignments from ${name} (${reply.kind})`);
+    const isKept = yield* wait<boolean>((done) => table.take(this.#decode(reply.records), done));
+    if (!isKept) return yield* noteFailure(`the assignments from ${name} could not be stored`);
+    // The member has sent all that this node lacked. If it has gossiped another digest meanwhile, there is a new difference.
+    if (this.#differing.get(name) === digest) this.#differing.delete(name);
   }
 
   #encode(placed: readonly PartitionAssignment[]): Uint8Array {

@@ -4,15 +4,18 @@
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { all, wait, waitFor, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
 import type { Environment } from "../environment.js";
 import { handOver, type HandOverParts } from "../handoff/hand-over.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
 import type { Releases } from "../membership/releases.js";
-import { recordOf } from "../replica/held.js";
+import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
+import { ask, spend } from "../rpc/waits.js";
+import { reconcile } from "./transfer-source.js";
 
 export interface ForeignCopy {
   readonly key: KeyId;
@@ -45,18 +48,13 @@ export class CopyCheck {
     return this.#alive(partition).length >= this.#needed(partition);
   }
 
-  /** `done` receives the copies that may go, as long as the partition keeps its epoch and they keep their digests. */
-  run(partition: number, copies: Copies, done: (spare: ReadonlySet<ForeignCopy>) => void): void {
-    if (!this.isPossible(partition)) return done(new Set());
-    if (this.#options.environment.injectedBugs.has("copy-given-up-unchecked")) return done(new Set(copies));
-    const [owners, needed] = [this.#alive(partition), this.#needed(partition)];
-    const holders = new Map<ForeignCopy, number>();
-    let waiting = owners.length;
-    const count = (held: Copies): void => {
-      for (const copy of held) holders.set(copy, (holders.get(copy) ?? 0) + 1);
-      if (--waiting === 0) done(new Set(copies.filter((copy) => (holders.get(copy) ?? 0) >= needed)));
-    };
-    for (const owner of owners) this.#ask(owner, partition, copies, count);
+  /** Gives the copies that may go, as long as the partition keeps its epoch and they keep their digests. */
+  *run(partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
+    if (!this.isPossible(partition)) return new Set();
+    if (this.#options.environment.injectedBugs.has("copy-given-up-unchecked")) return new Set(copies);
+    const needed = this.#needed(partition);
+    const heldByOwners = yield* all(this.#alive(partition).map((owner) => this.#offer(owner, partition, copies)));
+    return new Set(copies.filter((copy) => heldByOwners.filter((held) => held.has(copy)).length >= needed));
   }
 
   #alive(partition: number): readonly string[] {
@@ -71,40 +69,39 @@ export class CopyCheck {
     return majority(placements.of(partition).named.reads.length);
   }
 
-  #ask(owner: string, partition: number, copies: Copies, done: (held: Copies) => void, mayRepeat = true): void {
-    const { peers, placements, releases, fence } = this.#options;
+  /** Gives the copies that the owner has on disk: those that it confirms, and those that it is then sent and stores. */
+  *#offer(owner: string, partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
+    const { releases, budget } = this.#options;
     // An earlier release does not know the question, so it gets all states.
-    if (!releases.isCurrent(owner)) return this.#send(owner, copies, [], done);
-    const { epoch } = placements.of(partition);
-    const records = copies.map(({ key, digest }) => ({ id: key.id, digest }));
-    peers.askWithin(owner, { kind: "verify", partition, epoch, records }, limits.handoffTimeoutMs, (reply) => {
-      // This node may have learned of the end of a change just before the owner.
-      if (reply.kind === "fenced" && mayRepeat)
-        return fence.reconcile(owner, partition, reply, () => this.#ask(owner, partition, copies, done, false));
-      if (reply.kind !== "verify-reply") return done([]);
-      const held = copies.filter((_, at) => reply.held[at] === true);
-      const others = copies.filter((_, at) => reply.held[at] !== true);
-      this.#send(owner, others, held, done);
-    });
+    const isConfirmed = releases.isCurrent(owner) ? yield* this.#verify(owner, partition, copies) : [];
+    if (isConfirmed === undefined) return new Set();
+    const held = new Set(copies.filter((_, at) => isConfirmed[at] === true));
+    const lacking = copies.filter((copy) => !held.has(copy));
+    if (lacking.length === 0) return held;
+    yield* spend(budget, "transfers", bytesOf(lacking));
+    const isStored = yield* all(lacking.map((copy) => this.#send(owner, copy)));
+    return new Set([...held, ...lacking.filter((_, at) => isStored[at])]);
   }
 
-  /** Adds to `held` the copies that the owner has merged and stored. */
-  #send(owner: string, copies: Copies, held: ForeignCopy[], done: (held: Copies) => void): void {
-    const { replica, budget } = this.#options;
-    let waiting = copies.length;
-    if (waiting === 0) return done(held);
-    const send = (copy: ForeignCopy): void => {
-      const end = (isKept: boolean): void => {
-        if (isKept) held.push(copy);
-        if (--waiting === 0) done(held);
-      };
-      replica.read(copy.key, (own) => {
-        const record = recordOf(own);
-        if (record?.digest === copy.digest) handOver(this.#options, owner, copy.key, record.body, end);
-        else end(false);
-      });
-    };
-    budget.spend("transfers", bytesOf(copies), () => copies.forEach(send));
+  /** Gives for each copy whether the owner has the same state, or undefined if the owner does not say. */
+  *#verify(owner: string, partition: number, copies: Copies): Task<readonly boolean[] | undefined> {
+    const { peers, placements, fence } = this.#options;
+    const records = copies.map(({ key, digest }) => ({ id: key.id, digest }));
+    for (let mayRepeat = true; ; mayRepeat = false) {
+      const { epoch } = placements.of(partition);
+      const reply = yield* ask(peers, owner, { kind: "verify", partition, epoch, records }, limits.handoffTimeoutMs);
+      if (reply.kind !== "fenced" || !mayRepeat) return reply.kind === "verify-reply" ? reply.held : undefined;
+      // This node may have learned of the end of a change just before the owner.
+      yield* reconcile(fence, owner, partition, reply);
+    }
+  }
+
+  /** Gives whether the owner has stored the copy. One that has changed since it was found is not sent. */
+  *#send(owner: string, { key, digest }: ForeignCopy): Task<boolean> {
+    const record = recordOf(yield* wait<Held>((done) => this.#options.replica.read(key, done)));
+    if (record?.digest !== digest) return false;
+    const what = `${owner} to store a copy`;
+    return yield* waitFor<boolean>(what, (done) => handOver(this.#options, owner, key, record.body, done));
   }
 }
 

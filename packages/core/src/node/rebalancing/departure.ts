@@ -3,12 +3,14 @@
  * that, it lets its clients go and records its own removal. It waits until the others have learned of it, then ends its
  * process. If the process ends earlier, its next start tells the others: otherwise they would wait for this member forever.
  */
-
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, sleep, type Task } from "../../base/task.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
 import type { Hints } from "../handoff/hints.js";
+import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
-import type { Rebalancing } from "./rebalancing.js";
+import type { Sweeper } from "./sweeper.js";
 
 const LOOK_MS = 100;
 /**
@@ -28,7 +30,8 @@ export interface DepartureOptions {
   readonly membership: Membership;
   readonly hints: Hints;
   readonly handoff: Handoff;
-  readonly rebalancing: Rebalancing;
+  readonly table: AssignmentTable;
+  readonly sweeper: Sweeper;
   readonly dismissClients: DismissClients | undefined;
   /** Called when this member has left, so that the process may end. */
   readonly onDeparted: () => void;
@@ -38,62 +41,43 @@ export interface DepartureOptions {
   readonly onLeftBefore: () => void;
 }
 
-interface Dismissal {
-  isDone: boolean;
-  takeBack?: () => void;
-}
-
 export class Departure {
+  /** Whether this node has recorded its removal. It then expects to be refused by others. */
+  isRemoved = false;
   readonly #options: DepartureOptions;
-  #cancel: (() => void) | undefined;
-  #state: "staying" | "leaving" | "removed" | "gone" = "staying";
-  #dismissal: Dismissal | undefined;
-  /** Whether the removal is on this node's disk. */
-  #isWritten = false;
-  /** From this time on, it is enough if one other member knows of the removal. */
-  #goneAtMs = Infinity;
-  /** Whether the removal was recorded before this start. */
-  #isResumed = false;
+  readonly #scope: Scope;
+  /** Owns the task of the leave. Undefined while this member stays. */
+  #leaving: Scope | undefined;
+  #recallClients: (() => void) | undefined;
   /** Whether another member has refused this node because it has left. So that member knows of the removal. */
   #wasRefused = false;
-  /** Whether the last sweep of this leave has begun. */
-  #hasSwept = false;
-  #stopped = false;
 
-  constructor(options: DepartureOptions) {
+  constructor(options: DepartureOptions, scope: Scope) {
     this.#options = options;
+    this.#scope = scope;
   }
 
-  /** Whether this node has recorded its removal. It then expects to be refused by others. */
-  get isRemoved(): boolean {
-    return this.#state === "removed" || this.#state === "gone";
-  }
-
-  /** Must be called when the ring has changed. */
+  /** Begins or cancels the leave, as the ring says. */
   ringChanged(): void {
     const { environment, membership, handoff } = this.#options;
     const { self, log } = environment;
     const isLeaving = membership.memberTable.members().some(({ name, leaving }) => name === self && leaving);
-    if (this.isRemoved || isLeaving === (this.#state === "leaving")) return;
+    if (this.isRemoved || isLeaving === (this.#leaving !== undefined)) return;
     log("info", isLeaving ? "leaving: what this member holds is moved to the others first" : "the leave was cancelled");
-    this.#state = isLeaving ? "leaving" : "staying";
     handoff.isUrgent = isLeaving;
-    this.#hasSwept = false;
-    this.#cancel?.();
-    this.#dismissal?.takeBack?.();
-    this.#dismissal = undefined;
-    if (isLeaving) this.#look();
+    this.#leaving?.stop();
+    this.#recallClients?.();
+    this.#recallClients = undefined;
+    this.#leaving = isLeaving ? this.#scope.child() : undefined;
+    this.#leaving?.start(this.#leave());
   }
 
   /** This member recorded its removal before this start. Tells the other members, if they have not learned of it. */
   resume(): void {
-    const { environment, hints } = this.#options;
-    this.#state = "removed";
-    this.#isWritten = true;
-    this.#isResumed = true;
-    this.#goneAtMs = environment.clock.monotonicMs();
-    hints.isClosed = true;
-    this.#look();
+    const { environment, hints, onLeftBefore } = this.#options;
+    this.isRemoved = hints.isClosed = true;
+    this.#leaving?.stop();
+    this.#scope.start(this.#announce(environment.clock.monotonicMs()), onLeftBefore);
   }
 
   /** Another member has refused this node because it has left. */
@@ -101,71 +85,77 @@ export class Departure {
     this.#wasRefused = true;
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
-  }
+  *#leave(): Task {
+    const { environment, sweeper, dismissClients, onDeparted } = this.#options;
+    yield* this.#until("its partitions and hints to reach other members", () => this.#ownsNothing());
 
-  #look(): void {
-    if (this.#stopped) return;
-    if (this.#state === "leaving" && this.#isEmpty() && this.#haveClientsGone()) this.#remove();
-    if (this.#state === "removed" && this.#isWritten && this.#isKnown()) return this.#depart();
-    this.#cancel = this.#options.environment.clock.after(LOOK_MS, () => this.#look());
-  }
-
-  #isEmpty(): boolean {
-    const { environment, membership, hints, rebalancing } = this.#options;
-    if (!rebalancing.isEmpty || !membership.allKnowAssignments() || !hints.isEmpty) return false;
     // The sweeper may have passed over a copy for a hint that a full disk has refused afterwards.
-    if (!this.#hasSwept) rebalancing.sweeper.placementsChanged(Array(environment.identity.partitions).keys());
-    this.#hasSwept = true;
-    return rebalancing.sweeper.isDone || environment.injectedBugs.has("leaves-with-copies");
+    sweeper.placementsChanged(Array(environment.identity.partitions).keys());
+    const isEmpty = (): boolean =>
+      this.#ownsNothing() && (sweeper.isDone || environment.injectedBugs.has("leaves-with-copies"));
+    yield* this.#until("other members to confirm its copies", isEmpty);
+
+    // Clients go before the removal, because from then on most requests are refused. Their last writes may leave new hints.
+    let haveClientsGone = dismissClients === undefined;
+    this.#recallClients = dismissClients?.(() => void (haveClientsGone = true));
+    let removedAtMs;
+    do {
+      yield* this.#until("its clients to go", () => haveClientsGone && isEmpty());
+      removedAtMs = environment.clock.monotonicMs();
+    } while (!(yield* this.#recordRemoval()));
+
+    yield* this.#announce(removedAtMs + FAREWELL_MS);
+    environment.log("info", "left the cluster");
+    onDeparted();
   }
 
-  /** The first call dismisses them. That must come before the removal, from which on most requests are refused. */
-  #haveClientsGone(): boolean {
-    const { dismissClients } = this.#options;
-    if (dismissClients === undefined) return true;
-    if (this.#dismissal !== undefined) return this.#dismissal.isDone;
-    const dismissal: Dismissal = (this.#dismissal = { isDone: false });
-    dismissal.takeBack = dismissClients(() => void (dismissal.isDone = true));
-    return dismissal.isDone;
+  /** Whether this node has no hints and is in no assignment, and all members know those assignments. */
+  #ownsNothing(): boolean {
+    const { environment, membership, table, hints } = this.#options;
+    for (let partition = 0; partition < environment.identity.partitions; partition++) {
+      const { from, to } = table.record(partition);
+      if (from.includes(environment.self) || to.includes(environment.self)) return false;
+    }
+    return membership.allKnowAssignments() && hints.isEmpty;
   }
 
-  #remove(): void {
+  /** Gives whether the removal is on this node's disk. */
+  *#recordRemoval(): Task<boolean> {
     const { environment, membership, hints } = this.#options;
-    const { self, identity, clock } = environment;
+    const { instance } = environment.identity;
     const stamp = membership.stamp(membership.memberTable.newestStamp);
-    const { instance } = identity;
     // Set before the event is written: the event changes the ring, and `ringChanged` must then know that this node is
     // already removed.
-    this.#state = "removed";
-    this.#goneAtMs = clock.monotonicMs() + FAREWELL_MS;
-    hints.isClosed = true;
-    const event = { kind: "removed", stamp, by: instance, name: self, instance } as const;
-    membership.memberTable.record(event, (kept) => {
-      if (kept) {
-        this.#isWritten = true;
-        return;
-      }
-      this.#state = "leaving";
-      hints.isClosed = false;
-      // The leave may have been cancelled meanwhile.
-      this.ringChanged();
+    this.isRemoved = hints.isClosed = true;
+    let isKept: boolean | undefined;
+    membership.memberTable.record(
+      { kind: "removed", stamp, by: instance, name: environment.self, instance },
+      (kept) => {
+        isKept = kept;
+        if (kept) return;
+        this.isRemoved = hints.isClosed = false;
+        // The leave may have been cancelled meanwhile.
+        this.ringChanged();
+      },
+    );
+    // This sleeps at least once, so that a disk that refuses at once is not asked again without a pause.
+    do yield* sleep(environment.clock, LOOK_MS, "the disk");
+    while (isKept === undefined);
+    if (!isKept) yield* noteFailure("its removal could not be stored");
+    return isKept;
+  }
+
+  /** Spreads the removal until all other members know of it. From `lateAtMs` on, one is enough. */
+  #announce(lateAtMs: number): Task {
+    const { environment, membership } = this.#options;
+    return this.#until("other members to learn of its removal", () => {
+      membership.spread();
+      const isLate = environment.clock.monotonicMs() >= lateAtMs;
+      return isLate ? this.#wasRefused || membership.someKnowRing() : membership.allKnowRing();
     });
   }
 
-  #isKnown(): boolean {
-    const { environment, membership } = this.#options;
-    membership.spread();
-    const isLate = environment.clock.monotonicMs() >= this.#goneAtMs;
-    return isLate ? this.#wasRefused || membership.someKnowRing() : membership.allKnowRing();
-  }
-
-  #depart(): void {
-    this.#state = "gone";
-    if (this.#isResumed) return this.#options.onLeftBefore();
-    this.#options.environment.log("info", "left the cluster");
-    this.#options.onDeparted();
+  *#until(what: string, holds: () => boolean): Task {
+    while (!holds()) yield* sleep(this.#options.environment.clock, LOOK_MS, what);
   }
 }

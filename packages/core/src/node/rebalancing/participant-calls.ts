@@ -1,4 +1,6 @@
 /** Sends an author's assignments and proposals to the members that its steps wait for, and records their answers. */
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, wait, type Task } from "../../base/task.js";
 import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
 import type { Step } from "../../ring/assignment-step.js";
 import { compareAssignments, type Assignment, type PartitionAssignment } from "../../ring/assignment.js";
@@ -7,6 +9,7 @@ import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask } from "../rpc/waits.js";
 import type { Transfers } from "./transfers.js";
 
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -49,20 +52,17 @@ export interface ParticipantCallsParts {
 
 export class ParticipantCalls {
   readonly #parts: ParticipantCallsParts;
+  readonly #scope: Scope;
   readonly #onEnded: (isNews: boolean) => void;
   readonly #progress = new Map<number, Progress>();
   /** Members that have not answered the last message. Their answer starts the next run, which sends the rest. */
   readonly #asking = new Set<string>();
-  #stopped = false;
 
   /** `onEnded` is called when a call has ended: with false if the member did not answer, or has another ring. */
-  constructor(parts: ParticipantCallsParts, onEnded: (isNews: boolean) => void) {
+  constructor(parts: ParticipantCallsParts, scope: Scope, onEnded: (isNews: boolean) => void) {
     this.#parts = parts;
+    this.#scope = scope;
     this.#onEnded = onEnded;
-  }
-
-  stop(): void {
-    this.#stopped = true;
   }
 
   progressOf(partition: number, epoch: number): Progress {
@@ -82,14 +82,13 @@ export class ParticipantCalls {
     }
   }
 
-  /** Stores this node's own proposals. */
-  propose(proposed: readonly PartitionAssignment[], done: (kept: boolean) => void): void {
+  /** Stores this node's own proposals, and gives whether they are on disk. */
+  *propose(proposed: readonly PartitionAssignment[]): Task<boolean> {
     const { environment, memberTable, table } = this.#parts;
     const { version } = memberTable.ring;
-    table.proposals.keep(proposed, (kept) => {
-      if (kept && version === memberTable.ring.version) this.#accepted(environment.identity.instance, proposed);
-      done(kept);
-    });
+    const isKept = yield* wait<boolean>((done) => table.proposals.keep(proposed, done));
+    if (isKept && version === memberTable.ring.version) this.#accepted(environment.identity.instance, proposed);
+    return isKept;
   }
 
   tell(name: string, told: readonly ToTell[]): void {
@@ -99,7 +98,7 @@ export class ParticipantCalls {
       for (const { partition, record } of told) transfers.begin(partition, record.epoch);
     } else if (instance !== undefined && !this.#asking.has(name)) {
       const due = told.filter((each) => this.#isDue(instance, each)).slice(0, ASSIGNMENTS_AT_ONCE);
-      if (due.length > 0) this.#ask(name, instance, due);
+      if (due.length > 0) this.#scope.start(this.#ask(name, instance, due), this.#onEnded);
     }
   }
 
@@ -117,7 +116,8 @@ export class ParticipantCalls {
     }
   }
 
-  #ask(name: string, instance: number, told: readonly ToTell[]): void {
+  /** Gives whether the answer lets the author take its next steps at once. */
+  *#ask(name: string, instance: number, told: readonly ToTell[]): Task<boolean> {
     const { environment, peers, memberTable, table } = this.#parts;
     const { primitives, clock } = environment;
     const ring = memberTable.ring.version;
@@ -134,25 +134,29 @@ export class ParticipantCalls {
       proposed: encodeAssignments(primitives.text, proposed),
     } as const;
     this.#asking.add(name);
-    peers.askWithin(name, message, ANSWER_TIMEOUT_MS, (reply) => {
-      this.#asking.delete(name);
-      if (this.#stopped) return;
-      if (reply.kind !== "owners-seen") return this.#onEnded(false);
-      const newer = decodeAssignments(primitives.text, reply.newer);
-      if (newer.length > 0) table.take(newer, () => this.#onEnded(true));
-      if (reply.ring !== ring || ring !== memberTable.ring.version) return this.#onEnded(false);
-      for (const { partition, record } of begun)
-        this.#progressAt(partition, record.epoch)?.begunAtMs.set(instance, clock.monotonicMs());
-      this.heard(instance, reply);
-      const stored = this.#decode(reply.proposed);
-      // A member of release 0.1 stores no proposals, and needs none: while there is one, all members see each step.
-      const isStored = ({ partition, assignment }: PartitionAssignment): boolean => {
-        const theirs = stored.get(partition);
-        return theirs === undefined ? reply.proposed === undefined : compareAssignments(theirs, assignment) === 0;
-      };
-      this.#accepted(instance, proposed.filter(isStored));
-      this.#onEnded(newer.length === 0);
-    });
+    const reply = yield* ask(peers, name, message, ANSWER_TIMEOUT_MS);
+    this.#asking.delete(name);
+    if (reply.kind !== "owners-seen") {
+      yield* noteFailure(`${name} has not confirmed its assignments (${reply.kind})`);
+      return false;
+    }
+    const newer = decodeAssignments(primitives.text, reply.newer);
+    if (newer.length > 0) table.take(newer, () => this.#onEnded(true));
+    if (reply.ring !== ring || ring !== memberTable.ring.version) {
+      yield* noteFailure(`${name} has answered for another version of the ring`);
+      return false;
+    }
+    for (const { partition, record } of begun)
+      this.#progressAt(partition, record.epoch)?.begunAtMs.set(instance, clock.monotonicMs());
+    this.heard(instance, reply);
+    const stored = this.#decode(reply.proposed);
+    // A member of release 0.1 stores no proposals, and needs none: while there is one, all members see each step.
+    const isStored = ({ partition, assignment }: PartitionAssignment): boolean => {
+      const theirs = stored.get(partition);
+      return theirs === undefined ? reply.proposed === undefined : compareAssignments(theirs, assignment) === 0;
+    };
+    this.#accepted(instance, proposed.filter(isStored));
+    return newer.length === 0;
   }
 
   #accepted(instance: number, proposed: readonly PartitionAssignment[]): void {

@@ -4,7 +4,8 @@
  */
 import { partitionOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { HASH_MAX, type Storage } from "../../ports/storage.js";
+import { noteFailure, wait, waitFor, type Task } from "../../base/task.js";
+import { HASH_MAX, type IndexEntry, type Storage } from "../../ports/storage.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
@@ -16,6 +17,7 @@ import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask, spend } from "../rpc/waits.js";
 
 const ENTRY_BYTES = 16;
 const HASHES_AT_ONCE = 1_024;
@@ -35,54 +37,51 @@ export interface TransferSourceParts {
   readonly budget: Budget;
 }
 
-export interface TransferOrder {
-  readonly partition: number;
-  readonly from: string;
-  /** All keys below this hash were merged before. */
-  readonly fromHash: bigint;
-  /** Called when a page is merged and on disk. All keys below `nextHash` are then merged. */
-  readonly onPage: (nextHash: bigint) => void;
-  /** If the partition's receipts are wanted too. */
+export interface TransferOptions {
+  /** Given if the partition's receipts are wanted too. */
   readonly journalCopies?: JournalCopies;
-  readonly onEnd: (isMerged: boolean) => void;
+  /** Called when a page is merged and on disk, and `fromHash` has moved behind it. */
+  readonly onPage?: () => void;
+  /** Called for each fetched state that is on disk. */
+  readonly onState?: () => void;
 }
 
 export class TransferSource {
   /** The number of keys that were compared, out of `total`. */
   done = 0;
   total = 0;
-  /** The number of fetched states that are on disk. */
-  keysMoved = 0;
   /** All keys below this hash were merged. */
-  fromHash: bigint;
-  readonly #parts: TransferSourceParts;
-  readonly #order: TransferOrder;
-  #stopped = false;
-  #cancel: (() => void) | undefined;
+  fromHash = 0n;
 
-  constructor(parts: TransferSourceParts, order: TransferOrder) {
-    this.#parts = parts;
-    this.#order = order;
-    this.fromHash = order.fromHash;
-  }
+  constructor(
+    private readonly parts: TransferSourceParts,
+    readonly partition: number,
+    readonly from: string,
+    private readonly options: TransferOptions = {},
+  ) {}
 
-  get partition(): number {
-    return this.#order.partition;
-  }
+  /** Gives whether the whole partition is merged. After a failure, another run continues behind the last merged page. */
+  *run(): Task<boolean> {
+    const { placements, fence, budget } = this.parts;
+    const { partition } = this;
+    for (;;) {
+      const { fromHash } = this;
+      const { epoch } = placements.of(partition);
+      const page = yield* this.#ask({ kind: "index", partition, epoch, fromHash, limit: limits.indexEntriesMax });
+      if (page.kind !== "indexed") return yield* this.#fail(`no index (${page.kind})`);
+      if (!this.#isNext(page)) return yield* this.#fail("its index lists keys that were not asked for");
+      fence.vouch(partition, this.from);
+      this.total = Math.max(page.total, this.done + page.entries.length);
+      yield* spend(budget, "transfers", page.entries.length * ENTRY_BYTES);
 
-  get from(): string {
-    return this.#order.from;
-  }
-
-  run(): void {
-    const { partition, fromHash } = this;
-    const { epoch } = this.#parts.placements.of(partition);
-    this.#ask({ kind: "index", partition, epoch, fromHash, limit: limits.indexEntriesMax }, (reply) => {
-      if (reply.kind !== "indexed" || !this.#isNext(reply)) return this.#end(false);
-      this.#parts.fence.vouch(partition, this.from);
-      this.total = Math.max(reply.total, this.done + reply.entries.length);
-      this.#spend(reply.entries.length * ENTRY_BYTES, () => this.#compare(reply));
-    });
+      const toHash = (page.more ? page.entries.at(-1)?.hash : undefined) ?? HASH_MAX;
+      const differing = yield* this.#compare(page, toHash);
+      if (!(yield* this.#fetch(differing))) return false;
+      this.done += page.entries.length;
+      if (!page.more) return (yield* this.#copyReceipts(page)) || (yield* this.#fail("its receipts were not copied"));
+      this.fromHash = toHash + 1n;
+      this.options.onPage?.();
+    }
   }
 
   /**
@@ -90,120 +89,103 @@ export class TransferSource {
    * would make it ask forever.
    */
   #isNext({ entries }: Page): boolean {
-    const { partitions } = this.#parts.environment.identity;
+    const { partitions } = this.parts.environment.identity;
     return entries.every(({ hash }) => hash >= this.fromHash && partitionOf(hash, partitions) === this.partition);
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
-  }
-
-  /** Finds the keys of a page that this node lacks, or has in another state. */
-  #compare(page: Page): void {
-    const last = page.entries.at(-1)?.hash;
-    const toHash = page.more && last !== undefined ? last : HASH_MAX;
+  /** Gives the hashes of the page's keys that this node lacks, or has in another state. */
+  *#compare(page: Page, toHash: bigint): Task<bigint[]> {
+    const { placements, storage } = this.parts;
     // A damaged record keeps its digest in the index, and is repaired later from the other owners. A partition's only owner has none, so it fetches all.
-    const isOnlyOwner = this.#parts.placements.ring.owners(this.partition).length === 1;
+    const isOnlyOwner = placements.ring.owners(this.partition).length === 1;
     const held = new Map<bigint, bigint>();
-    this.#parts.storage.scanIndex(
-      this.partition,
-      this.fromHash,
-      toHash,
-      ({ hash, digest }) => {
-        // Two keys have the same hash but different digests. 0 equals neither digest, so both are fetched.
-        held.set(hash, held.has(hash) ? 0n : digest);
-        return true;
-      },
-      () => {
-        const wanted = new Set<bigint>();
-        const seen = new Set<bigint>();
-        for (const { hash, digest } of page.entries) {
-          if (isOnlyOwner || seen.has(hash) || held.get(hash) !== digest || digest === 0n) wanted.add(hash);
-          seen.add(hash);
-        }
-        this.#fetch(page, toHash, [...wanted]);
-      },
-    );
-  }
-
-  #fetch(page: Page, toHash: bigint, wanted: readonly bigint[]): void {
-    if (this.#stopped) return;
-    if (wanted.length === 0) return this.#pageDone(page, toHash);
-    const hashes = wanted.slice(0, HASHES_AT_ONCE);
-    const { epoch } = this.#parts.placements.of(this.partition);
-    const pull: Message = { kind: "pull", partition: this.partition, epoch, hashes, bytesMax: PULL_BYTES_MAX };
-    this.#ask(pull, (reply) => {
-      if (reply.kind !== "pulled") return this.#end(false);
-      const last = reply.states.at(-1);
-      const taken = last === undefined || !reply.more ? hashes.at(-1) : this.#parts.placements.keyOf(last.id).hash;
-      const rest = wanted.filter((hash) => hash > (taken as bigint));
-      if (rest.length === wanted.length) return this.#end(false);
-      let bytes = 0;
-      for (const { body } of reply.states) bytes += body.length;
-      this.#spend(bytes, () => this.#merge(reply.states, () => this.#fetch(page, toHash, rest)));
-    });
-  }
-
-  #merge(arrived: MessageOf<"pulled">["states"], done: () => void): void {
-    const { placements, replica, states } = this.#parts;
-    let waiting = 1;
-    let hasFailed = false;
-    const one = (): void => {
-      if (--waiting > 0 || this.#stopped) return;
-      if (hasFailed) this.#end(false);
-      else done();
+    const note = ({ hash, digest }: IndexEntry): boolean => {
+      // Two keys have the same hash but different digests. 0 equals neither digest, so both are fetched.
+      held.set(hash, held.has(hash) ? 0n : digest);
+      return true;
     };
+    yield* wait((done) => storage.scanIndex(this.partition, this.fromHash, toHash, note, done));
+    const [wanted, seen] = [new Set<bigint>(), new Set<bigint>()];
+    for (const { hash, digest } of page.entries) {
+      if (isOnlyOwner || seen.has(hash) || held.get(hash) !== digest || digest === 0n) wanted.add(hash);
+      seen.add(hash);
+    }
+    return [...wanted];
+  }
+
+  /** Pulls and merges the states with these hashes. The source ends a reply at `PULL_BYTES_MAX`, so this may take several. */
+  *#fetch(differing: readonly bigint[]): Task<boolean> {
+    const { placements, budget } = this.parts;
+    const { partition } = this;
+    for (let wanted = differing; wanted.length > 0;) {
+      const hashes = wanted.slice(0, HASHES_AT_ONCE);
+      const { epoch } = placements.of(partition);
+      const reply = yield* this.#ask({ kind: "pull", partition, epoch, hashes, bytesMax: PULL_BYTES_MAX });
+      if (reply.kind !== "pulled") return yield* this.#fail(`no states (${reply.kind})`);
+      const last = reply.states.at(-1);
+      const taken = last === undefined || !reply.more ? hashes.at(-1) : placements.keyOf(last.id).hash;
+      const rest = wanted.filter((hash) => hash > (taken as bigint));
+      if (rest.length === wanted.length) return yield* this.#fail("it sent states that were not asked for");
+      const bytes = reply.states.reduce((sum, { body }) => sum + body.length, 0);
+      yield* spend(budget, "transfers", bytes);
+      const isStored = yield* wait<boolean>((done) => this.#merge(reply.states, done));
+      if (!isStored) return yield* this.#fail("this node could not store the states");
+      wanted = rest;
+    }
+    return true;
+  }
+
+  /** `done` is told whether all states are on disk. A reply has up to a thousand, so they share one wait. */
+  #merge(arrived: MessageOf<"pulled">["states"], done: (isStored: boolean) => void): void {
+    const { placements, replica, states } = this.parts;
+    let [waiting, isStored] = [1, true];
+    const end = (): void => void (--waiting === 0 && done(isStored));
     for (const { id, body } of arrived) {
       const key = placements.keyOf(id);
       const state = states.receive(body);
       if (key.partition !== this.partition || state === undefined) continue;
       waiting++;
       replica.merge(key, state, false, (status) => {
-        if (status === "durable") this.keysMoved++;
-        else hasFailed = true;
-        one();
+        if (status === "durable") this.options.onState?.();
+        else isStored = false;
+        end();
       });
     }
-    one();
-  }
-
-  #pageDone(page: Page, toHash: bigint): void {
-    this.done += page.entries.length;
-    if (!page.more) return this.#copyReceipts(page);
-    this.fromHash = toHash + 1n;
-    this.#order.onPage(this.fromHash);
-    this.run();
+    end();
   }
 
   /** Without them, a new owner would take a late retry, or the second dot of a replaced write, for a new write. */
-  #copyReceipts({ entries, remembered }: Page): void {
-    const { environment } = this.#parts;
-    const { journalCopies } = this.#order;
-    const end = (isCopied: boolean): void => this.#end(isCopied);
-    if (journalCopies === undefined || (entries.length === 0 && this.fromHash === 0n)) end(true);
-    else if (remembered.length === 0) journalCopies.pull(this.from, this.partition, end);
-    else journalCopies.add(this.partition, excerptOfRemembered(remembered, environment.clock.wallMs()), end);
-  }
-
-  #end(isMerged: boolean): void {
-    if (this.#stopped) return;
-    this.#stopped = true;
-    this.#order.onEnd(isMerged);
-  }
-
-  #spend(bytes: number, go: () => void): void {
-    this.#cancel = this.#parts.budget.spend("transfers", bytes, () => {
-      if (!this.#stopped) go();
+  *#copyReceipts({ entries, remembered }: Page): Task<boolean> {
+    const { environment } = this.parts;
+    const { journalCopies } = this.options;
+    if (journalCopies === undefined || (entries.length === 0 && this.fromHash === 0n)) return true;
+    return yield* waitFor<boolean>(`${this.from}'s receipts`, (done) => {
+      if (remembered.length === 0) journalCopies.pull(this.from, this.partition, done);
+      else journalCopies.add(this.partition, excerptOfRemembered(remembered, environment.clock.wallMs()), done);
     });
   }
 
-  #ask(message: Message, take: (reply: Message | NoReply) => void): void {
-    if (this.#stopped) return;
-    this.#parts.peers.askWithin(this.from, message, ANSWER_TIMEOUT_MS, (reply) => {
-      if (this.#stopped) return;
-      if (reply.kind === "fenced") this.#parts.fence.reconcile(this.from, this.partition, reply, () => take(reply));
-      else take(reply);
-    });
+  /** A source with another assignment refuses. The two nodes then agree on the newer one, so that the next run can succeed. */
+  *#ask(message: Message): Task<Message | NoReply> {
+    const { peers, fence } = this.parts;
+    const reply = yield* ask(peers, this.from, message, ANSWER_TIMEOUT_MS);
+    if (reply.kind === "fenced") yield* reconcile(fence, this.from, this.partition, reply);
+    return reply;
   }
+
+  *#fail(reason: string): Task<false> {
+    yield* noteFailure(`partition ${this.partition} from ${this.from}: ${reason}`);
+    return false;
+  }
+}
+
+/** Waits until this node and a member that has refused it have exchanged their assignments of the partition. */
+export function reconcile(
+  fence: Fence,
+  member: string,
+  partition: number,
+  refusal: MessageOf<"fenced">,
+): Task<boolean> {
+  const what = `an exchange of assignments with ${member}`;
+  return waitFor(what, (done) => fence.reconcile(member, partition, refusal, done));
 }

@@ -5,19 +5,20 @@
  * crash.
  */
 import { assert } from "../../base/assert.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { sourcesOf } from "../../ring/assignment-step.js";
 import type { TransferView } from "../api/api.js";
-import type { Outbidding } from "../consensus/outbidding.js";
+import type { Outbidden, Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
 import { ENDED, type Checkpoints } from "./checkpoints.js";
 import type { SyncedPartitions } from "./synced-partitions.js";
+import { RETRY_MS, TransferQueue } from "./transfer-queue.js";
 import { TransferSource, type TransferSourceParts } from "./transfer-source.js";
 
-const SOURCES_AT_ONCE = 8;
-const RETRY_MS = 500;
 /** Merged partitions are recorded on disk after this many, and after the last one. */
 const SYNCED_AT_ONCE = 16;
 
@@ -32,10 +33,12 @@ interface Merge {
   /** Whether reads already use this node for the partition, although it may lack writes. */
   readonly isSyncing: boolean;
   /** The members from which the partition is not merged yet. */
-  readonly missing: Map<string, TransferSource>;
+  readonly missing: Map<string, { readonly source: TransferSource; readonly scope: Scope }>;
+  /** Woken when `missing` has lost members. */
+  readonly fewerMissing: Signal;
   readonly sinceMs: number;
-  /** Whether the terms have ended in which this node may have given votes that it has lost (consensus/outbidding.ts). */
-  lostVotes: "open" | "outbidding" | "void";
+  /** Owns the task of the merge, and the scope of each source. */
+  readonly scope: Scope;
 }
 
 export interface TransfersOptions extends TransferSourceParts {
@@ -45,29 +48,26 @@ export interface TransfersOptions extends TransferSourceParts {
   readonly journalCopies: JournalCopies;
   readonly checkpoints: Checkpoints;
   readonly outbidding: Pick<Outbidding, "run">;
-  /** Called when a partition was merged or confirmed, or must be. */
+  /** Called when the assignments, or the number of partitions that this node still has to receive, may have changed. */
   readonly onProgress: () => void;
-  /** Called when this node has merged everything that the assignment with this epoch requires. */
-  readonly onConfirmed: (partition: number, epoch: number) => void;
+  /** Called when this node has merged everything that the partition's assignment requires. */
+  readonly onConfirmed: (partition: number) => void;
 }
 
 export class Transfers {
+  /** The number of states received by transfers. */
+  keysReceived = 0;
   readonly #options: TransfersOptions;
   readonly #merges = new Map<number, Merge>();
   /** For each partition, the epoch of the assignment for which it was merged from all sources. */
   readonly #confirmed = new Map<number, number>();
-  readonly #queue: TransferSource[] = [];
-  readonly #running = new Set<TransferSource>();
-  /** The partitions of the running sources. */
-  readonly #busy = new Set<number>();
-  /** Sources that did not answer. They are asked again after a pause. */
-  readonly #later: TransferSource[] = [];
-  #retry: (() => void) | undefined;
-  #stopped = false;
-  #keysReceived = 0;
+  readonly #scope: Scope;
+  readonly #queue: TransferQueue;
 
-  constructor(options: TransfersOptions) {
+  constructor(options: TransfersOptions, scope: Scope) {
     this.#options = options;
+    this.#scope = scope;
+    this.#queue = new TransferQueue(scope);
   }
 
   /** The number of partitions for which reads use this node although it may lack writes. */
@@ -75,13 +75,6 @@ export class Transfers {
     let count = 0;
     for (const { isSyncing } of this.#merges.values()) if (isSyncing) count++;
     return count;
-  }
-
-  /** The number of states received by transfers. */
-  get keysReceived(): number {
-    let received = this.#keysReceived;
-    for (const { keysMoved } of this.#running) received += keysMoved;
-    return received;
   }
 
   get oldestSinceMs(): number | undefined {
@@ -93,7 +86,7 @@ export class Transfers {
   views(): readonly TransferView[] {
     const { self } = this.#options.environment;
     return [...this.#merges.values()].flatMap(({ partition, missing }) =>
-      [...missing.values()].map(({ from, done, total }) => ({ partition, from, to: self, done, total })),
+      [...missing.values()].map(({ source: { from, done, total } }) => ({ partition, from, to: self, done, total })),
     );
   }
 
@@ -114,7 +107,7 @@ export class Transfers {
       }
     }
     if (isLost) this.#writeSynced();
-    this.#start();
+    this.#queue.admit();
     this.#options.onProgress();
   }
 
@@ -148,7 +141,7 @@ export class Transfers {
     this.#dropMerge(partition, epoch);
     if (injectedBugs.has("serves-before-data")) return this.#addMerge(partition, epoch, [], isSyncing);
     this.#addMerge(partition, epoch, isSyncing ? this.#others(partition) : sources, isSyncing);
-    this.#start();
+    this.#queue.admit();
   }
 
   hasConfirmed(partition: number, epoch: number): boolean {
@@ -160,10 +153,66 @@ export class Transfers {
     return isNew ? synced.has(partition) : this.#confirmed.get(partition) === epoch;
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#retry?.();
-    for (const source of this.#running) source.stop();
+  /** The steps of one merge. A change of the ring may add or remove sources while it waits, or stop it. */
+  *#merge(merge: Merge): Task {
+    const { synced, checkpoints, onConfirmed, onProgress } = this.#options;
+    const { partition, epoch } = merge;
+    yield* untilMerged(merge);
+    if (merge.isSyncing) yield* this.#voidLostVotes(merge);
+
+    // From now on, a key that this node lacks is proven absent.
+    const isComplete = this.#merges.get(partition) === merge && merge.missing.size === 0;
+    assert(isComplete, "a partition is synced after it was merged from every source");
+    this.#merges.delete(partition);
+    const wasSynced = synced.has(partition);
+    synced.add(partition);
+    if (epoch > 0) this.#confirmed.set(partition, epoch);
+    const forgotten = checkpoints.forgotten(partition);
+
+    // The author hears of the result only when it is on disk, because it must still be true after a restart.
+    if (!wasSynced && (epoch > 0 || this.#merges.size === 0 || synced.size % SYNCED_AT_ONCE === 0))
+      yield* wait<void>((done) => this.#writeSynced(forgotten, done));
+    if (this.hasConfirmed(partition, epoch)) onConfirmed(partition);
+    onProgress();
+  }
+
+  /**
+   * An owner that has lost data may have lost its votes on consistent keys too. So it ends the terms in which it may have
+   * voted (consensus/outbidding.ts). That needs all other owners, so it comes after the merge, which copies from those
+   * that are up. Afterwards the partition is merged once more, for the little that has changed meanwhile.
+   */
+  *#voidLostVotes(merge: Merge): Task {
+    const { environment, outbidding, checkpoints } = this.#options;
+    const { partition } = merge;
+    if (environment.injectedBugs.has("one-source-is-enough")) return;
+    for (let result: Outbidden = "failed"; result === "failed";) {
+      result = yield* waitFor<Outbidden>("the other owners' promises", (done) =>
+        outbidding.run(partition, this.#others(partition), done),
+      );
+      if (result === "failed") {
+        yield* noteFailure(`partition ${partition}: not all owners have promised a new term`);
+        yield* waitFor("the next attempt", (done) => void environment.clock.after(RETRY_MS, done));
+      } else if (result === "outbid") {
+        for (const from of merge.missing.keys()) endSource(merge, from);
+        checkpoints.forget(partition);
+        for (const from of this.#others(partition)) this.#addSource(merge, from);
+      }
+      this.#queue.admit();
+      yield* untilMerged(merge);
+    }
+  }
+
+  /** Merges the partition from one source, and tries again until that succeeds. */
+  *#transfer(merge: Merge, source: TransferSource): Task {
+    yield* this.#queue.enter(source);
+    while (!(yield* source.run())) {
+      this.#checkpoint(merge, source.from, source.fromHash);
+      yield* this.#queue.retry(source);
+    }
+    if (merge.missing.size > 1) this.#checkpoint(merge, source.from, ENDED);
+    const isEnough = this.#options.environment.injectedBugs.has("one-source-is-enough");
+    this.#narrow(merge.partition, (name) => name !== source.from && !isEnough);
+    this.#queue.admit();
   }
 
   /** Adapts the merge of an owned partition to its current assignment. */
@@ -203,164 +252,75 @@ export class Transfers {
 
   #addMerge(partition: number, epoch: number, sources: readonly string[], isSyncing: boolean): void {
     const sinceMs = this.#options.environment.clock.wallMs();
-    const lostVotes = isSyncing ? "open" : "void";
-    const merge: Merge = { partition, epoch, isSyncing, missing: new Map(), sinceMs, lostVotes };
+    const scope = this.#scope.child();
+    const merge: Merge = {
+      partition,
+      epoch,
+      isSyncing,
+      missing: new Map(),
+      fewerMissing: new Signal(),
+      sinceMs,
+      scope,
+    };
     this.#merges.set(partition, merge);
     for (const from of sources) this.#addSource(merge, from);
-    if (merge.missing.size === 0) this.#merged(merge);
-  }
-
-  #addSource(merge: Merge, from: string): void {
-    const { checkpoints } = this.#options;
-    const { partition, epoch } = merge;
-    const fromHash = checkpoints.get({ partition, epoch, from });
-    if (fromHash === ENDED) return;
-    const source = new TransferSource(this.#options, {
-      partition,
-      from,
-      fromHash,
-      journalCopies: this.#options.journalCopies,
-      onPage: (nextHash) => checkpoints.keep({ partition, epoch, from, fromHash: nextHash }),
-      onEnd: (isMerged) => this.#ended(merge, source, isMerged),
-    });
-    merge.missing.set(from, source);
-    this.#queue.push(source);
-  }
-
-  /** Ends the merge from sources that are no longer needed. */
-  #narrow(partition: number, isNeeded: (name: string) => boolean): void {
-    const merge = this.#merges.get(partition);
-    if (merge === undefined) return;
-    for (const [name, source] of merge.missing) {
-      if (isNeeded(name)) continue;
-      this.#endSource(source);
-      merge.missing.delete(name);
-    }
-    if (merge.missing.size === 0) this.#merged(merge);
+    scope.start(this.#merge(merge), () => scope.stop());
   }
 
   /** Checkpoints of the epoch `except` are kept. */
   #dropMerge(partition: number, except?: number): void {
-    const merge = this.#merges.get(partition);
-    for (const source of merge?.missing.values() ?? []) this.#endSource(source);
+    this.#merges.get(partition)?.scope.stop();
     this.#merges.delete(partition);
     this.#options.checkpoints.forget(partition, except);
   }
 
-  #endSource(source: TransferSource): void {
-    source.stop();
-    if (!this.#running.delete(source)) return;
-    this.#busy.delete(source.partition);
-    this.#keysReceived += source.keysMoved;
-  }
-
-  #start(): void {
-    while (!this.#stopped && this.#running.size < SOURCES_AT_ONCE) {
-      // One source at a time for each partition: the later ones need not send what the first has sent.
-      const at = this.#queue.findIndex(({ partition }) => !this.#busy.has(partition));
-      const [next] = at < 0 ? [] : this.#queue.splice(at, 1);
-      if (next === undefined) return;
-      if (this.#merges.get(next.partition)?.missing.get(next.from) !== next) continue;
-      this.#running.add(next);
-      this.#busy.add(next.partition);
-      next.run();
-    }
-  }
-
-  #ended(merge: Merge, source: TransferSource, isMerged: boolean): void {
-    const { environment, checkpoints } = this.#options;
-    this.#endSource(source);
-    const isNeeded = merge.missing.get(source.from) === source && this.#merges.get(merge.partition) === merge;
-    if (isNeeded && isMerged) {
-      merge.missing.delete(source.from);
-      const { partition, epoch } = merge;
-      if (merge.missing.size > 0) checkpoints.keep({ partition, epoch, from: source.from, fromHash: ENDED });
-      if (environment.injectedBugs.has("one-source-is-enough")) {
-        merge.lostVotes = "void";
-        this.#narrow(partition, () => false);
-      } else if (merge.missing.size === 0) this.#merged(merge);
-    } else if (isNeeded) {
-      this.#askLater(merge, source);
-    }
-    this.#start();
-  }
-
-  /** The partition was merged from all sources. From now on, a key that this node lacks is proven absent. */
-  #merged(merge: Merge): void {
-    const { partition, epoch, missing } = merge;
-    const isCurrent = this.#merges.get(partition) === merge;
-    assert(isCurrent && missing.size === 0, "a partition is synced after it was merged from every source");
-    if (merge.lostVotes !== "void") return this.#outbid(merge);
-    const { synced, checkpoints, onConfirmed, onProgress } = this.#options;
-    this.#merges.delete(partition);
-    const wasSynced = synced.has(partition);
-    synced.add(partition);
-    if (epoch > 0) this.#confirmed.set(partition, epoch);
-    const forgotten = checkpoints.forgotten(partition);
-    const confirm = (): void => {
-      if (this.hasConfirmed(partition, epoch)) onConfirmed(partition, epoch);
-      onProgress();
-    };
-    // Confirm only when the result is on disk, because it must still be true after a restart.
-    if (!wasSynced && (epoch > 0 || this.#merges.size === 0 || synced.size % SYNCED_AT_ONCE === 0))
-      this.#writeSynced(forgotten, confirm);
-    else confirm();
-  }
-
-  /**
-   * This needs all other owners, so it comes after the merge, which copies from those that are up. Afterwards the
-   * partition is merged once more, for the little that has changed meanwhile.
-   */
-  #outbid(merge: Merge): void {
-    const { environment, outbidding, checkpoints } = this.#options;
-    const { partition } = merge;
-    if (merge.lostVotes !== "open") return;
-    merge.lostVotes = "outbidding";
-    const goOn = (lostVotes: "open" | "void", isRepeated = false): void => {
-      if (this.#stopped || this.#merges.get(partition) !== merge) return;
-      merge.lostVotes = lostVotes;
-      if (isRepeated) {
-        for (const source of merge.missing.values()) this.#endSource(source);
-        merge.missing.clear();
-        checkpoints.forget(partition);
-        for (const from of this.#others(partition)) this.#addSource(merge, from);
-      }
-      if (merge.missing.size === 0) this.#merged(merge);
-      this.#start();
-    };
-    outbidding.run(partition, this.#others(partition), (result) => {
-      if (result === "failed") environment.clock.after(RETRY_MS, () => goOn("open"));
-      else goOn("void", result === "outbid");
+  #addSource(merge: Merge, from: string): void {
+    const { partition, epoch } = merge;
+    const fromHash = this.#options.checkpoints.get({ partition, epoch, from });
+    if (fromHash === ENDED) return;
+    const source: TransferSource = new TransferSource(this.#options, partition, from, {
+      journalCopies: this.#options.journalCopies,
+      onPage: () => this.#checkpoint(merge, from, source.fromHash),
+      onState: () => this.keysReceived++,
     });
+    source.fromHash = fromHash;
+    const scope = merge.scope.child();
+    merge.missing.set(from, { source, scope });
+    scope.onStop(() => this.#queue.remove(source));
+    scope.start(this.#transfer(merge, source));
   }
 
+  /** Ends the transfers from sources that are no longer needed. If none is left, the merge goes on within this call. */
+  #narrow(partition: number, isNeeded: (name: string) => boolean): void {
+    const merge = this.#merges.get(partition);
+    if (merge === undefined) return;
+    for (const name of merge.missing.keys()) if (!isNeeded(name)) endSource(merge, name);
+    merge.fewerMissing.wake();
+  }
+
+  #checkpoint({ partition, epoch }: Merge, from: string, fromHash: bigint | typeof ENDED): void {
+    this.#options.checkpoints.keep({ partition, epoch, from, fromHash });
+  }
+
+  /** This is no task, because a node that is stopping must still record that it lacks a partition. */
   #writeSynced(more: readonly MetaWrite[] = [], done: () => void = () => {}): void {
     const { environment, storage, synced } = this.#options;
-    const { primitives, identity, clock } = environment;
-    const meta = [synced.encode(primitives, identity.partitions), ...more];
+    const meta = [synced.encode(environment.primitives, environment.identity.partitions), ...more];
     storage.apply({ meta }, (error) => {
       if (error === undefined) return done();
-      // Disk full: retry. The confirmation must not be sent before this write is durable.
-      if (error === "full") clock.after(RETRY_MS, () => void (this.#stopped || this.#writeSynced(more, done)));
+      if (error !== "full") return;
+      this.#scope.noteFailure("the disk is too full to record which partitions are merged");
+      this.#scope.after(RETRY_MS, () => this.#writeSynced(more, done));
     });
   }
+}
 
-  /** The source did not answer. Asks it again after a pause, starting after the last merged page. */
-  #askLater(merge: Merge, source: TransferSource): void {
-    if (this.#stopped) return;
-    const { environment, checkpoints } = this.#options;
-    const { partition, epoch } = merge;
-    const { from } = source;
-    checkpoints.keep({ partition, epoch, from, fromHash: source.fromHash });
-    this.#addSource(merge, from);
-    const renewed = this.#queue.pop();
-    if (renewed === undefined) return;
-    renewed.done = source.done;
-    this.#later.push(renewed);
-    this.#retry ??= environment.clock.after(RETRY_MS, () => {
-      this.#retry = undefined;
-      this.#queue.push(...this.#later.splice(0));
-      this.#start();
-    });
-  }
+/** The wait has no name, because the task of each source says what it waits for. */
+function* untilMerged({ missing, fewerMissing }: Merge): Task {
+  while (missing.size > 0) yield* fewerMissing.wait(undefined);
+}
+
+function endSource({ missing }: Merge, from: string): void {
+  missing.get(from)?.scope.stop();
+  missing.delete(from);
 }

@@ -2,12 +2,13 @@
  * Estimates how much data this node has in each partition that it owns, to show what a change of the members would
  * move. Keys are counted in the index, bytes are estimated from a sample.
  */
-import { inSeries } from "../../base/repeat.js";
+import { wait, type Task } from "../../base/task.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
-import { INDEX_PACE, PacedScan, type HashWalk } from "../replica/paced-scan.js";
+import { INDEX_PACE } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { Replica } from "../replica/replica.js";
 
 const SAMPLES_A_PARTITION = 16;
@@ -21,25 +22,22 @@ export interface WeighOptions {
   readonly replica: Replica;
 }
 
-export function weighPartitions(options: WeighOptions, done: (weights: Weights) => void): void {
-  const { environment, storage, placements, replica } = options;
-  const paced = new PacedScan(environment.clock, INDEX_PACE);
+export function* weighPartitions({ environment, storage, placements, replica }: WeighOptions): Task<Weights> {
+  const pacing = new Pacing(environment.clock, INDEX_PACE);
   const weights: Weights[number][] = [];
-  const weigh = (partition: number, next: () => void): void => {
+  for (const partition of placements.owned) {
     let [keys, samples, sampled] = [0, 0, 0];
-    const count: HashWalk<IndexEntry> = {
-      scan: (from, visit, scanned) => storage.scanIndex(partition, from, HASH_MAX, visit, scanned),
-      visit: () => keys++,
-    };
+    const walk = pacing.byHash<IndexEntry>(
+      (from, visit, done) => storage.scanIndex(partition, from, HASH_MAX, visit, done),
+      () => keys++,
+    );
+    while (yield* walk.next());
     const sample = ({ key, value }: StoredRecord): boolean => {
       sampled += key.length + value.length;
       return ++samples < SAMPLES_A_PARTITION;
     };
-    const end = (): void => {
-      weights.push({ partition, keys, bytes: samples === 0 ? 0 : Math.round((sampled / samples) * keys) });
-      next();
-    };
-    paced.byHash(count, () => (keys === 0 ? end() : replica.scan(partition, 0n, HASH_MAX, sample, end)));
-  };
-  inSeries(placements.owned, weigh, () => done(weights));
+    if (keys > 0) yield* wait((done) => replica.scan(partition, 0n, HASH_MAX, sample, done));
+    weights.push({ partition, keys, bytes: samples === 0 ? 0 : Math.round((sampled / samples) * keys) });
+  }
+  return weights;
 }

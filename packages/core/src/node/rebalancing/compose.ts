@@ -1,90 +1,81 @@
 /**
  * Moves partitions to their new owners when the ring changes (decision 18). It leads assignments through their phases
  * (assignment-driver.ts) and learns those of other authors (assignment-sync.ts), merges the data of new partitions
- * (transfers.ts), and deletes that of partitions which other members own now (sweeper.ts).
+ * (transfers.ts), deletes that of partitions which other members own now (sweeper.ts), and ends a member that has handed
+ * over everything (departure.ts). This file creates those parts, and tells them of each change.
  */
+import type { Cancel } from "../../base/task.js";
 import { authorOf, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
-import type { Outbidding } from "../consensus/outbidding.js";
-import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { Jobs } from "../jobs.js";
 import type { StateFormat } from "../membership/state-format.js";
 import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
-import type { Checkpoints } from "./checkpoints.js";
+import { Departure, type DepartureOptions } from "./departure.js";
 import { Sweeper, type SweeperOptions } from "./sweeper.js";
-import type { SyncedPartitions } from "./synced-partitions.js";
-import type { TransferSourceParts } from "./transfer-source.js";
-import { Transfers } from "./transfers.js";
+import { TransferService, type TransferServiceOptions } from "./transfer-service.js";
+import { TransferSource } from "./transfer-source.js";
+import { Transfers, type TransfersOptions } from "./transfers.js";
 import { awaitedMembers, type Awaited } from "./waiting.js";
 
-export interface RebalancingOptions extends TransferSourceParts, SweeperOptions {
-  readonly table: AssignmentTable;
+export interface RebalancingOptions
+  extends
+    Omit<TransfersOptions, "onConfirmed">,
+    TransferServiceOptions,
+    Omit<SweeperOptions, "hints">,
+    Omit<DepartureOptions, "sweeper"> {
+  readonly jobs: Jobs;
   readonly stateFormat: StateFormat;
-  readonly synced: SyncedPartitions;
-  readonly checkpoints: Checkpoints;
-  readonly outbidding: Pick<Outbidding, "run">;
   /** Called when partitions have new owners. */
   readonly onPlacements: (partitions: readonly number[]) => void;
-  /**
-   * Called when the other members should learn of this node's progress: its assignments, or the number of partitions
-   * that it still has to move or receive.
-   */
-  readonly onProgress: () => void;
 }
 
 export class Rebalancing {
   readonly transfers: Transfers;
+  readonly transferService: TransferService;
   readonly assignmentSync: AssignmentSync;
-  readonly #driver: AssignmentDriver;
   readonly sweeper: Sweeper;
+  readonly departure: Departure;
+  readonly #driver: AssignmentDriver;
   readonly #options: RebalancingOptions;
-  #started = false;
+  #hasRing = false;
 
   constructor(options: RebalancingOptions) {
-    const { environment, storage, peers, membership, placements, replica, states, budget, table } = options;
-    const { memberTable } = membership;
-    this.#options = options;
-    this.transfers = new Transfers({
-      journalCopies: options.journalCopies,
-      environment,
-      storage,
-      peers,
-      memberTable,
-      placements,
-      fence: options.fence,
-      replica,
-      states,
-      budget,
-      table,
-      synced: options.synced,
-      checkpoints: options.checkpoints,
-      outbidding: options.outbidding,
-      onProgress: options.onProgress,
-      onConfirmed: (partition) => this.#confirmed(partition),
-    });
-    const { transfers } = this;
-    this.assignmentSync = new AssignmentSync({ environment, peers, membership, table, transfers });
-    this.#driver = new AssignmentDriver({
-      environment,
-      peers,
-      membership,
-      memberTable,
-      table,
-      transfers,
-      needsAll: () => this.#needsAll,
-    });
+    const { jobs, table } = (this.#options = options);
+    const onConfirmed = (partition: number): void => this.#confirmed(partition);
+    const transfers = (this.transfers = new Transfers({ ...options, onConfirmed }, jobs.scope("partition transfers")));
+    const needsAll = (): boolean => this.#needsAll;
+    this.#driver = new AssignmentDriver({ ...options, transfers, needsAll }, jobs.scope("changes of owners"));
+    this.transferService = new TransferService(options, jobs.scope("partition sizes"));
+    this.assignmentSync = new AssignmentSync({ ...options, transfers });
     this.sweeper = new Sweeper(options);
+    this.departure = new Departure({ ...options, sweeper: this.sweeper }, jobs.scope("leaving the cluster"));
     table.onChange = (partitions) => this.#assignmentsChanged(partitions);
+  }
+
+  /** Starts the jobs that are loops. The others start their tasks when the ring or an assignment changes. */
+  start(): void {
+    const { jobs } = this.#options;
+    jobs.add("assignment sync", this.assignmentSync.run(jobs.scope("assignment sync")));
+    jobs.add("copy sweeper", this.sweeper.run());
+    jobs.add("copy sweeper", this.sweeper.retry());
   }
 
   /** Must be called at the start, and when the ring has changed. */
   ringChanged(): void {
     const { environment, placements } = this.#options;
-    this.#started = true;
+    this.#hasRing = true;
     placements.membersChanged();
     this.#driver.ringChanged();
     this.#apply(Array.from({ length: environment.identity.partitions }, (_, partition) => partition));
+    this.departure.ringChanged();
+  }
+
+  /** Merges a partition from a member once, for a proposer that wants to answer reads alone (consensus/terms.ts). */
+  mergeFrom(partition: number, from: string, done: (isMerged: boolean) => void): Cancel {
+    const source = new TransferSource(this.#options, partition, from);
+    return this.#options.jobs.scope("consensus catch-up").start(source.run(), done);
   }
 
   /** A member reports which assignments it has and which partitions it has merged. */
@@ -112,30 +103,13 @@ export class Rebalancing {
     return awaitedMembers({ ring, table, needsAll: this.#needsAll, seemsDown });
   }
 
-  /** Whether this node owns no partition and takes part in no change, so that it may leave. */
-  get isEmpty(): boolean {
-    const { environment, table } = this.#options;
-    for (let partition = 0; partition < environment.identity.partitions; partition++) {
-      const { from, to } = table.record(partition);
-      if (from.includes(environment.self) || to.includes(environment.self)) return false;
-    }
-    return true;
-  }
-
-  stop(): void {
-    this.transfers.stop();
-    this.assignmentSync.stop();
-    this.#driver.stop();
-    this.sweeper.stop();
-  }
-
   get #needsAll(): boolean {
     const { environment, stateFormat } = this.#options;
     return !stateFormat.isKnownToAll || environment.injectedBugs.has("step-waits-for-all");
   }
 
   #assignmentsChanged(partitions: readonly number[]): void {
-    if (!this.#started) return;
+    if (!this.#hasRing) return;
     this.#driver.assignmentsChanged(partitions);
     this.#apply(partitions);
   }
