@@ -6,7 +6,7 @@
  */
 import { assert } from "../../base/assert.js";
 import type { Scope } from "../../base/scope.js";
-import { noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
+import { noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { sourcesOf } from "../../ring/assignment-step.js";
 import type { TransferView } from "../api/api.js";
@@ -191,7 +191,7 @@ export class Transfers {
       );
       if (result === "failed") {
         yield* noteFailure(`partition ${partition}: not all owners have promised a new term`);
-        yield* waitFor("the next attempt", (done) => void environment.clock.after(RETRY_MS, done));
+        yield* sleep(environment.clock, RETRY_MS, "the next attempt to get the other owners' promises");
       } else if (result === "outbid") {
         for (const from of merge.missing.keys()) endSource(merge, from);
         checkpoints.forget(partition);
