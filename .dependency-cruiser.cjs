@@ -8,6 +8,7 @@ const composition = "^packages/server/src/runtime/run-node\\.ts$";
 const nodeOrder = [
   "api/",
   "environment\\.ts$",
+  "jobs\\.ts$",
   "rpc/",
   "membership/",
   "access/",

@@ -33,6 +33,12 @@ export class Jobs {
     return scope;
   }
 
+  /** Ends a job whose subject is gone, such as a link that was removed. */
+  remove(name: string): void {
+    this.#scopes.get(name)?.stop();
+    this.#scopes.delete(name);
+  }
+
   /** Ends every task and timer. None starts afterwards. */
   stop(): void {
     this.#isStopped = true;

@@ -30,7 +30,7 @@ import type { Request, RequestObserver, RequestOptions } from "./api/request.js"
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { composeAdmin, type AdminParts } from "./compose/admin.js";
 import { composeDispatcher } from "./compose/dispatcher.js";
-import { composeLinks, type LinkingParts } from "./compose/links.js";
+import { composeLinkAdmin } from "./compose/link-admin.js";
 import type { NodeOptions } from "./compose/node-options.js";
 import { NodeParts } from "./compose/parts.js";
 import { composeRanges, type RangeParts } from "./compose/ranges.js";
@@ -40,6 +40,7 @@ import { composeWatch, type WatchParts } from "./compose/watch.js";
 import type { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
+import { composeLinks, type LinkingParts } from "./links/compose.js";
 import type { Membership } from "./membership/membership.js";
 import { oldMemberRefusal } from "./membership/old-members.js";
 import { settleOwnZone } from "./membership/own-zone.js";
@@ -116,8 +117,15 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     parts.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const served = { ...requests, ...this.#rangeParts, ...this.#admin, functions };
-    this.#linking = composeLinks(parts, served, options, this);
-    ({ links: this.links, linkAdmin: this.linkAdmin } = this.#linking);
+    this.#linking = composeLinks(parts, {
+      node: this,
+      tags: options.tags,
+      mark: options.start,
+      onQuorum: (make, reply) => served.quorum.change(make, reply),
+      adopt: (link, greeting, reply) => linkAdmin.options.adoption.adopt(link, greeting, reply),
+    });
+    const linkAdmin = composeLinkAdmin(parts, served, this.#linking);
+    [this.links, this.linkAdmin] = [this.#linking.links, linkAdmin];
     this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking }, this);
   }
 
@@ -157,7 +165,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   stop(done: () => void): void {
     const { clock } = this.#parts.environment;
     this.#stopping = true;
-    this.#linking.links.stop();
+    this.#linking.disconnect();
     this.#watch.watches.stop(STOPPING);
     this.#transactions.stop(STOPPING);
     let busyAtMs = clock.monotonicMs();

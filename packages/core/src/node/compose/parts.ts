@@ -132,8 +132,6 @@ export class NodeParts {
   readonly repairWaits: RepairWaits;
   /** The memory of all pages that are being collected. */
   readonly heldPages = { bytes: 0 };
-  /** Background work that is composed on top of these parts, and ends with them. */
-  readonly laterJobs: { stop(): void }[] = [];
   readonly #onFatal: NodeOptions["onFatal"];
   /** Whether a flush has failed. The store then accepts no more writes. */
   failed = false;
@@ -439,7 +437,6 @@ export class NodeParts {
   /** Ends all background work. */
   quiet(): void {
     this.jobs.stop();
-    for (const job of this.laterJobs) job.stop();
     this.boot.stop();
     this.cuts.stop();
     this.handoff.stop();

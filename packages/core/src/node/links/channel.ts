@@ -1,10 +1,13 @@
-/** One connection to another site, as messages. Its timers and what it holds end with it. */
+/** One connection to another site, as messages. The tasks and timers in its scope end with it. */
 import { MalformedError } from "../../base/bytes.js";
+import type { Scope } from "../../base/scope.js";
+import { waitFor, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
 import { FrameJoiner, framesOf } from "../../links/frames.js";
 import { linkLimits } from "../../links/limits.js";
 import type { LinkMessage } from "../../links/messages.js";
 import type { Halt } from "../../links/pairing.js";
+import type { Room } from "../../links/room.js";
 import type { LinkListener, LinkSocket } from "../../ports/link-transport.js";
 import type { Environment } from "../environment.js";
 
@@ -13,21 +16,25 @@ export const FLOOD: Halt = { state: "blocked", reason: "a site calls or sends fa
 export class Channel implements LinkListener {
   readonly #joiner: FrameJoiner;
   readonly #socket: LinkSocket;
-  readonly #held = new Set<() => void>();
+  /** The messages that tasks wait for, by kind and batch. */
+  readonly #awaited = new Map<string, (message: LinkMessage) => void>();
   readonly #frames = new Allowance(linkLimits.frameRate);
   readonly #checkpoints = new Allowance(linkLimits.checkpointRate);
   #sentAtMs: number;
+  #isOpen = true;
   heardAtMs: number;
   bytesHeard = 0;
-  isOpen = true;
   /** The room that was granted for states. A message may be so much longer. */
   grantedBytes = 0;
-  /** Throws a MalformedError for a message that a correct site would not send now. */
-  onMessage: (message: LinkMessage) => void = () => {};
+  /** Gets the messages that no task waits for. Throws a MalformedError for one that a correct site would not send now. */
+  onMessage = (message: LinkMessage): void => {
+    throw unexpected(message);
+  };
   onEnd: (halt: Halt) => void = () => {};
 
   constructor(
     readonly environment: Environment,
+    readonly scope: Scope,
     connect: (listener: LinkListener) => LinkSocket,
   ) {
     this.#joiner = new FrameJoiner(environment.primitives.text);
@@ -37,13 +44,30 @@ export class Channel implements LinkListener {
   }
 
   send(message: LinkMessage): void {
-    if (!this.isOpen) return;
+    if (!this.#isOpen) return;
     this.#sentAtMs = this.environment.clock.monotonicMs();
     for (const frame of framesOf(this.environment.primitives.text, message)) this.#socket.send(frame);
   }
 
+  /** Waits for the other site's next message of this kind. One for which `fits` is false ends the connection. */
+  next<Kind extends LinkMessage["kind"]>(
+    kind: Kind,
+    batch?: number,
+    fits: (message: LinkMessage<Kind>) => boolean = () => true,
+  ): Task<LinkMessage<Kind>> {
+    return waitFor(`the other site's message "${kind}"`, (done) => {
+      const name = nameOf({ kind, batch });
+      this.#awaited.set(name, (arrived) => {
+        const message = arrived as unknown as LinkMessage<Kind>;
+        if (!fits(message)) throw unexpected(arrived);
+        this.#awaited.delete(name);
+        done(message);
+      });
+    });
+  }
+
   receive(frame: Uint8Array): void {
-    if (!this.isOpen) return;
+    if (!this.#isOpen) return;
     this.heardAtMs = this.environment.clock.monotonicMs();
     this.bytesHeard += frame.length;
     if (frame.length < linkLimits.frameBytesMax && !this.#frames.take(this.heardAtMs)) return this.halt(FLOOD);
@@ -51,10 +75,10 @@ export class Channel implements LinkListener {
       const message = this.#joiner.take(frame, linkLimits.messageBytesMax + this.grantedBytes);
       if (message?.kind === "halt") this.#end({ state: message.state, reason: message.reason });
       else if (message?.kind === "checkpoint" && !this.#checkpoints.take(this.heardAtMs)) this.halt(FLOOD);
-      else if (message !== undefined) this.onMessage(message);
+      else if (message !== undefined) (this.#awaited.get(nameOf(message)) ?? this.onMessage)(message);
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      this.halt({ state: "blocked", reason: `an invalid message has crossed the link: ${error.message}` });
+      this.halt(invalid(error.message));
     }
   }
 
@@ -68,43 +92,52 @@ export class Channel implements LinkListener {
     this.#end(halt);
   }
 
-  /** `release` runs once: when the result is called, or when the channel ends. */
-  hold(release: () => void): () => void {
-    if (this.isOpen) this.#held.add(release);
-    else release();
-    return () => void (this.#held.delete(release) && release());
+  /** Halts from within a task of this channel. That task ends here, like all others. */
+  quit(halt: Halt): Task<never> {
+    return waitFor<never>(undefined, () => this.halt(halt));
   }
 
-  after(delayMs: number, run: () => void): () => void {
-    const cancel = this.hold(
-      this.environment.clock.after(delayMs, () => {
-        cancel();
-        run();
-      }),
+  /** Waits for memory that all links share. The caller must call what is added to `held`, also if it is stopped while it waits. */
+  claim(room: Room, link: string, bytes: number, held: (() => void)[]): Task {
+    // While the channel ends, one of its batches may free the memory that the next one waits for. That one must not go on.
+    return waitFor("memory for a batch", (done) =>
+      room.take(
+        link,
+        bytes,
+        (free) => void held.push(free),
+        () => void (this.#isOpen && done()),
+      ),
     );
-    return cancel;
   }
 
   /** Ends the channel unless the result is called in the time that these bytes may take. */
   expect(what: string, bytes = 0): () => void {
     const limitMs = linkLimits.batchMs + bytes / linkLimits.slowestBytesPerMs;
-    return this.after(limitMs, () => this.halt({ state: "offline", reason: `${what} took too long` }));
+    return this.scope.after(limitMs, () => this.halt({ state: "offline", reason: `${what} took too long` }));
   }
 
   #watch(): void {
     const nowMs = this.environment.clock.monotonicMs();
     if (nowMs - this.heardAtMs > linkLimits.silenceMs) return this.closed("the other site does not answer");
     if (nowMs - this.#sentAtMs > 2 * linkLimits.heartbeatMs) this.#socket.send(new Uint8Array());
-    this.after(linkLimits.heartbeatMs, () => this.#watch());
+    this.scope.after(linkLimits.heartbeatMs, () => this.#watch());
   }
 
   #end(halt: Halt): void {
-    if (!this.isOpen) return;
-    this.isOpen = false;
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
     this.#socket.close();
-    for (const release of this.#held) if (this.#held.delete(release)) release();
+    this.scope.stop();
     this.onEnd(halt);
   }
+}
+
+function nameOf({ kind, batch }: { readonly kind: string; readonly batch?: number | undefined }): string {
+  return `${kind} ${batch}`;
+}
+
+export function invalid(what: string): Halt {
+  return { state: "blocked", reason: `an invalid message has crossed the link: ${what}` };
 }
 
 export function unexpected({ kind }: LinkMessage): MalformedError {

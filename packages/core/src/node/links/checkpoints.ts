@@ -1,4 +1,6 @@
 /** The heartbeats of a connection. They make the other site save its position, and tell until when both sites are in sync. */
+import type { Outcome } from "../../base/failure.js";
+import { sleep, waitFor, type Task } from "../../base/task.js";
 import { furthest } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import type { LinkMessage } from "../../links/messages.js";
@@ -21,7 +23,7 @@ const SAVE_ATTEMPTS = 5;
 const [EAGER_MS, EAGER_PAUSE_MS] = [2_000, 500];
 
 export class Checkpoints {
-  #unanswered: { readonly message: LinkMessage<"checkpoint">; readonly cancel: () => void } | undefined;
+  #isSending = false;
   #sentAtMs = -Infinity;
   #changedAtMs: number;
   #savedAtMs = -Infinity;
@@ -45,25 +47,25 @@ export class Checkpoints {
 
   sendIfDue(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
-    if (this.#unanswered !== undefined || nowMs - this.#sentAtMs < EAGER_PAUSE_MS) return;
+    if (this.#isSending || nowMs - this.#sentAtMs < EAGER_PAUSE_MS) return;
     const unsaved = this.feeds.unsaved();
     if (unsaved.cursors.length > 0) this.#changedAtMs = nowMs;
     if (nowMs - this.#changedAtMs > EAGER_MS && nowMs - this.#sentAtMs < linkLimits.heartbeatMs) return;
     const [{ completeMs, keysLeft }, { channel }] = [this.feeds, this.agreement];
-    const message = { kind: "checkpoint", ...unsaved, completeMs, keysLeft } as const;
-    this.#unanswered = { message, cancel: channel.expect("saving the position", 16 * linkLimits.windowBytesMax) };
     this.#sentAtMs = nowMs;
-    channel.send(message);
+    channel.scope.start(this.#send({ kind: "checkpoint", ...unsaved, completeMs, keysLeft }));
   }
 
-  saved(answer: LinkMessage<"saved">): void {
-    const { clock } = this.options.environment;
-    if (this.#unanswered === undefined) throw unexpected(answer);
-    const { message, cancel } = this.#unanswered;
-    this.#unanswered = undefined;
-    cancel();
+  *#send(message: LinkMessage<"checkpoint">): Task {
+    const [{ clock }, { channel }] = [this.options.environment, this.agreement];
+    this.#isSending = true;
+    const arrived = channel.expect("saving the position", 16 * linkLimits.windowBytesMax);
+    channel.send(message);
+    const answer = yield* channel.next("saved");
+    arrived();
+    this.#isSending = false;
     const halt = clockHalt(clock, answer.wallMs, clock.monotonicMs() - this.#sentAtMs);
-    if (halt !== undefined) return this.agreement.channel.halt(halt);
+    if (halt !== undefined) return channel.halt(halt);
     this.agreement.otherMs = answer.wallMs;
     this.feeds.saved(message);
     this.#ownMs = Math.max(this.#ownMs, message.completeMs);
@@ -71,25 +73,27 @@ export class Checkpoints {
     this.#noteSync();
   }
 
+  /** Takes a checkpoint of the other site. */
   checkpoint(message: LinkMessage<"checkpoint">): void {
-    const { clock } = this.options.environment;
     const { channel, link } = this.agreement;
     if (this.#isSaving || message.cursors.some(({ bucket }) => !link.terms.buckets.includes(bucket)))
       throw unexpected(message);
-    const answer = (): void => {
-      this.#isSaving = false;
-      this.#otherMs = Math.max(this.#otherMs, message.completeMs);
-      this.otherKeysLeft = message.keysLeft;
-      this.#noteSync();
-      channel.send({ kind: "saved", wallMs: wallOf(clock), monotonicMs: Math.ceil(clock.monotonicMs()) });
-    };
-    const isStale = this.syncedAtMs > 0 && clock.monotonicMs() - this.#savedAtMs > RESAVE_MS;
-    if (message.cursors.length + message.gone.length === 0 && !isStale) return answer();
-    this.#isSaving = true;
-    this.#save(message, answer, 1);
+    channel.scope.start(this.#answer(message));
   }
 
-  #save(message: LinkMessage<"checkpoint">, done: () => void, attempt: number): void {
+  *#answer(message: LinkMessage<"checkpoint">): Task {
+    const { clock } = this.options.environment;
+    const isStale = this.syncedAtMs > 0 && clock.monotonicMs() - this.#savedAtMs > RESAVE_MS;
+    this.#isSaving = true;
+    if (message.cursors.length + message.gone.length > 0 || isStale) yield* this.#save(message);
+    this.#isSaving = false;
+    this.#otherMs = Math.max(this.#otherMs, message.completeMs);
+    this.otherKeysLeft = message.keysLeft;
+    this.#noteSync();
+    this.agreement.channel.send({ kind: "saved", wallMs: wallOf(clock), monotonicMs: Math.ceil(clock.monotonicMs()) });
+  }
+
+  *#save(message: LinkMessage<"checkpoint">): Task {
     const [{ environment, positions }, { channel, link }] = [this.options, this.agreement];
     const gone = new Set(message.gone);
     const change = (saved: SavedPosition): SavedPosition => ({
@@ -99,16 +103,17 @@ export class Checkpoints {
       syncedAtMs: this.syncedAtMs || saved.syncedAtMs,
       savedAtMs: wallOf(environment.clock),
     });
-    if (this.syncedAtMs > 0) this.#savedAtMs = environment.clock.monotonicMs();
-    positions.update(link, change, (outcome) => {
-      if (outcome.ok) done();
-      else if (attempt < SAVE_ATTEMPTS) channel.after(EAGER_PAUSE_MS, () => this.#save(message, done, attempt + 1));
-      else
-        channel.halt({
-          state: "blocked",
-          reason: `${siteText(link, true)} can't save its position: ${outcome.failure.detail}`,
-        });
-    });
+    for (let attempt = 1; ; attempt++) {
+      if (this.syncedAtMs > 0) this.#savedAtMs = environment.clock.monotonicMs();
+      const outcome = yield* waitFor<Outcome<unknown>>("a majority to save its position", (done) =>
+        positions.update(link, change, done),
+      );
+      if (outcome.ok) return;
+      const reason = `${siteText(link, true)} can't save its position: ${outcome.failure.detail}`;
+      if (attempt === SAVE_ATTEMPTS) yield* channel.quit({ state: "blocked", reason });
+      channel.scope.noteFailure(reason);
+      yield* sleep(environment.clock, EAGER_PAUSE_MS, "the next attempt to save its position");
+    }
   }
 
   #noteSync(): void {

@@ -41,7 +41,8 @@ export class Exchange {
     this.#feeds = new SiteFeeds(options, agreement, this.#backlog);
     this.#sender = new Sender(options, agreement, this.#backlog);
     const isUncounted = options.environment.injectedBugs.has("reaping-ignores-fetches");
-    this.#receiver = new Receiver(isUncounted ? { ...options, epochs: new InFlightEpochs(0, 0) } : options, agreement);
+    const receiving = isUncounted ? { ...options, epochs: new InFlightEpochs(0, 0) } : options;
+    this.#receiver = new Receiver(receiving, agreement, this.#backlog);
     this.#checkpoints = new Checkpoints(options, agreement, this.#feeds);
     this.#tellSites = options.siteNames.teller(agreement.link, (instances) =>
       agreement.channel.send({ kind: "sites", instances }),
@@ -98,6 +99,7 @@ export class Exchange {
     this.#backlog.age();
   }
 
+  /** The messages with which the other site begins something. Its responses go to the tasks that wait for them. */
   #take(message: LinkMessage): void {
     if (message.kind === "ready" ? this.#isOtherReady : !this.isFlowing) throw unexpected(message);
     switch (message.kind) {
@@ -106,17 +108,8 @@ export class Exchange {
         return this.step();
       case "offer":
         return this.#receiver.offer(message);
-      case "wanted":
-        return this.#sender.wanted(message);
-      case "states":
-        this.#backlog.know(message.kept ?? []);
-        return this.#receiver.states(message);
-      case "stored":
-        return this.#sender.stored(message);
       case "checkpoint":
         return this.#checkpoints.checkpoint(message);
-      case "saved":
-        return this.#checkpoints.saved(message);
       case "sites":
         return this.options.siteNames.hear(this.agreement.link, this.agreement.other.name, message.instances);
       default:

@@ -2,13 +2,14 @@
 import { Reader, Writer } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { countedAs, idPrefixOf } from "../../base/key-id.js";
-import { inSeries } from "../../base/repeat.js";
+import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
+import { first, run, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { afterShowing, hasShown, readHistory, writeHistory, type FeedHistory } from "../../links/feed-history.js";
 import { bootOf, type FeedEntry, type FeedNumber } from "../../links/feed.js";
 import { isBehind } from "../../links/release.js";
 import { feedIn, feedSpan } from "../../ordering/feed-entries.js";
-import type { MetaWrite, Storage } from "../../ports/storage.js";
+import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import type { AskFeed, FeedPage, FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
@@ -23,6 +24,7 @@ import type { Numbering } from "./numbering.js";
 
 export interface FeedServiceOptions {
   readonly environment: Environment;
+  readonly scope: Scope;
   readonly storage: Storage;
   readonly replica: Replica;
   readonly order: OwnOrder;
@@ -37,13 +39,11 @@ export interface FeedServiceOptions {
   readonly mark: number;
 }
 
-type Answer = (message: Message) => void;
-
 const HISTORY = "feed-history";
 /** For a member that has lost data which the other members still have. Its site is not rolled back by that. */
 export const FORGET_FEED_HISTORY: MetaWrite = { name: HISTORY, value: Uint8Array.of(0) };
 
-/** How long a question waits for a change. */
+/** How long a request waits for a change. */
 export const FEED_WAIT_MS = 1_000;
 /** And then for further ones, so that a busy feed is not read write by write. */
 const GATHER_MS = 10;
@@ -53,114 +53,112 @@ export const NOT_AGREED = refusal("has other settings of the link or its buckets
 export class FeedService {
   readonly #options: FeedServiceOptions;
   #history: FeedHistory | undefined;
-  #isStopped = false;
 
   constructor(options: FeedServiceOptions) {
     this.#options = options;
   }
 
-  start(): void {
+  /** Until this has ended, the member refuses to show its feed. */
+  *load(): Task {
     const { environment, storage, linkHolds, feedNumbers } = this.#options;
     const { primitives } = environment;
-    linkHolds.load(() =>
-      storage.getMeta(HISTORY, (outcome) => {
-        const bytes = outcome.kind === "found" ? unseal(primitives, HISTORY, outcome.value) : undefined;
-        const fromBoot = outcome.kind === "absent" ? 0 : bootOf(feedNumbers.end);
-        this.#history =
-          bytes === undefined ? { fromBoot, starts: [] } : readHistory(new Reader(primitives.text, bytes));
-        // Otherwise each further start would forget its predecessors too.
-        if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
-      }),
-    );
+    yield* wait<void>((done) => linkHolds.load(done));
+    const outcome = yield* wait<ReadOutcome>((done) => storage.getMeta(HISTORY, done));
+    const bytes = outcome.kind === "found" ? unseal(primitives, HISTORY, outcome.value) : undefined;
+    const fromBoot = outcome.kind === "absent" ? 0 : bootOf(feedNumbers.end);
+    this.#history = bytes === undefined ? { fromBoot, starts: [] } : readHistory(new Reader(primitives.text, bytes));
+    // A damaged history is replaced at once. Otherwise each further start would forget its predecessors too.
+    if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
   }
 
-  stop(): void {
-    this.#isStopped = true;
+  handle(ask: AskFeed, answer: (message: Message) => void): void {
+    run(this.#serve(ask), answer);
   }
 
-  handle(ask: AskFeed, answer: Answer): void {
-    const { environment, linked, linkHolds, boot } = this.#options;
+  *#serve(ask: AskFeed): Task<Message> {
+    const { environment, linked, linkHolds, boot, feedNumbers } = this.#options;
+    const { clock, injectedBugs } = environment;
     const [link, history] = [linked.agreedOn(ask), this.#history];
-    if (link === undefined) return answer(NOT_AGREED);
-    if (history === undefined || boot.isInQuestion) return answer(refusal("is starting"));
+    if (link === undefined) return NOT_AGREED;
+    if (history === undefined || boot.isInQuestion) return refusal("is starting");
     const saved = ask.feeds.map((feed) => feed.saved);
-    const { injectedBugs } = environment;
     if (!saved.every((cursor) => hasShown(history, cursor)) && !injectedBugs.has("position-ahead-accepted"))
-      return answer(this.#said("ahead"));
+      return this.#said("ahead");
     const hasForgotten = saved.some((cursor) => isBehind(linkHolds.releaseOf(link, cursor.bucket), cursor));
-    if (hasForgotten && !injectedBugs.has("position-behind-accepted")) return answer(this.#said("behind"));
-    if (ask.limit === 0) return answer(this.#said("fits"));
+    if (hasForgotten && !injectedBugs.has("position-behind-accepted")) return this.#said("behind");
+    if (ask.limit === 0) return this.#said("fits");
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
-    const askedMs = environment.clock.monotonicMs();
-    const { end } = this.#options.feedNumbers;
-    this.#read(ask, askedMs, (said) => {
-      if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) answer(said);
-      else this.#wait(ask, end, () => this.#read(ask, askedMs, answer));
+    const [askedMs, { end }] = [clock.monotonicMs(), feedNumbers];
+    const said = yield* this.#read(ask, askedMs);
+    if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) return said;
+    if (feedNumbers.end === end) yield* first(sleep(clock, FEED_WAIT_MS, "a change"), this.#changeOf(ask));
+    yield* sleep(clock, GATHER_MS, "further changes");
+    return yield* this.#read(ask, askedMs);
+  }
+
+  #changeOf({ feeds }: AskFeed): Task {
+    const { listeners } = this.#options.feedNumbers;
+    return waitFor(undefined, (done) => {
+      const end = (): void => void listeners.delete(hear);
+      const hear = (bucket: string): void => {
+        if (!feeds.some(({ saved }) => saved.bucket === bucket)) return;
+        end();
+        done();
+      };
+      listeners.add(hear);
+      return end;
     });
   }
 
-  #wait({ feeds }: AskFeed, end: FeedNumber, run: () => void): void {
-    const { environment, feedNumbers } = this.#options;
-    const wake = (): void => {
-      cancel();
-      feedNumbers.listeners.delete(hear);
-      environment.clock.after(GATHER_MS, run);
-    };
-    const hear = (bucket: string): unknown => feeds.some(({ saved }) => saved.bucket === bucket) && wake();
-    const cancel = environment.clock.after(FEED_WAIT_MS, wake);
-    if (feedNumbers.end === end) feedNumbers.listeners.add(hear);
-    else wake();
-  }
-
-  #read({ feeds, limit }: AskFeed, askedMs: number, answer: Answer): void {
-    const { environment, replica } = this.#options;
-    if (this.#isStopped) return answer(refusal("is stopping"));
+  *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
+    const { environment, replica, scope } = this.#options;
+    if (scope.isStopped) return refusal("is stopping");
     const [{ setbacks }, waitedMs] = [replica.writer, Math.floor(environment.clock.monotonicMs() - askedMs)];
     const pages: FeedPage[] = [];
     let left = limit;
-    const work = ({ saved, after }: AskFeed["feeds"][number], next: () => void): void =>
+    for (const { saved, after } of feeds) {
       // Each later bucket keeps a share, so that a busy one cannot hold it up.
-      this.#page(saved.bucket, after, Math.max(1, left >> (pages.length + 1 < feeds.length ? 1 : 0)), (page) => {
-        if (page === undefined) return answer(refusal("is building its order"));
-        pages.push(page);
-        left -= page.entries.length;
-        next();
-      });
-    inSeries(feeds, work, () => {
-      const said = { ...this.#said("fits"), pages, waitedMs };
-      if (replica.writer.setbacks !== setbacks) answer(DISK_FULL);
-      else if (left === limit) answer(said);
-      else this.#afterFlush(said, answer);
-    });
+      const page = yield* this.#page(
+        saved.bucket,
+        after,
+        Math.max(1, left >> (pages.length + 1 < feeds.length ? 1 : 0)),
+      );
+      if (page === undefined) return refusal("is building its order");
+      pages.push(page);
+      left -= page.entries.length;
+    }
+    const said = { ...this.#said("fits"), pages, waitedMs };
+    if (replica.writer.setbacks !== setbacks) return DISK_FULL;
+    if (left === limit) return said;
+
+    // Entries are shown only after a flush. A crash would bring back those that they have replaced, behind the reader's cursor (I645).
+    const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
+    if (environment.injectedBugs.has("page-before-flush")) this.#keep(history, () => {});
+    else if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
+    return said;
   }
 
   /** A key that changes during the read moves behind its end, so such changes are added. */
-  #page(bucket: string, after: FeedNumber, limit: number, done: (page: FeedPage | undefined) => void): void {
+  *#page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
     const { environment, order, stats, buckets, feedNumbers, numbering } = this.#options;
     const [kind, isNumbered] = [buckets.kindOf(bucket), numbering.isDone(bucket)];
-    const prefix = idPrefixOf(environment.primitives, bucket, "", kind);
+    const span = feedSpan(idPrefixOf(environment.primitives, bucket, "", kind), after, feedNumbers.end);
     const meanwhile: FeedEntry[] = [];
     const hear = (changed: string, entry: FeedEntry): void => {
       if (changed === bucket && meanwhile.length < limit && !buckets.isStray(entry.id))
         meanwhile.push({ ...entry, id: entry.id.slice() });
     };
     feedNumbers.listeners.add(hear);
-    order.read(order.base, feedSpan(prefix, after, feedNumbers.end), limit, (found) => {
-      feedNumbers.listeners.delete(hear);
+    try {
+      const found = yield* wait<readonly Uint8Array[] | undefined>((done) => order.read(order.base, span, limit, done));
       const entries = found && [...found.map(feedIn), ...meanwhile].slice(0, limit);
       const hasMore = entries?.length === limit || !isNumbered;
       const keys = hasMore ? stats.liveByBucket(() => true).get(countedAs(bucket, kind)) : 0;
-      done(entries && { entries, hasMore, keys: Math.max(0, keys ?? 0) });
-    });
-  }
-
-  /** A crash would bring back the entries that these have replaced, behind the reader's cursor (I645). */
-  #afterFlush(said: FeedSaid, answer: Answer): void {
-    const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
-    const isEarly = this.#options.environment.injectedBugs.has("page-before-flush");
-    this.#keep(history, (error) => isEarly || answer(error === undefined ? said : DISK_FULL));
-    if (isEarly) answer(said);
+      return entries && { entries, hasMore, keys: Math.max(0, keys ?? 0) };
+    } finally {
+      feedNumbers.listeners.delete(hear);
+    }
   }
 
   #keep(history: FeedHistory, done: (error: unknown) => void): void {

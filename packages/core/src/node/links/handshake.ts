@@ -1,11 +1,10 @@
 /** The beginning of a connection: the sites compare clocks, buckets and pairings, and tell each other where to go on. */
-import { MalformedError } from "../../base/bytes.js";
 import { durationText } from "../../base/duration-text.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { waitFor, type Task } from "../../base/task.js";
 import type { Cursor } from "../../links/feed.js";
 import { isCalling, linkBucketsProblem, linkNameProblem, type Pairing, type SiteLink } from "../../links/link.js";
-import type { LinkMessage } from "../../links/messages.js";
 import {
   isTokenTaken,
   pair,
@@ -22,17 +21,17 @@ import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
-import { unexpected, type Channel } from "./channel.js";
+import { invalid, type Channel } from "./channel.js";
 import type { LinkLosses } from "./link-losses.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import type { SavedPositions } from "./saved-positions.js";
+import type { SavedPosition, SavedPositions } from "./saved-positions.js";
 import { parseSettings } from "./shared-settings.js";
 
 export interface HandshakeOptions {
   readonly environment: Environment;
   readonly linkFacts: LinkFacts;
   readonly linked: LinkedBuckets;
-  readonly losses: LinkLosses;
+  readonly linkLosses: LinkLosses;
   readonly positions: SavedPositions;
   /** Makes a change on a majority of the members. */
   readonly onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>) => void;
@@ -57,33 +56,45 @@ export interface Agreement {
 /** Ends a connection only so that the next one begins with what is in force now. */
 export const CHANGED: Halt = { state: "offline", reason: "the link or its buckets were changed" };
 
+export const INVALID_GREETING = invalid("a greeting that no site can give");
+
 export class Handshake {
-  /** Called when the other site has shown that it means to exchange states. */
-  onGreeted: () => void = () => {};
+  /** Whether the other site has shown that it means to exchange states, and does not only probe. */
+  isGreeted = false;
   /** What this side's greeting says. */
   readonly resyncs: number;
 
-  /** `done` must set the channel's `onMessage`. */
   constructor(
     readonly options: HandshakeOptions,
     readonly channel: Channel,
     public link: SiteLink,
-    readonly done: (agreement: Agreement) => void,
   ) {
-    this.resyncs = options.losses.resyncsOf(link);
+    this.resyncs = options.linkLosses.resyncsOf(link);
   }
 
-  begin(): void {
-    if (isCalling(this.link)) this.#greet();
-    this.#await("hello", (hello) => this.#greeted(hello));
-  }
+  /** The caller keeps the pairing first. So the inviting site pairs only with a site that has taken its settings. */
+  *run(): Task<Agreement> {
+    const [{ environment, linked }, { channel }, calls] = [this.options, this, isCalling(this.link)];
+    if (calls) this.#greet();
+    const { greeting: other, wallMs: otherMs } = yield* channel.next("hello");
+    if (!calls && other.side.link === "") return yield* this.#answerProbe(other);
+    const pairing = yield* this.#judge(other, otherMs);
+    if (calls) {
+      yield* this.#adopt(other);
+      yield* this.#keep(pairing);
+      yield* this.#sendPosition();
+    } else this.#greet();
+    const { cursors } = yield* channel.next("resume");
+    if (!calls) {
+      yield* this.#keep(pairing);
+      yield* this.#sendPosition();
+    } else if (!linked.hasAdopted(this.link, other)) yield* channel.quit(CHANGED);
 
-  #await<Kind extends "hello" | "resume">(kind: Kind, take: (message: LinkMessage<Kind>) => void): void {
-    let isAwaited = true;
-    this.channel.onMessage = (message) => {
-      if (message.kind !== kind || !isAwaited) throw unexpected(message);
-      isAwaited = false;
-      take(message as unknown as LinkMessage<Kind>);
+    const { link } = this;
+    return {
+      ...{ channel, link, other, otherMs, cursors, of: { link: link.id, shape: linked.shapeOf(link) } },
+      pass: link.terms.resyncs + other.resyncs,
+      keepDeletesMs: Math.max((calls ? other : link.terms).keepDeletesMs, environment.settings.keepDeletesMinMs),
     };
   }
 
@@ -102,24 +113,22 @@ export class Handshake {
     this.channel.send({ kind: "hello", greeting, wallMs: wallOf(environment.clock) });
   }
 
-  /** The caller settles first. So the inviting site pairs only with one that has taken its settings. */
-  #greeted(hello: LinkMessage<"hello">): void {
-    const [{ environment }, { link, channel }, { greeting }] = [this.options, this, hello];
-    if (!isCalling(link) && greeting.side.link === "")
-      return isTokenTaken(link, greeting) ? channel.halt(TOKEN_TAKEN) : this.#greet();
-    checkGreeting(greeting);
-    this.onGreeted();
-    const pairing = pair(link, clusterIdText(environment.identity.clusterId), greeting);
-    const halt =
-      "state" in pairing ? pairing : (this.#bucketsHalt(greeting) ?? clockHalt(environment.clock, hello.wallMs));
-    if (halt !== undefined) return channel.halt(halt);
-    const settle = (then: () => void): void => this.#keep(pairing as Pairing, () => this.#resume(then));
-    if (isCalling(link))
-      return this.#adopt(greeting, () =>
-        settle(() => this.#await("resume", ({ cursors }) => this.#agree(hello, cursors))),
-      );
+  /** A site that is about to add the link only asks what its token is for. */
+  *#answerProbe(probe: Greeting): Task<never> {
+    if (isTokenTaken(this.link, probe)) yield* this.channel.quit(TOKEN_TAKEN);
     this.#greet();
-    this.#await("resume", ({ cursors }) => settle(() => this.#agree(hello, cursors)));
+    return yield* waitFor<never>("the end of the other site's probe", () => {});
+  }
+
+  /** Ends the connection unless the two sites may exchange states. */
+  *#judge(other: Greeting, otherMs: number): Task<Pairing> {
+    const [{ identity, clock }, { channel }] = [this.options.environment, this];
+    if (!isValidGreeting(other)) yield* channel.quit(INVALID_GREETING);
+    this.isGreeted = true;
+    const pairing = pair(this.link, clusterIdText(identity.clusterId), other);
+    if ("state" in pairing) return yield* channel.quit(pairing);
+    const halt = this.#bucketsHalt(other) ?? clockHalt(clock, otherMs);
+    return halt === undefined ? pairing : yield* channel.quit(halt);
   }
 
   #bucketsHalt({ buckets }: Greeting): Halt | undefined {
@@ -130,73 +139,50 @@ export class Handshake {
     return obstacle === undefined ? undefined : this.#blocked(obstacle);
   }
 
-  #adopt(greeting: Greeting, done: () => void): void {
+  *#adopt(greeting: Greeting): Task {
     const [{ linked, linkFacts, onQuorum, adopt }, { link }] = [this.options, this];
-    if (linked.hasAdopted(link, greeting)) return done();
-    onQuorum<true>(
-      (made) => (linkFacts.get(link.id) === link ? adopt(link, greeting, made) : made(ok(true))),
-      this.#then(() => {
-        const now = linkFacts.get(link.id);
-        if (now?.terms !== link.terms || now.pairing !== link.pairing || !linked.hasAdopted(now, greeting))
-          return this.channel.halt(CHANGED);
-        this.link = now;
-        done();
-      }),
-    );
+    if (linked.hasAdopted(link, greeting)) return;
+    const make = (made: Reply<true>): void =>
+      linkFacts.get(link.id) === link ? adopt(link, greeting, made) : made(ok(true));
+    yield* this.#demand<true>("a majority to take the other site's settings", (done) => onQuorum(make, done));
+    const now = linkFacts.get(link.id);
+    if (now?.terms !== link.terms || now.pairing !== link.pairing || !linked.hasAdopted(now, greeting))
+      return yield* this.channel.quit(CHANGED);
+    this.link = now;
   }
 
-  #keep(pairing: Pairing, done: () => void): void {
+  *#keep(pairing: Pairing): Task {
     const [{ linkFacts, onQuorum, positions }, { link }] = [this.options, this];
-    if (pairing === link.pairing) return done();
+    if (pairing === link.pairing) return;
     // This member may have judged by a pairing that is out of date.
     const make = (made: Reply<true>): void =>
       linkFacts.get(link.id) === link && linkFacts.successorOf(link) === undefined
         ? linkFacts.publish(link.id, "pairing", pairing, made)
         : made(ok(true));
-    onQuorum(
-      make,
-      this.#then(() => {
-        const now = linkFacts.get(link.id);
-        if (now?.terms !== link.terms || JSON.stringify(now.pairing) !== JSON.stringify(pairing))
-          return this.channel.halt(CHANGED);
-        if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing))
-          positions.update(
-            link,
-            () => undefined,
-            () => {},
-          );
-        this.link = now;
-        done();
-      }),
-    );
+    yield* this.#demand<true>("a majority to store the pairing", (done) => onQuorum(make, done));
+    const now = linkFacts.get(link.id);
+    if (now?.terms !== link.terms || JSON.stringify(now.pairing) !== JSON.stringify(pairing))
+      return yield* this.channel.quit(CHANGED);
+    // Each pairing has its own saved position, so that of the former one is deleted.
+    if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing))
+      positions.update(
+        link,
+        () => undefined,
+        () => {},
+      );
+    this.link = now;
   }
 
-  #resume(done: () => void): void {
-    this.options.positions.read(
-      this.link,
-      this.#then(({ cursors }) => {
-        this.channel.send({ kind: "resume", cursors });
-        done();
-      }),
-    );
+  *#sendPosition(): Task {
+    const { positions } = this.options;
+    const saved = yield* this.#demand<SavedPosition>("its saved position", (done) => positions.read(this.link, done));
+    this.channel.send({ kind: "resume", cursors: saved.cursors });
   }
 
-  #agree({ greeting: other, wallMs: otherMs }: LinkMessage<"hello">, cursors: readonly Cursor[]): void {
-    const [{ environment, linked }, { link, channel }] = [this.options, this];
-    if (isCalling(link) && !linked.hasAdopted(link, other)) return channel.halt(CHANGED);
-    const { keepDeletesMs } = isCalling(link) ? other : link.terms;
-    this.done({
-      ...{ channel, link, other, otherMs, cursors, of: { link: link.id, shape: linked.shapeOf(link) } },
-      pass: link.terms.resyncs + other.resyncs,
-      keepDeletesMs: Math.max(keepDeletesMs, environment.settings.keepDeletesMinMs),
-    });
-  }
-
-  #then<T>(next: (value: T) => void): (outcome: Outcome<T>) => void {
-    return (outcome) => {
-      if (!outcome.ok) this.channel.halt(this.#blocked(outcome.failure.detail));
-      else if (this.channel.isOpen) next(outcome.value);
-    };
+  /** Waits for a step at this site, and ends the connection if it fails. */
+  *#demand<T>(what: string, begin: (done: Reply<T>) => void): Task<T> {
+    const outcome = yield* waitFor<Outcome<T>>(what, begin);
+    return outcome.ok ? outcome.value : yield* this.channel.quit(this.#blocked(outcome.failure.detail));
   }
 
   #blocked(why: string): Halt {
@@ -204,15 +190,14 @@ export class Handshake {
   }
 }
 
-/** @throws MalformedError */
-export function checkGreeting({ side, name, resyncs, buckets }: Greeting): void {
-  const isValid =
+export function isValidGreeting({ side, name, resyncs, buckets }: Greeting): boolean {
+  return (
     [side.cluster, side.link].every((id) => /^[0-9a-f]{1,16}$/.test(id)) &&
     resyncs < 2 ** 30 &&
     (linkNameProblem(name) ?? linkBucketsProblem(buckets.map((bucket) => bucket.name))) === undefined &&
     buckets.every((bucket, at) => bucket.name > (buckets[at - 1]?.name ?? "")) &&
-    buckets.every(({ settings }) => parseSettings(settings) !== undefined);
-  if (!isValid) throw new MalformedError("a greeting that no site can give");
+    buckets.every(({ settings }) => parseSettings(settings) !== undefined)
+  );
 }
 
 export function wallOf(clock: Clock): number {

@@ -2,9 +2,10 @@
  * A site that has lost records may lack what it has confirmed to its neighbours. So it counts its losses, and its greeting
  * adds them to the resyncs: the other sites then offer all keys again (I662).
  */
-import { inSeries } from "../../base/repeat.js";
+import type { Outcome } from "../../base/failure.js";
+import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
 import type { SiteLink } from "../../links/link.js";
-import type { MetaWrite, Storage } from "../../ports/storage.js";
+import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import { membersAfter } from "../../ring/members.js";
 import type { Ring } from "../../ring/ring.js";
 import type { Environment } from "../environment.js";
@@ -21,12 +22,8 @@ const PAUSE_MS = 60_000;
 
 export class LinkLosses {
   #isDue = false;
-  #isBusy = true;
-  #isStopped = false;
-  #cancel: (() => void) | undefined;
+  readonly #found = new Signal();
   #departures: { readonly ring: Ring; readonly count: number } | undefined;
-  /** False while this member may have missed facts. */
-  canServe: () => boolean = () => false;
 
   constructor(
     readonly environment: Environment,
@@ -35,16 +32,26 @@ export class LinkLosses {
     readonly memberTable: MemberTable,
   ) {}
 
-  start(): void {
-    this.storage.getMeta(UNCOUNTED_LOSS.name, ({ kind }) => {
-      this.#isDue ||= kind !== "absent";
-      this.#count();
-    });
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
+  /** `canServe` is false while this member may have missed facts, and so may not know the latest counts. */
+  *run(canServe: () => boolean): Task {
+    const { clock } = this.environment;
+    const { kind } = yield* wait<ReadOutcome>((done) => this.storage.getMeta(UNCOUNTED_LOSS.name, done));
+    this.#isDue ||= kind !== "absent";
+    for (;;) {
+      if (!this.#isDue) {
+        yield* this.#found.wait("a loss of records");
+        yield* sleep(clock, 0, "its turn");
+      }
+      while (!canServe()) yield* sleep(clock, RETRY_MS, "this member to catch up with the others");
+      this.#isDue = false;
+      for (const { id, losses = 0 } of this.links.all()) {
+        const kept = yield* wait<Outcome<true>>((done) => this.links.publish(id, "losses", losses + 1, done));
+        this.#isDue ||= !kept.ok;
+        if (!kept.ok) yield* noteFailure(kept.failure.detail);
+      }
+      if (!this.#isDue) this.storage.apply({ meta: [{ ...UNCOUNTED_LOSS, value: undefined }] }, () => {});
+      yield* sleep(clock, PAUSE_MS, "the end of its pause after a loss");
+    }
   }
 
   /** This member has lost records, of which no other may have a copy. */
@@ -52,7 +59,7 @@ export class LinkLosses {
     if (this.links.isEmpty || this.#isDue) return;
     this.#isDue = true;
     this.storage.apply({ meta: [UNCOUNTED_LOSS] }, () => {});
-    if (!this.#isBusy) this.#countAfter(0);
+    this.#found.wake();
   }
 
   /** Members that were wiped, or removed without handing their data over, count too. */
@@ -63,27 +70,5 @@ export class LinkLosses {
       this.#departures = { ring, count: lost.length };
     }
     return terms.resyncs + losses + this.#departures.count;
-  }
-
-  #count(): void {
-    this.#isBusy = this.#isDue;
-    if (!this.#isDue) return;
-    if (!this.canServe()) return this.#countAfter(RETRY_MS);
-    this.#isDue = false;
-    const raise = ({ id, losses = 0 }: SiteLink, next: () => void): void =>
-      this.links.publish(id, "losses", losses + 1, (kept) => {
-        this.#isDue ||= !kept.ok;
-        next();
-      });
-    inSeries(this.links.all(), raise, () => {
-      if (!this.#isDue && !this.#isStopped)
-        this.storage.apply({ meta: [{ ...UNCOUNTED_LOSS, value: undefined }] }, () => {});
-      this.#countAfter(PAUSE_MS);
-    });
-  }
-
-  #countAfter(delayMs: number): void {
-    this.#isBusy = true;
-    if (!this.#isStopped) this.#cancel = this.environment.clock.after(delayMs, () => this.#count());
   }
 }

@@ -3,10 +3,13 @@
  * Two callers only repeat each other's work, so they need no election.
  */
 import { hashOfToken, hexOf } from "../../access/token.js";
-import { fail, ok } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import type { Scope } from "../../base/scope.js";
+import { waitFor, type Cancel, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, type SiteLink } from "../../links/link.js";
+import { plainText } from "../../links/messages.js";
 import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../links/pairing.js";
 import { isAbandoned } from "../../links/rivals.js";
 import { openToken, sealToken } from "../../links/sealed-token.js";
@@ -14,12 +17,17 @@ import type { LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck 
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { LinkApi, LinkView } from "../api/links.js";
-import { Channel, FLOOD, unexpected } from "./channel.js";
+import type { Jobs } from "../jobs.js";
+import { Channel, FLOOD } from "./channel.js";
 import { Exchange, type ExchangeOptions } from "./exchange.js";
-import { CHANGED, checkGreeting, Handshake, type HandshakeOptions } from "./handshake.js";
+import { CHANGED, Handshake, INVALID_GREETING, isValidGreeting, type HandshakeOptions } from "./handshake.js";
 import type { LinkReports } from "./reports.js";
+import type { SavedPosition } from "./saved-positions.js";
 
 export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
+  readonly jobs: Jobs;
+  /** Stopping it ends all connections. */
+  readonly scope: Scope;
   readonly reports: LinkReports;
   /** False while this member is starting, or may have missed facts. */
   readonly canServe: () => boolean;
@@ -35,6 +43,10 @@ interface Connection {
 /** What this member does about one link. */
 interface Running {
   link: SiteLink;
+  /** Part of the link's job. Each connection has a child of it. */
+  readonly scope: Scope;
+  /** What operators are shown while there is no connection. */
+  idle?: { readonly what: string | undefined; readonly end: Cancel };
   readonly connections: Set<Connection>;
   readonly calls: Allowance;
   /** Since when it has known of no connection. */
@@ -57,26 +69,21 @@ const CONNECTIONS_MAX = 3;
 export class Links implements LinkApi {
   readonly #options: LinksOptions;
   readonly #running = new Map<string, Running>();
-  #cancel: (() => void) | undefined;
-  #isRunning = false;
+  #cancelTick: Cancel | undefined;
   dialer: LinkDialer | undefined;
   checkTarget: LinkTargetCheck = ok;
 
   constructor(options: LinksOptions) {
     this.#options = options;
-    options.linkFacts.listeners.add(() => this.#tickAfter(0));
   }
 
   start(): void {
-    this.#isRunning = true;
-    if (!this.#options.linkFacts.isEmpty) this.#tickAfter(0);
-  }
-
-  stop(): void {
-    this.#isRunning = false;
-    this.#cancel?.();
-    for (const running of this.#running.values())
-      haltAll(running, { state: "offline", reason: "a member has stopped" });
+    const { linkFacts, scope } = this.#options;
+    linkFacts.listeners.add(() => this.#tickAfter(0));
+    if (!linkFacts.isEmpty) this.#tickAfter(0);
+    scope.onStop(() => {
+      for (const running of this.#running.values()) this.#drop(running, STOPPED);
+    });
   }
 
   nowMs(): number {
@@ -110,18 +117,19 @@ export class Links implements LinkApi {
 
   /** Asks a site what a token is for. */
   probe(target: LinkTarget, isPaired: boolean, reply: Reply<Greeting>): void {
-    const { dialer } = this;
+    const [{ environment, scope }, { dialer }] = [this.#options, this];
     if (dialer === undefined) return reply(fail("link-refused", "this node can't call other sites"));
-    const channel = new Channel(this.#options.environment, (listener) => dialer(target, listener));
-    channel.onEnd = ({ reason }) => reply(fail("link-refused", reason));
-    channel.onMessage = (message) => {
-      if (message.kind !== "hello") throw unexpected(message);
-      checkGreeting(message.greeting);
-      channel.onEnd = () => reply(ok(message.greeting));
+    const channel = new Channel(environment, scope.child(), (listener) => dialer(target, listener));
+    let greeting: Greeting | undefined;
+    channel.onEnd = ({ reason }) => reply(greeting ? ok(greeting) : fail("link-refused", reason));
+    channel.scope.onStop(() => channel.closed(STOPPED.reason));
+    channel.scope.start(channel.next("hello"), (hello) => {
+      if (!isValidGreeting(hello.greeting)) return channel.halt(INVALID_GREETING);
+      ({ greeting } = hello);
       channel.closed("");
-    };
+    });
     channel.expect("the greeting");
-    const side = { ...EMPTY_GREETING.side, cluster: clusterIdText(this.#options.environment.identity.clusterId) };
+    const side = { ...EMPTY_GREETING.side, cluster: clusterIdText(environment.identity.clusterId) };
     channel.send({ kind: "hello", greeting: { ...EMPTY_GREETING, side, isPaired }, wallMs: 0 });
   }
 
@@ -131,47 +139,69 @@ export class Links implements LinkApi {
   }
 
   #tickAfter(delayMs: number): void {
-    this.#cancel?.();
-    if (this.#isRunning) this.#cancel = this.#options.environment.clock.after(delayMs, () => this.#tick());
+    this.#cancelTick?.();
+    this.#cancelTick = this.#options.scope.after(delayMs, () => this.#tick());
   }
 
+  /** Links, members and settings change in any order, so each tick compares the connections with what is in force. */
   #tick(): void {
     const { linkFacts, canServe } = this.#options;
     if (!linkFacts.isEmpty) this.#tickAfter(TICK_MS);
-    for (const [id, running] of this.#running) {
-      if (linkFacts.get(id) !== undefined) continue;
-      this.#running.delete(id);
-      haltAll(running, { state: "blocked", reason: "the other site has removed the link" });
-    }
+    for (const [id, running] of this.#running) if (linkFacts.get(id) === undefined) this.#drop(running, REMOVED);
     for (const link of linkFacts.all()) {
       const running = this.#runningOf(link);
       if (running.link.terms !== link.terms) running.dialAtMs = running.failures = 0;
       running.link = link;
       for (const connection of running.connections) this.#tend(link, connection);
       this.#report(running);
-      if (!canServe()) continue;
-      this.#loadTimes(running);
-      const successor = linkFacts.successorOf(link);
-      if (successor === undefined && isCalling(link)) this.#call(running);
-      // It would hold tombstones for ever.
-      if (successor && isAbandoned(link, successor)) linkFacts.publish(link.id, "removed", true, () => {});
+      const what = canServe() ? this.#serve(running) : "this member to catch up with the others";
+      this.#showIdle(running, running.connections.size === 0 ? what : undefined);
     }
+  }
+
+  /** Returns what the link waits for while it has no connection. */
+  #serve(running: Running): string {
+    const [{ environment, linkFacts }, { link }] = [this.#options, running];
+    if (link.pairing !== undefined && running.loadAtMs <= environment.clock.monotonicMs())
+      running.scope.start(this.#loadTimes(running));
+    const successor = linkFacts.successorOf(link);
+    if (successor === undefined) return isCalling(link) ? this.#call(running) : "a call of the other site";
+    // An abandoned link would hold tombstones for ever.
+    if (isAbandoned(link, successor)) linkFacts.publish(link.id, "removed", true, () => {});
+    return `its removal, because the link ${successor.terms.name} replaces it`;
+  }
+
+  /** The wait begins anew only when its reason changes, so that operators see how long it has lasted. */
+  #showIdle(running: Running, what: string | undefined): void {
+    if (what === running.idle?.what) return;
+    running.idle?.end();
+    running.idle = { what, end: running.scope.start(waitFor(what, () => {})) };
   }
 
   #runningOf(link: SiteLink): Running {
     const unheldSinceMs = this.#options.environment.clock.monotonicMs();
     const running = this.#running.get(link.id) ?? {
       ...{ link, connections: new Set(), unheldSinceMs, dialAtMs: 0, address: 0, failures: 0, loadAtMs: 0 },
+      scope: this.#options.jobs.scope(jobOf(link)).child(),
       calls: new Allowance(linkLimits.callRate),
     };
     this.#running.set(link.id, running);
     return running;
   }
 
+  /** Links that two members have made under one name share a job. */
+  #drop(running: Running, halt: Halt): void {
+    const job = jobOf(running.link);
+    this.#running.delete(running.link.id);
+    haltAll(running, halt);
+    running.scope.stop();
+    if (![...this.#running.values()].some(({ link }) => jobOf(link) === job)) this.#options.jobs.remove(job);
+  }
+
   #tend(link: SiteLink, { handshake, exchange, settings }: Connection): void {
     const isSame =
       handshake.link.terms === link.terms &&
-      handshake.resyncs === this.#options.losses.resyncsOf(link) &&
+      handshake.resyncs === this.#options.linkLosses.resyncsOf(link) &&
       (settings === undefined || settings === this.#settingsOf(link)) &&
       (exchange === undefined || this.#options.linked.agreedOn(exchange.agreement.of) !== undefined);
     if (isSame) exchange?.step();
@@ -189,17 +219,19 @@ export class Links implements LinkApi {
     if (report !== undefined) this.#options.reports.publish(running.link, report);
   }
 
-  #loadTimes(running: Running): void {
+  /** After all members have restarted, only the saved position tells when the sites were last in sync. */
+  *#loadTimes(running: Running): Task {
     const [{ environment, positions, reports }, { link }] = [this.#options, running];
-    if (link.pairing === undefined || running.loadAtMs > environment.clock.monotonicMs()) return;
     running.loadAtMs = Infinity;
-    positions.read(link, (read) => {
-      if (!read.ok) running.loadAtMs = environment.clock.monotonicMs() + REDIAL_MS.last;
-      else reports.publish(link, { syncedAtMs: read.value.syncedAtMs, lastContactAtMs: read.value.savedAtMs });
-    });
+    const read = yield* waitFor<Outcome<SavedPosition>>("its saved position", (done) => positions.read(link, done));
+    if (read.ok)
+      return reports.publish(link, { syncedAtMs: read.value.syncedAtMs, lastContactAtMs: read.value.savedAtMs });
+    running.scope.noteFailure(`its saved position can't be read: ${read.failure.detail}`);
+    running.loadAtMs = environment.clock.monotonicMs() + REDIAL_MS.last;
   }
 
-  #call(running: Running): void {
+  /** Calls the other site if it is this member's turn. Returns what the link waits for while it has no connection. */
+  #call(running: Running): string {
     const [{ environment, reports }, { link }, { dialer }] = [this.#options, running, this];
     const nowMs = environment.clock.monotonicMs();
     const [order, holders] = [this.#callersOf(link), reports.connected(link)];
@@ -208,15 +240,20 @@ export class Links implements LinkApi {
     if (holders.some((name) => order.indexOf(name) < place))
       haltAll(running, { state: "offline", reason: "another member calls" });
     const isTurn = place >= 0 && place <= STAND_IN.count && nowMs >= running.unheldSinceMs + place * STAND_IN.afterMs;
-    if (!isTurn || holders.length + running.connections.size > 0 || nowMs < running.dialAtMs || dialer === undefined)
-      return;
-    if (restoredHalt(link, clusterIdText(environment.identity.clusterId)) !== undefined) return;
+    if (holders.length > 0) return `the end of the connection that ${holders[0]} holds`;
+    if (!isTurn) return `${order[0]} to call the other site`;
+    if (running.connections.size > 0 || nowMs < running.dialAtMs || dialer === undefined) return NEXT_CALL;
+    if (restoredHalt(link, clusterIdText(environment.identity.clusterId)) !== undefined)
+      return "an operator, because this site was restored from a backup";
 
     const [token, addresses] = [this.tokenOf(link), link.terms.to.split(",")];
-    if (token === undefined) return this.#ended(running, link, NO_TOKEN);
     const to = addresses[running.address % addresses.length] as string;
-    const target = { to, token, ca: link.ca || undefined, insecure: link.terms.insecure };
-    this.#connect(link, (listener) => dialer(target, listener));
+    if (token === undefined) this.#ended(running, link, NO_TOKEN);
+    else {
+      const target = { to, token, ca: link.ca || undefined, insecure: link.terms.insecure };
+      this.#connect(link, (listener) => dialer(target, listener));
+    }
+    return NEXT_CALL;
   }
 
   #callersOf({ id }: SiteLink): string[] {
@@ -229,39 +266,41 @@ export class Links implements LinkApi {
 
   #connect(link: SiteLink, connect: (listener: LinkListener) => LinkSocket): Channel {
     const [options, running] = [this.#options, this.#runningOf(link)];
-    const channel = new Channel(options.environment, connect);
+    const channel = new Channel(options.environment, running.scope.child(), connect);
     if (!isCalling(link) && !running.calls.take(options.environment.clock.monotonicMs())) {
       channel.halt(FLOOD);
       return channel;
     }
-    const handshake = new Handshake(options, channel, link, (agreement) => {
-      connection.settings ??= this.#settingsOf(link);
-      connection.exchange = new Exchange(options, agreement);
-      this.#tend(agreement.link, connection);
-    });
+    const handshake = new Handshake(options, channel, link);
     const connection: Connection = { handshake, settings: isCalling(link) ? undefined : this.#settingsOf(link) };
-    // A probe says nothing about the link.
-    let counts = isCalling(link);
-    handshake.onGreeted = () => (counts = true);
     channel.onEnd = (halt) => {
       running.connections.delete(connection);
       if (connection.exchange?.isFlowing !== true) running.address++;
-      if (counts) this.#ended(running, link, halt);
+      // A probe says nothing about the link.
+      if (isCalling(link) || handshake.isGreeted) this.#ended(running, link, halt);
     };
-    channel.after(linkLimits.batchMs, () => connection.exchange?.isFlowing || channel.halt(NOT_READY));
+    channel.scope.after(linkLimits.batchMs, () => connection.exchange?.isFlowing || channel.halt(NOT_READY));
     running.connections.add(connection);
     const [oldest] = running.connections;
     if (running.connections.size > CONNECTIONS_MAX)
       oldest?.handshake.channel.halt({ state: "offline", reason: "the site has called again" });
-    if (this.#isRunning && options.canServe() && options.linkFacts.get(link.id) === link) handshake.begin();
+    if (options.canServe() && options.linkFacts.get(link.id) === link) channel.scope.start(this.#open(connection));
     else channel.halt(NOT_READY);
     return channel;
+  }
+
+  *#open(connection: Connection): Task {
+    const agreement = yield* connection.handshake.run();
+    connection.settings ??= this.#settingsOf(agreement.link);
+    connection.exchange = new Exchange(this.#options, agreement);
+    this.#tend(agreement.link, connection);
   }
 
   #ended(running: Running, link: SiteLink, halt: Halt): void {
     const { environment, reports } = this.#options;
     const pauseMs = Math.min(REDIAL_MS.last, REDIAL_MS.first * 2 ** running.failures++);
     running.dialAtMs = environment.clock.monotonicMs() + pauseMs;
+    running.scope.noteFailure(plainText(halt.reason));
     if ([...running.connections].some(({ exchange }) => exchange?.isFlowing)) return;
     if (reports.view(link).state !== halt.state)
       environment.log("warn", `a link is ${halt.state}`, { link: link.terms.name, reason: halt.reason });
@@ -269,11 +308,18 @@ export class Links implements LinkApi {
   }
 }
 
+const NEXT_CALL = "its next call of the other site";
+const STOPPED: Halt = { state: "offline", reason: "a member has stopped" };
+const REMOVED: Halt = { state: "blocked", reason: "the other site has removed the link" };
 const NOT_READY: Halt = { state: "offline", reason: "too few members of a site are ready" };
 const NO_TOKEN: Halt = {
   state: "blocked",
   reason: "this site can't read the link's token, as after a restore; repeat `kvorum link add`",
 };
+
+function jobOf({ terms }: SiteLink): string {
+  return `link ${terms.name}`;
+}
 
 function haltAll({ connections }: Running, halt: Halt): void {
   for (const { handshake } of connections) handshake.channel.halt(halt);

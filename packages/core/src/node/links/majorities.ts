@@ -1,5 +1,6 @@
 /** Reads and writes a link's batches on a majority of each key's owners, so that the other site sees this one as a single replica (I646). */
 import type { KeyId } from "../../base/key-id.js";
+import { waitFor, type Task } from "../../base/task.js";
 import type { Offered } from "../../links/messages.js";
 import { majority, readMajority } from "../../quorum/needed.js";
 import type { Placement } from "../../ring/placement.js";
@@ -63,7 +64,7 @@ export class Majorities {
   constructor(readonly options: MajoritiesOptions) {}
 
   /** Tells for each key whether a majority has that very state on disk. */
-  have(of: OfLink, keys: readonly Offered[], done: (have: boolean[]) => void): void {
+  *have(of: OfLink, keys: readonly Offered[]): Task<boolean[]> {
     const has = (poll: Poll<Offered, ShownCopy>): boolean => isKept(poll, poll.item.digest);
     const round: Round<Offered, ShownCopy> = {
       whom: ({ item, placement }) => (item.digest === 0n ? [] : placement.all),
@@ -72,11 +73,11 @@ export class Majorities {
       isDecided: (poll) =>
         poll.item.digest === 0n || has(poll) || isOnMajority(poll, ({ digest }) => digest !== poll.item.digest),
     };
-    this.#run(keys, round, "one-owner-skips", (polls) => done(polls.map(has)));
+    return (yield* this.#run(keys, round, "one-owner-skips")).map(has);
   }
 
   /** Gives for each state why it is not on a majority of disks, or an empty text. */
-  store(of: OfLink, states: readonly { id: Uint8Array; body: Uint8Array }[], done: (problems: string[]) => void): void {
+  *store(of: OfLink, states: readonly { id: Uint8Array; body: Uint8Array }[]): Task<string[]> {
     const round: Round<(typeof states)[number], string> = {
       whom: ({ placement }) => placement.all,
       request: (polls) => ({
@@ -88,13 +89,12 @@ export class Majorities {
     };
     const why = ({ answers, problem }: Poll<unknown, string>): string =>
       `too few owners have stored it: ${[...answers].find(([, said]) => said !== "")?.join(" ") ?? problem}`;
-    this.#run(states, round, "one-owner-stores", (polls) =>
-      done(polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)))),
-    );
+    const polls = yield* this.#run(states, round, "one-owner-stores");
+    return polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)));
   }
 
   /** Expired versions and tombstones are included. */
-  read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number, done: (reads: KeyRead[]) => void): void {
+  *read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number): Task<KeyRead[]> {
     const { self } = this.options.environment;
     const sourceOf = ({ item: { named } }: Poll<KeyToRead, ShownCopy>): string | undefined =>
       (named.find(({ member }) => member === self) ?? named[0])?.member;
@@ -107,7 +107,7 @@ export class Majorities {
       answersIn: copiesIn,
       isDecided: (poll) => isReadByMajority(poll) && missedBy(poll).length === 0 && !lacksState(poll),
     };
-    this.#run(keys, round, "one-owner-read", (polls) => done(polls.map((poll) => this.#merged(poll))));
+    return (yield* this.#run(keys, round, "one-owner-read")).map((poll) => this.#merged(poll));
   }
 
   #merged(poll: Poll<KeyToRead, ShownCopy>): KeyRead {
@@ -128,13 +128,12 @@ export class Majorities {
     return { body: merged?.body ?? NO_STATE, digests, missed: missedBy(poll), kept };
   }
 
-  /** Sends one message to each member. */
-  #run<Item extends { readonly id: Uint8Array }, Answer>(
+  /** Sends one message to each member, and waits until each key is decided or all have answered. */
+  *#run<Item extends { readonly id: Uint8Array }, Answer>(
     items: readonly Item[],
     round: Round<Item, Answer>,
     bug: InjectedBug,
-    done: (polls: Poll<Item, Answer>[]) => void,
-  ): void {
+  ): Task<Poll<Item, Answer>[]> {
     const { environment, placements, memberCalls } = this.options;
     const byMember = new Map<string, Poll<Item, Answer>[]>();
     const polls = items.map((item): Poll<Item, Answer> => {
@@ -152,18 +151,21 @@ export class Majorities {
       for (const member of round.whom(poll))
         if (byMember.get(member)?.push(poll) === undefined) byMember.set(member, [poll]);
     let open = byMember.size;
-    if (open === 0) return done(polls);
-    for (const [member, own] of byMember) {
-      memberCalls.ask(member, round.request(own, member), (reply) => {
-        if (open === 0) return;
-        const answers = round.answersIn(reply);
-        if (answers.length === own.length) own.forEach((poll, at) => poll.answers.set(member, answers[at] as Answer));
-        else for (const poll of own) poll.problem = problemOf(member, reply);
-        if (--open > 0 && !polls.every(round.isDecided)) return;
-        open = 0;
-        done(polls);
-      });
-    }
+    if (open === 0) return polls;
+    yield* waitFor("a majority of the owners of a batch", (done) => {
+      for (const [member, own] of byMember) {
+        memberCalls.ask(member, round.request(own, member), (reply) => {
+          if (open === 0) return;
+          const answers = round.answersIn(reply);
+          if (answers.length === own.length) own.forEach((poll, at) => poll.answers.set(member, answers[at] as Answer));
+          else for (const poll of own) poll.problem = problemOf(member, reply);
+          if (--open > 0 && !polls.every(round.isDecided)) return;
+          open = 0;
+          done();
+        });
+      }
+    });
+    return polls;
   }
 }
 

@@ -1,6 +1,6 @@
 /** Numbers the records that a bucket had before it was linked. Its feed can be read meanwhile, but has no end yet. */
 import { allCountedAs, type KeyId } from "../../base/key-id.js";
-import { inSeries, together } from "../../base/repeat.js";
+import { all, noteFailure, Signal, wait, type Task } from "../../base/task.js";
 import type { SiteLink } from "../../links/link.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
@@ -9,7 +9,7 @@ import { YES } from "../membership/facts.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
-import { PacedScan, type HashWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 
@@ -30,79 +30,72 @@ const RETRY_MS = 5_000;
 
 export class Numbering {
   readonly #options: NumberingOptions;
-  readonly #paced: PacedScan;
+  readonly #pacing: Pacing;
   readonly #done = new Set<string>();
-  #isBusy = true;
 
   constructor(options: NumberingOptions) {
     this.#options = options;
-    this.#paced = new PacedScan(options.environment.clock, PACE);
+    this.#pacing = new Pacing(options.environment.clock, PACE);
   }
 
-  start(): void {
-    const { storage, linkFacts } = this.#options;
-    const known = new Set(linkFacts.all().map(({ id }) => PREFIX + id));
-    const unknown: string[] = [];
-    const visit = (name: string): unknown => (known.has(name) ? this.#done.add(name) : unknown.push(name));
-    linkFacts.listeners.add(() => this.#isBusy || this.#next());
-    storage.scanMeta(PREFIX, visit, () => {
-      if (unknown.length > 0) storage.apply({ meta: unknown.map((name) => ({ name, value: undefined })) }, () => {});
-      this.#next();
-    });
-  }
-
-  stop(): void {
-    this.#paced.stop();
+  *run(): Task {
+    const { linkFacts } = this.#options;
+    const changed = new Signal();
+    linkFacts.listeners.add(() => changed.wake());
+    yield* this.#loadMarks();
+    for (;;) {
+      const link = linkFacts.all().find(({ id }) => !this.#done.has(PREFIX + id));
+      if (link === undefined) {
+        yield* changed.wait("a new link");
+        continue;
+      }
+      yield* this.#pacing.rest(0, "its turn");
+      if (yield* this.#number(link)) this.#done.add(PREFIX + link.id);
+      else {
+        yield* noteFailure(`the disk did not take the numbers for the link ${link.terms.name}`);
+        yield* this.#pacing.rest(RETRY_MS, "the next attempt");
+      }
+    }
   }
 
   isDone(bucket: string): boolean {
     return this.#options.linkFacts.of(bucket).some(({ id }) => this.#done.has(PREFIX + id));
   }
 
-  #next(): void {
-    const link = this.#options.linkFacts.all().find(({ id }) => !this.#done.has(PREFIX + id));
-    this.#isBusy = link !== undefined;
-    if (link !== undefined) this.#paced.after(0, () => this.#number(link));
+  /** Also deletes the marks of links that were removed. */
+  *#loadMarks(): Task {
+    const { storage, linkFacts } = this.#options;
+    const known = new Set(linkFacts.all().map(({ id }) => PREFIX + id));
+    const unknown: string[] = [];
+    const visit = (name: string): unknown => (known.has(name) ? this.#done.add(name) : unknown.push(name));
+    yield* wait<void>((done) => storage.scanMeta(PREFIX, visit, done));
+    if (unknown.length > 0) storage.apply({ meta: unknown.map((name) => ({ name, value: undefined })) }, () => {});
   }
 
-  #number({ id, terms }: SiteLink): void {
+  /** False if the disk has refused a write meanwhile, since a record may then have lost its number. */
+  *#number({ id, terms }: SiteLink): Task<boolean> {
     const { environment, storage, replica, stats } = this.#options;
     const counted = new Set(terms.buckets.filter((bucket) => !this.isDone(bucket)).flatMap(allCountedAs));
-    const partitions = Array.from({ length: counted.size === 0 ? 0 : environment.identity.partitions }, (_, at) => at);
     const { setbacks } = replica.writer;
-    const isUndone = (): boolean => replica.writer.setbacks !== setbacks;
-    const again = (): void => this.#paced.after(RETRY_MS, () => this.#next());
-    const work = (partition: number, next: () => void): void =>
-      !isUndone() && stats.mayHave(partition, counted)
-        ? this.#paced.byHash(this.#walk(partition, counted), next)
-        : next();
-    inSeries(partitions, work, () => {
-      if (isUndone()) return again();
-      storage.apply({ meta: [{ name: PREFIX + id, value: YES }] }, (error) => {
-        if (error !== undefined) return again();
-        this.#done.add(PREFIX + id);
-        this.#next();
-      });
-    });
+    for (let partition = 0; counted.size > 0 && partition < environment.identity.partitions; partition++) {
+      if (stats.mayHave(partition, counted)) yield* this.#numberPartition(partition, counted);
+      if (replica.writer.setbacks !== setbacks) return false;
+    }
+    return (yield* wait((done) => storage.apply({ meta: [{ name: PREFIX + id, value: YES }] }, done))) === undefined;
   }
 
-  #walk(partition: number, counted: ReadonlySet<string>): HashWalk<StoredRecord> {
+  *#numberPartition(partition: number, counted: ReadonlySet<string>): Task {
     const { storage, replica, tags, buckets } = this.#options;
     const found: KeyId[] = [];
-    return {
-      scan: (from, visit, done) =>
+    const walk = this.#pacing.byHash<StoredRecord>(
+      (from, visit, done) =>
         storage.scan(partition, from, HASH_MAX, visit, replica.reporting(partition, done), tags.filterOf(counted)),
-      visit(stored) {
+      (stored) => {
         const record = counted.has(buckets.nameOf(stored.key)) ? replica.decode(stored) : undefined;
         if (record && record.number === undefined) found.push({ partition, hash: stored.hash, id: stored.key.slice() });
       },
-      onStep: (goOn) =>
-        together(
-          found.splice(0),
-          (key, done) => this.#keep(key, done),
-          () => goOn(),
-        ),
-    };
+    );
+    while (yield* walk.next()) yield* all(found.splice(0).map((key) => wait<void>((done) => this.#keep(key, done))));
   }
 
   /** A record that is kept as it is gets the number that it lacks. */

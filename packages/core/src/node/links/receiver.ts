@@ -1,6 +1,8 @@
 /** The other direction: asks for the offered states that this site lacks, checks them, and stores them. */
 import { MalformedError } from "../../base/bytes.js";
+import { first, run, sleep, waitFor, type Task } from "../../base/task.js";
 import type { ArrivalRules } from "../../links/arrival.js";
+import type { Backlog } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
 import { roomFor, type LinkMessage, type Offered } from "../../links/messages.js";
 import type { Room } from "../../links/room.js";
@@ -23,72 +25,58 @@ export interface ReceiverOptions {
   readonly receivingRoom: Room;
 }
 
-interface Wanted {
-  readonly keys: readonly Offered[];
-  readonly room: number;
-  /** Ends the wait for the states. Returns what releases their room, which the end of the channel then leaves alone. */
-  readonly arrive: () => () => void;
-}
-
 export class Receiver {
-  /** Undefined while a batch waits for this site. */
-  readonly #batches = new Map<number, Wanted | undefined>();
+  /** The numbers of the batches that have not ended. */
+  readonly #batches = new Set<number>();
   keysReceived = 0;
 
   constructor(
     readonly options: ReceiverOptions,
     readonly agreement: Agreement,
+    readonly backlog: Backlog,
   ) {}
 
   offer(message: LinkMessage<"offer">): void {
-    const { environment, linked, majorities } = this.options;
-    const [{ link, of, channel }, { batch, keys }] = [this.agreement, message];
+    const { environment, linked } = this.options;
+    const [{ link, channel }, { batch, keys }] = [this.agreement, message];
     if (this.#batches.has(batch) || this.#batches.size >= linkLimits.batchesMax) throw unexpected(message);
     if (keys.length === 0 || (keys.length > 1 && roomFor(keys) > 2 * linkLimits.batchBytesMax))
       throw new MalformedError("a batch that is empty or too large");
     if (keys.some(({ id }) => idProblem(environment.primitives, id) !== undefined || !linked.covers(link, id)))
       throw new MalformedError("a key that is not of the link's buckets");
-    this.#batches.set(batch, undefined);
-    majorities.have(of, keys, (have) => {
-      const places = have.flatMap((has, at) => (has ? [] : at));
-      const answer = (): void => channel.send({ kind: "wanted", batch, places });
-      if (places.length > 0)
-        return this.#want(
-          batch,
-          keys.filter((_, at) => !have[at]),
-          answer,
-        );
-      this.#batches.delete(batch);
-      answer();
-    });
+    this.#batches.add(batch);
+    channel.scope.start(this.#receive(batch, keys), () => this.#batches.delete(batch));
   }
 
-  /** From here on the states are in flight, so that no tombstone is reaped before an older one has arrived (I648). */
-  #want(batch: number, keys: readonly Offered[], ask: () => void): void {
-    const [{ channel, of }, room] = [this.agreement, roomFor(keys)];
-    const releases: (() => void)[] = [];
-    const release = (): void => releases.splice(0).forEach((each) => each());
-    let [hasArrived, detach] = [false, (): void => {}];
-    const keep = (free: () => void): void => {
-      releases.push(free);
-      detach = channel.hold(() => hasArrived || release());
-    };
-    this.options.receivingRoom.take(of.link, room, keep, () => {
-      if (!channel.isOpen) return;
-      channel.grantedBytes += room;
+  *#receive(batch: number, offered: readonly Offered[]): Task {
+    const [{ majorities, receivingRoom }, { channel, of }] = [this.options, this.agreement];
+    const have = yield* majorities.have(of, offered);
+    const places = have.flatMap((has, at) => (has ? [] : at));
+    if (places.length === 0) return channel.send({ kind: "wanted", batch, places });
+
+    const keys = offered.filter((_, at) => !have[at]);
+    const [room, held]: [number, (() => void)[]] = [roomFor(keys), []];
+    try {
+      yield* channel.claim(receivingRoom, of.link, room, held);
+      // From here on the states count as in flight, so that no tombstone is reaped before an older state has arrived (I648).
       const flight = this.#enterFlight(keys);
-      releases.push(flight.leave);
-      const stopWatching = this.#watch(flight.narrow);
-      const arrive = (): (() => void) => {
-        hasArrived = true;
-        channel.grantedBytes -= room;
-        stopWatching();
-        detach();
-        return release;
-      };
-      this.#batches.set(batch, { keys, room, arrive });
-      ask();
-    });
+      held.push(flight.leave);
+      channel.grantedBytes += room;
+      const arrived = channel.expect("receiving a batch", channel.grantedBytes);
+      channel.send({ kind: "wanted", batch, places });
+      const fits = ({ bodies }: LinkMessage<"states">): boolean =>
+        bodies.length === keys.length && bodies.reduce((sum, { length }) => sum + length, 0) <= room;
+      const { bodies, kept = [] } = yield* first(channel.next("states", batch, fits), this.#watch(flight.narrow));
+      arrived();
+      channel.grantedBytes -= room;
+      this.backlog.know(kept);
+
+      // The end of the connection does not recall the writes. So they run outside its scope, and take the memory and the epoch along (I50).
+      const storing = this.#store(batch, keys, bodies, held.splice(0));
+      yield* waitFor("a majority of the owners to store a batch", (done) => void run(storing, done));
+    } finally {
+      for (const release of held) release();
+    }
   }
 
   /** A large state on a slow line may take hours. After `narrow`, only its own partition waits for it (I665). */
@@ -106,42 +94,31 @@ export class Receiver {
     };
   }
 
-  /** Ends the channel unless states keep coming, until the result is called. */
-  #watch(onSlow: () => void): () => void {
+  /** Ends the connection unless bytes keep coming. */
+  *#watch(onSlow: () => void): Task<never> {
     const { channel } = this.agreement;
-    const cancelDeadline = channel.expect("receiving a batch", channel.grantedBytes);
-    const look = (heard: number): (() => void) =>
-      channel.after(linkLimits.batchMs, () => {
-        if (channel.bytesHeard - heard < linkLimits.frameBytesMax)
-          return channel.halt({ state: "offline", reason: "states that were offered do not arrive" });
-        onSlow();
-        cancel = look(channel.bytesHeard);
-      });
-    let cancel = look(channel.bytesHeard);
-    return () => {
-      cancelDeadline();
-      cancel();
-    };
+    for (;;) {
+      const heard = channel.bytesHeard;
+      yield* sleep(this.options.environment.clock, linkLimits.batchMs, "the states of a batch");
+      if (channel.bytesHeard - heard < linkLimits.frameBytesMax)
+        yield* channel.quit({ state: "offline", reason: "states that were offered do not arrive" });
+      onSlow();
+    }
   }
 
-  states(message: LinkMessage<"states">): void {
-    const [{ of, channel }, { batch, bodies }] = [this.agreement, message];
-    const wanted = this.#batches.get(batch);
-    const bytes = bodies.reduce((sum, { length }) => sum + length, 0);
-    if (wanted?.keys.length !== bodies.length || bytes > wanted.room) throw unexpected(message);
-    this.#batches.set(batch, undefined);
-    const release = wanted.arrive();
+  *#store(batch: number, keys: readonly Offered[], bodies: readonly Uint8Array[], held: readonly (() => void)[]): Task {
+    const { of, channel } = this.agreement;
     const problems = bodies.map((body) => (body.length === 0 ? "" : this.#problemOf(body)));
-    const valid = wanted.keys
+    const valid = keys
       .map(({ id }, at) => ({ id, at, body: bodies[at] as Uint8Array }))
       .filter(({ at, body }) => body.length > 0 && problems[at] === "");
-    this.options.majorities.store(of, valid, (results) => {
-      valid.forEach(({ at }, place) => (problems[at] = results[place] as string));
-      this.keysReceived += results.filter((problem) => problem === "").length;
-      this.#batches.delete(batch);
-      channel.send({ kind: "stored", batch, problems });
-      release();
-    });
+    const results = yield* this.options.majorities.store(of, valid);
+    valid.forEach(({ at }, place) => (problems[at] = results[place] as string));
+    this.keysReceived += results.filter((problem) => problem === "").length;
+    const problem = problems.find((each) => each !== "");
+    if (problem !== undefined) channel.scope.noteFailure(`a key of the other site was not stored: ${problem}`);
+    channel.send({ kind: "stored", batch, problems });
+    for (const release of held) release();
   }
 
   #problemOf(body: Uint8Array): string {

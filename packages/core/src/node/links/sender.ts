@@ -1,13 +1,13 @@
 /** One direction of a connection: offers the keys of the backlog, and sends the states that the other site wants. */
+import type { Task } from "../../base/task.js";
 import { sizeProblem } from "../../links/arrival.js";
 import { offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
-import { roomFor, type LinkMessage } from "../../links/messages.js";
+import { plainText, roomFor } from "../../links/messages.js";
 import type { Room } from "../../links/room.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import { unexpected } from "./channel.js";
 import { NO_STATE } from "./copy-service.js";
 import type { Agreement } from "./handshake.js";
 import type { KeyRead, KeyToRead, Majorities } from "./majorities.js";
@@ -20,25 +20,18 @@ export interface SenderOptions {
   readonly sendingRoom: Room;
 }
 
-interface Batch {
-  readonly number: number;
-  readonly bytes: number;
-  /** Those that are offered, and then those that are wanted. */
-  keys: readonly WaitingKey[];
-  awaits: "wanted" | "owners" | "stored";
-  /** For each key, the digests of what was sent. Undefined if it was left out. */
-  sent: (readonly bigint[] | undefined)[];
-  readonly releases: (() => void)[];
-}
+/** The digests of the states that were sent for a key. Undefined if the key was left out of its batch. */
+type Sent = readonly bigint[] | undefined;
 
 /** Behind the first batch in flight, small ones wait this long for more keys. */
 const SPACING_MS = 25;
 
 export class Sender {
-  readonly #batches = new Map<number, Batch>();
   /** Keys whose owners must all send their states. */
   readonly #unsettled = new WeakSet<WaitingKey>();
   #count = 0;
+  /** The batches that have not ended, and their bytes. */
+  #open = 0;
   #bytes = 0;
   #isSpacing = false;
   keysSent = 0;
@@ -51,17 +44,16 @@ export class Sender {
     readonly backlog: Backlog,
   ) {}
 
+  /** Begins as many batches as the window allows. */
   offer(): void {
-    const { channel } = this.agreement;
-    while (!this.#isSpacing && this.#batches.size < linkLimits.batchesMax && this.#bytes < linkLimits.windowBytesMax) {
+    const { scope } = this.agreement.channel;
+    while (!this.#isSpacing && this.#open < linkLimits.batchesMax && this.#bytes < linkLimits.windowBytesMax) {
       const keys = this.backlog.take(this.options.environment.clock.monotonicMs());
       if (keys.length === 0) return;
-      const [number, bytes] = [++this.#count, keys.reduce((sum, key) => sum + key.bytes + key.id.length, 0)];
-      this.#batches.set(number, { number, bytes, keys, awaits: "wanted", sent: [], releases: [] });
-      this.#bytes += bytes;
-      channel.send({ kind: "offer", batch: number, keys: keys.map(offerOf) });
+      const bytes = keys.reduce((sum, key) => sum + key.bytes + key.id.length, 0);
+      scope.start(this.#send(++this.#count, keys, bytes), this.onProgress);
       this.#isSpacing = keys.length < linkLimits.batchKeysMax && bytes < linkLimits.batchBytesMax / 2;
-      if (this.#isSpacing) channel.after(SPACING_MS, () => this.#endSpacing());
+      if (this.#isSpacing) scope.after(SPACING_MS, () => this.#endSpacing());
     }
   }
 
@@ -70,53 +62,46 @@ export class Sender {
     this.onProgress();
   }
 
-  wanted(message: LinkMessage<"wanted">): void {
-    const [batch, places] = [this.#batches.get(message.batch), new Set(message.places)];
-    if (batch?.awaits !== "wanted") throw unexpected(message);
-    for (const [at, key] of batch.keys.entries()) if (!places.has(at)) this.backlog.crossed(key, [offerOf(key).digest]);
-    batch.keys = batch.keys.filter((_, at) => places.has(at));
-    batch.awaits = "owners";
-    if (batch.keys.length === 0) this.#end(batch);
-    else this.#read(batch);
-  }
-
-  stored(message: LinkMessage<"stored">): void {
-    const batch = this.#batches.get(message.batch);
-    if (batch?.awaits !== "stored" || message.problems.length !== batch.keys.length) throw unexpected(message);
-    for (const [at, key] of batch.keys.entries()) {
-      const [digests, problem] = [batch.sent[at], message.problems[at]];
-      if (digests === undefined) continue;
-      if (problem === "" || this.options.environment.injectedBugs.has("failed-key-passed"))
-        this.backlog.crossed(key, digests);
-      else this.#retry(key, `at the other site, ${problem}`);
-      if (problem === "" && digests.length > 0) this.keysSent++;
-    }
-    this.#end(batch);
-  }
-
-  /** Only after the other site has asked: it counts the states as in flight from then on (I648). */
-  #read(batch: Batch): void {
-    const { epochs, majorities, sendingRoom } = this.options;
+  *#send(batch: number, offered: readonly WaitingKey[], bytes: number): Task {
     const { channel, of } = this.agreement;
-    const room = roomFor(batch.keys.map(offerOf));
-    const keep = (free: () => void): void => void batch.releases.push(channel.hold(free));
-    sendingRoom.take(of.link, room, keep, () => {
-      batch.releases.push(channel.expect("sending a batch", this.#bytes));
-      if (!channel.isOpen) return;
-      // An old copy must not be read before a tombstone is reaped, and the majority after it.
-      const epoch = epochs.enter();
-      majorities.read(
-        of,
-        batch.keys.map((key) => this.#toRead(key)),
+    const held: (() => void)[] = [];
+    this.#open++;
+    this.#bytes += bytes;
+    try {
+      channel.send({ kind: "offer", batch, keys: offered.map(offerOf) });
+      const places = new Set((yield* channel.next("wanted", batch)).places);
+      for (const [at, key] of offered.entries()) if (!places.has(at)) this.backlog.crossed(key, [offerOf(key).digest]);
+      const keys = offered.filter((_, at) => places.has(at));
+      if (keys.length === 0) return;
+
+      // The states are read only now, because the other site counts them as in flight since it has asked for them (I648).
+      const room = roomFor(keys.map(offerOf));
+      yield* channel.claim(this.options.sendingRoom, of.link, room, held);
+      held.push(channel.expect("sending a batch", this.#bytes));
+      const digests = this.#sendStates(batch, keys, yield* this.#read(keys, room), room);
+
+      const stored = yield* channel.next("stored", batch, ({ problems }) => problems.length === keys.length);
+      for (const [at, key] of keys.entries()) this.#settle(key, digests[at], stored.problems[at] as string);
+    } finally {
+      this.#open--;
+      this.#bytes -= bytes;
+      for (const release of held) release();
+    }
+  }
+
+  /** The read counts as in flight. Otherwise it could see an old copy before a tombstone is reaped, and the other owners after that. */
+  *#read(keys: readonly WaitingKey[], room: number): Task<KeyRead[]> {
+    const { epochs, majorities } = this.options;
+    const epoch = epochs.enter();
+    try {
+      return yield* majorities.read(
+        this.agreement.of,
+        keys.map((key) => this.#toRead(key)),
         room,
-        (reads) => {
-          epochs.leave(epoch);
-          batch.awaits = "stored";
-          const kept = reads.flatMap((read) => ("kept" in read && read.kept) || []);
-          channel.send({ kind: "states", batch: batch.number, kept, bodies: this.#bodiesOf(batch, reads, room) });
-        },
       );
-    });
+    } finally {
+      epochs.leave(epoch);
+    }
   }
 
   #toRead(key: WaitingKey): KeyToRead {
@@ -124,10 +109,12 @@ export class Sender {
     return { id: key.id, named, expected: this.#unsettled.has(key) ? 0n : offerOf(key).digest };
   }
 
-  #bodiesOf(batch: Batch, reads: readonly KeyRead[], room: number): Uint8Array[] {
+  /** A key that could not be read, or has outgrown the room that the other site grants, goes back to the backlog. */
+  #sendStates(batch: number, keys: readonly WaitingKey[], reads: readonly KeyRead[], room: number): Sent[] {
+    const sent: Sent[] = [];
     let left = room;
-    return reads.map((read, at) => {
-      const key = batch.keys[at] as WaitingKey;
+    const bodies = reads.map((read, at) => {
+      const key = keys[at] as WaitingKey;
       if ("problem" in read) this.#retry(key, read.problem);
       else if ("bytes" in read || read.body.length > left) {
         key.bytes = "bytes" in read ? read.bytes : read.body.length;
@@ -135,12 +122,24 @@ export class Sender {
         this.#retry(key, sizeProblem(key.bytes));
       } else {
         for (const { feed } of key.namings) if (read.missed.includes(this.#nameOf(feed.crossed))) feed.rewind();
-        batch.sent[at] = read.digests;
+        sent[at] = read.digests;
         left -= read.body.length;
         return read.body;
       }
       return NO_STATE;
     });
+    const kept = reads.flatMap((read) => ("kept" in read && read.kept) || []);
+    this.agreement.channel.send({ kind: "states", batch, kept, bodies });
+    return sent;
+  }
+
+  /** `problem`: why the other site has not stored the key, or an empty text. */
+  #settle(key: WaitingKey, digests: Sent, problem: string): void {
+    if (digests === undefined) return;
+    if (problem === "" || this.options.environment.injectedBugs.has("failed-key-passed"))
+      this.backlog.crossed(key, digests);
+    else this.#retry(key, `at the other site, ${problem}`);
+    if (problem === "" && digests.length > 0) this.keysSent++;
   }
 
   #nameOf({ instance }: { readonly instance: number }): string {
@@ -149,12 +148,6 @@ export class Sender {
 
   #retry(key: WaitingKey, problem?: string): void {
     this.backlog.retry(key, this.options.environment.clock.monotonicMs(), problem);
-  }
-
-  #end({ number, bytes, releases }: Batch): void {
-    this.#batches.delete(number);
-    this.#bytes -= bytes;
-    for (const release of releases) release();
-    this.onProgress();
+    if (problem !== undefined) this.agreement.channel.scope.noteFailure(`a key was not sent: ${plainText(problem)}`);
   }
 }

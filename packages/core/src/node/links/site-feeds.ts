@@ -1,13 +1,16 @@
 /** Reads the feeds of all members for one connection, and tells how far they have crossed. */
+import { sleep, waitFor, type Task } from "../../base/task.js";
 import { FeedReading, type Backlog } from "../../links/backlog.js";
 import { feedName, type Cursor } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import { rolledBack } from "../../links/pairing.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { FeedSaid } from "../../wire/link-messages.js";
+import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { NoReply } from "../rpc/calls.js";
 import type { Agreement } from "./handshake.js";
 import { problemOf, type MemberCalls } from "./member-calls.js";
 
@@ -109,7 +112,7 @@ export class SiteFeeds {
       if (!this.#sources.has(instance)) this.#sources.set(instance, this.#sourceOf(name, instance));
     for (const source of this.#sources.values()) {
       const isDue = this.isFlowing ? !this.backlog.isFull : !source.isChecked;
-      if (isDue && !source.isBusy && this.agreement.channel.isOpen) this.#ask(source);
+      if (isDue && !source.isBusy) this.agreement.channel.scope.start(this.#readPage(source), this.onAnswer);
     }
   }
 
@@ -127,7 +130,8 @@ export class SiteFeeds {
     return known ?? { instance, bucket, pass: 0, reached: 0n, end: 0n, mark: 0, count: 0 };
   }
 
-  #ask(source: Source): void {
+  /** A member whose feeds have nothing new holds the request for a while, so this also waits for changes. */
+  *#readPage(source: Source): Task {
     const { environment, memberCalls } = this.options;
     const { channel, link, of, keepDeletesMs, otherMs } = this.agreement;
     const feeds = source.feeds.map(({ read }) => ({ saved: this.#savedOf(read), after: read.reached }));
@@ -135,19 +139,23 @@ export class SiteFeeds {
     const ask = { kind: "link-feed", ...of, feeds, limit: this.isFlowing ? share : 0, keepDeletesMs, otherMs } as const;
     const askedMs = environment.clock.monotonicMs();
     source.isBusy = true;
-    memberCalls.ask(source.name, ask, (reply) => {
-      const said = reply.kind === "link-feed-said" ? reply : undefined;
-      if (said && said.verdict !== "fits") return channel.halt(rolledBack(link, said.verdict === "ahead"));
-      source.problem = said ? undefined : problemOf(source.name, reply);
-      source.isChecked ||= said !== undefined;
-      // Unless a feed was rewound meanwhile.
-      if (said && source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after))
-        this.#take(source, said, askedMs);
-      channel.after(said ? (said.pages.some(({ hasMore }) => hasMore) ? 0 : PAUSE_MS) : RETRY_MS, () => {
-        source.isBusy = false;
-        this.onAnswer();
-      });
-    });
+    const reply = yield* waitFor<Message | NoReply>(`changes on ${source.name}`, (done) =>
+      memberCalls.ask(source.name, ask, done),
+    );
+    if (reply.kind !== "link-feed-said") {
+      source.problem = problemOf(source.name, reply);
+      channel.scope.noteFailure(source.problem);
+      yield* sleep(environment.clock, RETRY_MS, `the next attempt to read the feed of ${source.name}`);
+    } else {
+      if (reply.verdict !== "fits") yield* channel.quit(rolledBack(link, reply.verdict === "ahead"));
+      source.problem = undefined;
+      source.isChecked = true;
+      // If the sender has rewound a feed meanwhile, the page does not continue it.
+      if (source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after)) this.#take(source, reply, askedMs);
+      const pauseMs = reply.pages.some(({ hasMore }) => hasMore) ? 0 : PAUSE_MS;
+      yield* sleep(environment.clock, pauseMs, `changes on ${source.name}`);
+    }
+    source.isBusy = false;
   }
 
   #take(source: Source, said: FeedSaid, askedMs: number): void {

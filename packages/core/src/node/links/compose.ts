@@ -1,0 +1,79 @@
+/** Creates the parts of a node that exchange states with other sites. */
+import { ArrivalRules } from "../../links/arrival.js";
+import { Room } from "../../links/room.js";
+import type { NodeApi } from "../api/api.js";
+import { CopyService, type CopyServiceOptions } from "./copy-service.js";
+import { FeedService, type FeedServiceOptions } from "./feed-service.js";
+import { LinkedBuckets } from "./linked-buckets.js";
+import { Links, type LinksOptions } from "./links.js";
+import { Majorities } from "./majorities.js";
+import { MemberCalls, type MemberCallsOptions } from "./member-calls.js";
+import { Numbering, type NumberingOptions } from "./numbering.js";
+import { LinkReports, type ReportsOptions } from "./reports.js";
+import { SavedPositions } from "./saved-positions.js";
+
+/** What links need of the node's other parts. */
+interface Parts
+  extends
+    Omit<NumberingOptions, "tags">,
+    ReportsOptions,
+    Pick<FeedServiceOptions, "order" | "feedNumbers" | "linkHolds" | "boot">,
+    Pick<CopyServiceOptions, "placements" | "fence" | "states">,
+    Pick<MemberCallsOptions, "peers">,
+    Pick<LinksOptions, "jobs" | "epochs" | "siteNames" | "linkLosses"> {
+  readonly storage: NumberingOptions["storage"] & MemberCallsOptions["storage"];
+}
+
+interface OfNode
+  extends Pick<NumberingOptions, "tags">, Pick<FeedServiceOptions, "mark">, Pick<LinksOptions, "onQuorum" | "adopt"> {
+  readonly node: Pick<NodeApi, "request" | "get" | "put"> & { canCoordinate(): boolean };
+}
+
+export interface LinkingParts extends Pick<LinksOptions, "memberCalls" | "linked" | "reports" | "positions"> {
+  readonly links: Links;
+  readonly memoryBytes: () => number;
+  readonly start: () => void;
+  /** Comes before the other jobs stop, so that another member takes the connections over while this one ends its requests. */
+  readonly disconnect: () => void;
+}
+
+export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): LinkingParts {
+  const { environment, jobs, linkLosses } = parts;
+  const [scope, feedScope] = [jobs.scope("links"), jobs.scope("feeds for links")];
+  let hasStarted = false;
+  const canServe = (): boolean => hasStarted && node.canCoordinate();
+  const linked = new LinkedBuckets(environment, parts.buckets, parts.linkFacts);
+  const arrivalRules = new ArrivalRules(environment.primitives.text, environment.settings.siblingsMax);
+  const shared = { ...parts, ...ofNode, linked, arrivalRules };
+  const numbering = new Numbering(shared);
+  const feedService = new FeedService({ ...shared, scope: feedScope, numbering });
+  const memberCalls = new MemberCalls({ ...shared, feedService, copyService: new CopyService(shared) });
+  const majorities = new Majorities({ ...shared, memberCalls });
+  const reports = new LinkReports(shared);
+  const positions = new SavedPositions(environment, parts.states, node, parts.placements);
+  const half = environment.settings.linkBytesMax / 2;
+  const [sendingRoom, receivingRoom] = [new Room(half), new Room(half)];
+  const links = new Links({
+    ...shared,
+    scope,
+    canServe,
+    memberCalls,
+    majorities,
+    reports,
+    positions,
+    sendingRoom,
+    receivingRoom,
+  });
+  return {
+    ...{ links, memberCalls, linked, reports, positions },
+    memoryBytes: () => sendingRoom.bytes + receivingRoom.bytes,
+    start: () => {
+      hasStarted = true;
+      links.start();
+      jobs.add("losses for links", linkLosses.run(canServe));
+      jobs.add("numbering for links", numbering.run());
+      jobs.add("feeds for links", feedService.load());
+    },
+    disconnect: () => scope.stop(),
+  };
+}
