@@ -4,7 +4,7 @@ import { fail } from "../../base/failure.js";
 import { countedAs, idPrefixOf } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
-import { first, run, sleep, wait, waitFor, type Task } from "../../base/task.js";
+import { first, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { afterShowing, hasShown, readHistory, writeHistory, type FeedHistory } from "../../links/feed-history.js";
 import { bootOf, type FeedEntry, type FeedNumber } from "../../links/feed.js";
 import { isBehind } from "../../links/release.js";
@@ -72,7 +72,9 @@ export class FeedService {
   }
 
   handle(ask: AskFeed, answer: (message: Message) => void): void {
-    run(this.#serve(ask), answer);
+    const { scope } = this.#options;
+    if (scope.isStopped) answer(refusal("is stopping"));
+    else scope.start(this.#serve(ask), answer);
   }
 
   *#serve(ask: AskFeed): Task<Message> {
@@ -112,8 +114,7 @@ export class FeedService {
   }
 
   *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
-    const { environment, replica, scope } = this.#options;
-    if (scope.isStopped) return refusal("is stopping");
+    const { environment, replica } = this.#options;
     const [{ setbacks }, waitedMs] = [replica.writer, Math.floor(environment.clock.monotonicMs() - askedMs)];
     const pages: FeedPage[] = [];
     let left = limit;

@@ -1,5 +1,6 @@
 /** Asks members on behalf of a link, this one like any other. */
 import { limits } from "../../base/limits.js";
+import type { Cancel } from "../../base/task.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -26,14 +27,14 @@ export class MemberCalls {
     return member === this.options.environment.self || this.options.membership.seemsOf(member) !== "down";
   }
 
-  ask(member: string, request: LinkRequest, done: (reply: Message | NoReply) => void): void {
+  ask(member: string, request: LinkRequest, done: (reply: Message | NoReply) => void): Cancel | void {
     const { environment, peers, storage } = this.options;
     if (!this.isUp(member)) return done({ kind: "unsent" });
     if (member === environment.self && request.kind === "link-store" && storage.isBacklogged)
       return done({ kind: "busy" });
     const untilMs = environment.clock.monotonicMs() + limits.requestTimeoutMs + FEED_WAIT_MS;
     const own = (answer: (reply: Message) => void): void => this.handle(request, member, answer);
-    peers.gather([member], request, untilMs, own, (replies) => done(replies.get(member) as Message | NoReply));
+    return peers.gather([member], request, untilMs, own, (replies) => done(replies.get(member) as Message | NoReply));
   }
 
   handle(request: LinkRequest, from: string, answer: (reply: Message) => void): void {
