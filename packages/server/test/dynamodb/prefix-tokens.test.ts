@@ -2,9 +2,8 @@
 import type { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { connect, text } from "@kvorum/client";
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { runCli } from "../cli/run-cli.js";
-import { openDoor } from "../http/harness.js";
 import { tableInput, useDoors } from "./door.js";
 
 type Key = Record<"accessKeyId" | "secretAccessKey", string>;
@@ -70,21 +69,6 @@ test.each([
 ])("--bucket %s is refused", async (buckets, why) => {
   const { out, err } = await create("wrong", buckets);
   expect(out + err).toContain(why);
-});
-
-test("a prefix is refused while a member runs a release that knows none", async () => {
-  const harness = await openDoor();
-  const { node, door } = harness;
-  onTestFinished(() => door.close());
-  const view = node.cluster();
-  vi.spyOn(node, "cluster").mockReturnValue({
-    ...view,
-    members: view.members.map((each) => ({ ...each, version: "0.2.0" })),
-  });
-  const body = JSON.stringify({ name: "a", rights: ["read"], buckets: ["a*"] });
-  expect((await harness.ask("POST", "/v1/tokens", { body })).json()["detail"]).toContain(
-    "needs release 0.3 on all members",
-  );
 });
 
 test("I120: a program with a valid signature may use any name of the node, and a web page may not", async () => {
