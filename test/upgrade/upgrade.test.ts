@@ -256,7 +256,7 @@ describe.each(stoppedReleases)("a cluster of %s whose members are all stopped", 
     await retry?.(nodes);
     for (const { name, client, kvorum } of programs) {
       const before = kvorum.bucket(`${name}-before`, { codec: client.text() });
-      expect((await before.get("k1", { r: "all" }))?.value).toBe("k1!");
+      expect((await before.get("k1", { r: "all" }))?.siblings).toMatchObject([{ value: "k1!" }]);
       await useEverything(client, kvorum, `${name}-after`);
     }
     const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];

@@ -9,7 +9,7 @@ export interface MembersView {
   /** All members that were not removed, those that are down included. */
   readonly members: readonly string[];
   readonly isMember: IsMember;
-  /** Some member may serve other epochs than its own, as release 0.1 does. Then no member may fall behind. */
+  /** All members must confirm, for example because this one may have missed the join of an owner. */
   readonly needsAll: boolean;
 }
 

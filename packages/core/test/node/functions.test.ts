@@ -1,5 +1,5 @@
 /** Functions on available keys, in a cluster with one member that does not own the key. */
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { fail, ok, type Outcome } from "../../src/base/failure.js";
 import type { VersionsFunction } from "../../src/merging/versions-function.js";
 import type { Ran } from "../../src/node/api/functions.js";

@@ -67,7 +67,7 @@ describe("the next step", () => {
     expect(stepAfter(assignment, view("abcd", target))).toEqual({ kind: "none" });
   });
 
-  it("waits for all members while one may run release 0.1, or if all readers of the assignment were removed", () => {
+  it("waits for all members while an owner's join is not known, or if all readers of the assignment were removed", () => {
     const hasSeen = (name: string): boolean => name !== "e";
     const waits = { kind: "unseen", by: ["e"] };
     expect(stepAfter(rest("a", "b"), view("abce", "ac", { hasSeen, needsAll: true }))).toEqual(waits);

@@ -10,13 +10,11 @@ import { limits } from "../../base/limits.js";
 import { encodeGossip } from "../../gossip/codec.js";
 import { isAhead, type Ack, type Digest } from "../../gossip/messages.js";
 import { majority } from "../../quorum/needed.js";
-import type { Message } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import { isWhole } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { Peers } from "../rpc/peers.js";
 
@@ -25,7 +23,6 @@ export interface AdminQuorumOptions {
   readonly facts: FactStore;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly placements: Placements;
   readonly storage: Pick<WatchedStorage, "stalledMs">;
 }
 
@@ -94,24 +91,27 @@ export class AdminQuorum {
 
   /** `make` checks the change against what is known then, and answers when its facts are on this member's disk. */
   change<T>(make: (done: Reply<T>) => void, reply: Reply<T>, rules: ChangeRules = {}): void {
-    const { environment, facts, membership } = this.#options;
+    const { environment } = this.#options;
     if (environment.injectedBugs.has("admin-change-on-one-disk")) return make(reply);
     const { counts = () => true, isUrgent = false, hearsAll = false } = rules;
-    // A member of the earlier release acknowledges changes that only it has.
-    const awaits = (name: string): boolean => hearsAll || facts.isEarlier(membership.memberTable.instanceOf(name));
-    this.#wait(counts, awaits, (before) => {
-      const isMet = before.received >= before.needed;
-      // An urgent change would wait for this member's disk too, while another member can make it at once.
-      if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return reply(notMet(before, "none"));
-      this.#unlessDiskHangs(make, (outcome) => {
-        if (!outcome.ok) return reply(isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none"));
-        this.#wait(
-          counts,
-          () => true,
-          (after) => reply(after.received >= after.needed ? outcome : notMet(after, "unknown")),
-        );
-      });
-    });
+    this.#wait(
+      counts,
+      () => hearsAll,
+      (before) => {
+        const isMet = before.received >= before.needed;
+        // An urgent change would wait for this member's disk too, while another member can make it at once.
+        if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return reply(notMet(before, "none"));
+        this.#unlessDiskHangs(make, (outcome) => {
+          if (!outcome.ok)
+            return reply(isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none"));
+          this.#wait(
+            counts,
+            () => true,
+            (after) => reply(after.received >= after.needed ? outcome : notMet(after, "unknown")),
+          );
+        });
+      },
+    );
   }
 
   /**
@@ -197,14 +197,14 @@ export class AdminQuorum {
     // A member answers an old heartbeat with its digest of the sender.
     encodeGossip(writer, { ...syn, self: { ...syn.self, heartbeat: 0 } });
     peers.tell(name, { kind: "gossip", payload: writer.take() });
-    peers.askWithin(name, this.#question(name), WAIT_MS, (reply) => {
+    peers.askWithin(name, { kind: "facts-kept", deleted: [] }, WAIT_MS, (reply) => {
       partner.acks = undefined;
-      if (reply.kind !== "facts-kept-said" && reply.kind !== "reaped") {
+      if (reply.kind !== "facts-kept-said") {
         partner.failed = this.#last;
         return this.#decide();
       }
       partner.failed = 0;
-      if (reply.kind === "facts-kept-said") this.#observe(reply.stamp as Stamp);
+      this.#observe(reply.stamp as Stamp);
       // Later answers may tell of facts that arrived after the question.
       const known = acks.flatMap(({ digests }) => digests).find(({ instance }) => instance === own.instance);
       const last = acks.at(-1);
@@ -223,16 +223,6 @@ export class AdminQuorum {
         },
       );
     });
-  }
-
-  /** The earlier release does not know the question. But it answers a step of reaping after a flush, also one without records. */
-  #question(name: string): Message {
-    const { environment, facts, membership, placements } = this.#options;
-    if (!facts.isEarlier(membership.memberTable.instanceOf(name))) return { kind: "facts-kept", deleted: [] };
-    const isAtRest = (each: number): boolean =>
-      placements.of(each).phase === 3 && placements.of(each).all.includes(name);
-    const partition = Array.from({ length: environment.identity.partitions }, (_, each) => each).find(isAtRest) ?? 0;
-    return { kind: "reap", step: "ask", partition, epoch: placements.of(partition).epoch, records: [] };
   }
 
   #observe(stamp: Stamp): void {

@@ -15,10 +15,7 @@ import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
-import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
-import type { StateFormat } from "../membership/state-format.js";
 import type { Peers } from "../rpc/peers.js";
 
 type Answer = (message: Message) => void;
@@ -31,12 +28,9 @@ const WEIGHT_MAX = 1_000_000;
 export interface AdmissionOptions {
   readonly environment: Environment;
   readonly membership: Membership;
-  readonly releases: Releases;
   readonly peers: Peers;
   readonly table: AssignmentTable;
   readonly boot: Boot;
-  readonly stateFormat: StateFormat;
-  readonly buckets: Pick<Buckets, "kinds">;
 }
 
 export class Admission {
@@ -51,11 +45,8 @@ export class Admission {
     this.#options = options;
   }
 
-  admit(join: Join, { hello: { credential: token }, protocol }: Link, answer: Answer): void {
-    const { stateFormat, releases, buckets } = this.#options;
-    if (protocol === 1 && (stateFormat.isKnownToAll || buckets.kinds.size > 0))
-      return refuse(answer, tooEarly("0.1.0"));
-    if (join.protocol < 3 && releases.areAllCurrent) return refuse(answer, tooEarly("0.2.0"));
+  admit(join: Join, { hello: { credential: token } }: Link, answer: Answer): void {
+    if (join.protocol < 3) return refuse(answer, tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0"));
     const joiner = `${join.name}/${join.instance}/${token}`;
     const waiting = this.#waiting.get(joiner);
     if (waiting !== undefined) {

@@ -6,7 +6,6 @@ import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
-import { isWholeRule } from "../../merging/rules.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
@@ -17,7 +16,6 @@ import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { Peers } from "../rpc/peers.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
@@ -28,7 +26,6 @@ export interface BucketAdminOptions {
   readonly facts: FactStore;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly releases: Releases;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
   readonly sweeper: BucketSweeper;
@@ -86,7 +83,7 @@ export class BucketAdmin {
   /** The step of {@link set} on this member, without regard to the bucket's links. */
   apply(bucket: string, change: BucketChange, done: Reply<true>): void {
     const { buckets, lister, quorum } = this.#options;
-    const refusal = this.#kindRefusal(bucket, change) ?? this.#ruleRefusal(change);
+    const refusal = this.#kindRefusal(bucket, change);
     if (refusal !== undefined) return done(refusal);
     const gained = (): string => kindGained(buckets.config(bucket), change);
     if (gained() === "") return buckets.set(bucket, change, done);
@@ -99,20 +96,8 @@ export class BucketAdmin {
     });
   }
 
-  /** A member of 0.2 takes settings with a rule that it does not know for damaged. */
-  #ruleRefusal({ merge }: BucketChange): Outcome<never> | undefined {
-    const { membership, releases } = this.#options;
-    if (!Object.values(merge ?? {}).some(isWholeRule)) return undefined;
-    const earlier = membership.memberTable.members().flatMap(({ name }) => (releases.isCurrent(name) ? [] : [name]));
-    if (earlier.length === 0) return undefined;
-    return fail(
-      "bad-parameter",
-      `the rule "whole" needs release 0.3 or later on every member: upgrade ${earlier.join(", ")}`,
-    );
-  }
-
   #kindRefusal(bucket: string, change: BucketChange): Outcome<never> | undefined {
-    const { buckets, membership, facts } = this.#options;
+    const { buckets } = this.#options;
     const config = buckets.config(bucket);
     const isConsistent = config.consistency === "consistent";
     if (isConsistent && change.consistency === "available")
@@ -126,17 +111,7 @@ export class BucketAdmin {
       const problem = consistentProblem(bucket, config, change);
       if (problem !== undefined) return fail("bad-parameter", problem);
     }
-    const doubtful = membership.memberTable.members().filter(({ instance }) => !facts.isCurrent(instance));
-    if (gained === "" || doubtful.length === 0) return undefined;
-    const earlier = doubtful.filter(({ instance }) => facts.isEarlier(instance));
-    const names = (earlier.length > 0 ? earlier : doubtful).map(({ name }) => name).join(", ");
-    const need = `${gained} buckets need release 0.2 or later on every member`;
-    if (earlier.length > 0) return fail("bad-parameter", `${need}: upgrade ${names}`);
-    // A member that joins is in the table before its gossip arrives. Clients repeat a request after this code.
-    return fail(
-      "overloaded",
-      `${need}, and that of ${names} is not known yet; try again when it has joined, or remove it`,
-    );
+    return undefined;
   }
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
@@ -149,15 +124,12 @@ export class BucketAdmin {
 
   /** {@link delete} for any bucket. The deletion's stamp exceeds `floor`. */
   remove(bucket: string, floor: Stamp, reply: Reply<BucketConfig>): void {
-    const { quorum, buckets, membership, facts, linkFacts } = this.#options;
+    const { quorum, buckets, facts, linkFacts } = this.#options;
     const make = (done: Reply<true>): void => {
       const refusal = linkedRefusal(bucket, linkFacts.of(bucket), "it can't be deleted");
       if (refusal !== undefined) return done(refusal);
       if (facts.gossip.fullness > FULLNESS_MAX) return done(TOO_MANY);
-      const earlier = membership.memberTable.members().filter(({ instance }) => facts.isEarlier(instance));
-      if (earlier.length === 0) return buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done);
-      const names = earlier.map(({ name }) => name).join(", ");
-      done(fail("bad-parameter", `a bucket can't be deleted while members run an earlier release: upgrade ${names}`));
+      buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done);
     };
     const made: Reply<true> = (outcome) => {
       this.#checkSoon();
@@ -191,10 +163,10 @@ export class BucketAdmin {
 
   /** Asks all members which deletions they have carried out. One that is down may still have keys, so it delays this. */
   #check(done: () => void): void {
-    const { environment, peers, membership, buckets, quorum, facts } = this.#options;
+    const { environment, peers, membership, buckets, quorum } = this.#options;
     const open = [...buckets.ownDeletions()].filter(([bucket, stamp]) => this.#finished.get(bucket) !== stamp);
     const members = membership.memberTable.members();
-    const canAsk = members.every(({ name, instance }) => membership.seemsAlive(name) && !facts.isEarlier(instance));
+    const canAsk = members.every(({ name }) => membership.seemsAlive(name));
     if (open.length === 0 || !canAsk) return done();
     const asked = new Map(environment.rng.shuffle(open).slice(0, ASKED_MAX));
     const message: AskFactsKept = { kind: "facts-kept", deleted: [...asked.keys()] };

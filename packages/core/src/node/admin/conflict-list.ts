@@ -39,9 +39,8 @@ export function conflictRequest(
 export function mergeConflicts(
   primitives: Primitives,
   { order, limit, merges }: MessageOf<"conflicts">,
-  answers: readonly ListedConflicts[],
+  pages: readonly ListedConflicts[],
 ): ConflictViews {
-  const pages = merges === undefined ? answers : answers.map(asFiltered);
   const merged = new Map<string, ConflictEntry>();
   for (const { conflicts } of pages) {
     for (const conflict of conflicts) {
@@ -63,12 +62,6 @@ export function mergeConflicts(
     total,
     ...(merges !== undefined && { others: checked - total, unchecked: all - checked }),
   };
-}
-
-/** A member of release 0.2 ignores the filter, so it has checked none of its keys. */
-function asFiltered(page: ListedConflicts): ListedConflicts {
-  if (page.leftOut !== undefined) return page;
-  return { ...page, conflicts: [], more: false, counts: [], leftOut: { others: [], unchecked: page.counts } };
 }
 
 /** Owners of a partition count the same keys, so the highest of their sums stands for it. */

@@ -13,14 +13,12 @@ import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import { FULLNESS_MAX } from "./bucket-admin.js";
 
 export interface LinkChecksOptions {
   readonly environment: Environment;
-  readonly facts: FactStore;
   readonly membership: Membership;
-  readonly releases: Releases;
+  readonly facts: FactStore;
   readonly buckets: Buckets;
   readonly lister: Pick<KeyLister, "hasKeys">;
   readonly linkFacts: LinkFacts;
@@ -43,12 +41,8 @@ export class LinkChecks {
     inSeries(known ? [] : wanted.buckets, (bucket, next) => this.#ifLinkable(bucket, wanted, refuse, next), run);
   }
 
-  /** Once all members are current, no earlier release is admitted. */
   #siteRefusal(): Outcome<never> | undefined {
-    const { releases, membership, linkFacts, facts } = this.options;
-    const earlier = membership.memberTable.members().flatMap(({ name }) => (releases.isCurrent(name) ? [] : name));
-    if (earlier.length > 0)
-      return refused(`links need release 0.3 or later on every member: upgrade ${earlier.join(", ")}`);
+    const { linkFacts, facts } = this.options;
     if (linkFacts.all().length >= linkLimits.linksMax)
       return refused(`a cluster has at most ${linkLimits.linksMax} links`);
     if (facts.gossip.fullness <= FULLNESS_MAX) return undefined;

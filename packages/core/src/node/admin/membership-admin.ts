@@ -17,7 +17,6 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { StateFormat } from "../membership/state-format.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { TransferService } from "../rebalancing/transfer-service.js";
 import type { Peers } from "../rpc/peers.js";
@@ -53,7 +52,6 @@ export interface MembershipAdminOptions {
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly quorum: AdminQuorum;
   readonly rebalancing: Pick<Rebalancing, "waitingFor">;
-  readonly stateFormat: StateFormat;
   readonly riskReport: Pick<RiskReport, "own">;
 }
 
@@ -105,14 +103,12 @@ export class MembershipAdmin {
   }
 
   #cancelLeave(name: string, reply: Reply<StayView>): void {
-    const { membership, stateFormat } = this.#options;
+    const { membership } = this.#options;
     const problem = memberProblem(name);
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     const member = membership.memberTable.members().find((each) => each.name === name);
     if (member === undefined) return reply(hasLeft(name));
     if (!member.leaving) return reply(ok({ name, wasLeaving: false }));
-    if (!stateFormat.isKnownToAll)
-      return reply(fail("bad-parameter", "a leave can be cancelled only when all members run release 0.2 or later"));
     this.#record({ kind: "staying", name }, (kept) => reply(kept.ok ? ok({ name, wasLeaving: true }) : kept));
   }
 

@@ -8,7 +8,6 @@ import type { BucketCount, ConflictQuery, ConflictViews, Reply } from "../api/ap
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { Releases } from "../membership/releases.js";
 import type { ReplicaService, ReplicaRequest } from "../requests/replica-service.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
 import { conflictRequest, mergeConflicts } from "./conflict-list.js";
@@ -18,7 +17,6 @@ export interface OverviewOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
-  readonly releases: Pick<Releases, "isCurrent">;
   readonly replicaService: ReplicaService;
   /** Names of the configured buckets. */
   readonly configured: () => readonly string[];
@@ -140,22 +138,13 @@ export class Overview {
   }
 
   #askAll(message: ReplicaRequest, timeoutMs: number, done: (replies: Gathered) => void): void {
-    const { environment, peers, membership, releases, replicaService } = this.#options;
+    const { environment, peers, membership, replicaService } = this.#options;
     const { self, clock } = environment;
     const names = membership.memberTable.members().map((member) => member.name);
     const alive = names.filter((name) => name === self || membership.seemsAlive(name));
     const answerSelf = (answer: (reply: Message) => void): void => replicaService.handle(message, answer);
     const untilMs = clock.monotonicMs() + timeoutMs;
-    const earlier = alive.filter((name) => name !== self && !releases.isCurrent(name));
-    if (message.kind !== "conflicts" || message.merges === undefined || earlier.length === 0)
-      return void peers.gather(alive, message, untilMs, answerSelf, done);
-    // Earlier releases do not know the filter, and 0.1 would close the connection over it.
-    const { merges: _, ...unfiltered } = message;
-    let first: Gathered | undefined;
-    const join = (replies: Gathered): void => (first ? done(new Map([...first, ...replies])) : void (first = replies));
-    const current = alive.filter((name) => !earlier.includes(name));
-    peers.gather(earlier, unfiltered, untilMs, answerSelf, join);
-    peers.gather(current, message, untilMs, answerSelf, join);
+    peers.gather(alive, message, untilMs, answerSelf, done);
   }
 }
 

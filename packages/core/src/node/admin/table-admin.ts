@@ -1,17 +1,15 @@
 /** Creates, changes and deletes the buckets of tables, each time on a majority of the members (decision 75). */
-import { fail, type Outcome } from "../../base/failure.js";
+import { type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import type { Reply } from "../api/api.js";
 import type { DefinitionWatcher, TableBucket, TableBuckets } from "../api/table-buckets.js";
 import type { Buckets } from "../membership/buckets.js";
-import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { Intake } from "../requests/intake.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import type { BucketAdmin } from "./bucket-admin.js";
 
 export interface TableAdminOptions {
-  readonly facts: FactStore;
   readonly membership: Membership;
   readonly buckets: Buckets;
   readonly quorum: AdminQuorum;
@@ -42,11 +40,7 @@ export class TableAdmin implements TableBuckets {
   }
 
   refusalOf(table: TableBucket): Outcome<never> | undefined {
-    const { membership, facts, buckets } = this.#options;
-    const behind = membership.memberTable.members().filter(({ instance }) => facts.isEarlier(instance));
-    if (behind.length === 0) return buckets.tableRefusal(table);
-    const names = behind.map(({ name }) => name).join(", ");
-    return fail("bad-parameter", `tables need release 0.2 or later on every member: upgrade ${names}`);
+    return this.#options.buckets.tableRefusal(table);
   }
 
   define(table: TableBucket, reply: Reply<unknown>): void {

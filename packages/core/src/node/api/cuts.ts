@@ -12,6 +12,6 @@ export interface CutView {
 }
 
 export interface CutApi {
-  /** Lets all running members take a snapshot. `earlier-release` if one of them does not know cuts. */
-  take(reply: (outcome: Outcome<CutView | "earlier-release">) => void): void;
+  /** Lets all running members take a snapshot. */
+  take(reply: (outcome: Outcome<CutView>) => void): void;
 }

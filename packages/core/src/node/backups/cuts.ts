@@ -14,14 +14,12 @@ import type { Message } from "../../wire/messages.js";
 import type { CutApi } from "../api/cuts.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import type { Peers } from "../rpc/peers.js";
 
 export interface CutsOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly releases: Releases;
 }
 
 interface OpenCut {
@@ -47,9 +45,8 @@ export class Cuts implements CutApi {
   }
 
   take(reply: Parameters<CutApi["take"]>[0]): void {
-    const { environment, membership, releases } = this.#options;
+    const { environment, membership } = this.#options;
     const running = membership.memberTable.members().filter(({ name }) => membership.seemsOf(name) !== "down");
-    if (running.some(({ name }) => !releases.isCurrent(name))) return reply(ok("earlier-release"));
     const id = environment.rng.below(2 ** 24) * 2 ** 24 + environment.rng.below(2 ** 24);
     const instances = new Map(running.map(({ name, instance }) => [name, instance]));
     this.#round(id, "prepare", instances.keys(), (prepared) =>

@@ -48,7 +48,7 @@ export function composeAdmin(
   const { environment, storage, peers, membership, placements, buckets, states, stats } = parts;
   const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
   const { facts, bucketSweeper: sweeper } = parts;
-  const quorum = new AdminQuorum({ environment, facts, peers, membership, placements, storage });
+  const quorum = new AdminQuorum({ environment, facts, peers, membership, storage });
   environment.access.onQuorum = (make, reply, isUrgent) => {
     const refusal = intake.refusal();
     if (refusal === undefined) quorum.change(make, reply, { isUrgent });
@@ -63,7 +63,6 @@ export function composeAdmin(
     facts,
     peers,
     membership,
-    releases: parts.releases,
     buckets,
     linkFacts: parts.linkFacts,
     sweeper,
@@ -85,7 +84,6 @@ export function composeAdmin(
     fallbacksOf: (partition) => healthyFallbacks({ ...environment, membership, placements }, partition),
   });
   const overview = new Overview({
-    releases: parts.releases,
     environment,
     peers,
     membership,
@@ -125,7 +123,6 @@ export function composeAdmin(
     buckets,
     quorum,
     rebalancing,
-    stateFormat: parts.stateFormat,
     riskReport,
   });
   const roomWatch = new RoomWatch({ environment, peers, membership, storage, hasEnded });

@@ -13,8 +13,7 @@ export function composeDispatcher(
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, peers, membership, placements, assignments, fence, buckets, states } = parts;
-  const { outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, stateFormat, boot } =
-    parts;
+  const { outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, boot } = parts;
   return new Dispatcher({
     boot: parts.boot,
     ...served,
@@ -24,8 +23,7 @@ export function composeDispatcher(
     cuts: parts.cuts,
     refusal: () => served.intake.refusal(),
     admission: new Admission({
-      ...{ environment, stateFormat, buckets, membership, peers, boot },
-      releases: parts.releases,
+      ...{ environment, membership, peers, boot },
       table: assignments,
     }),
   });

@@ -36,7 +36,6 @@ import { Fence } from "../membership/fence.js";
 import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { SiteNames } from "../membership/site-names.js";
-import { StateFormat } from "../membership/state-format.js";
 import { refusals } from "../membership/refusals.js";
 import { Builds } from "../order/builds.js";
 import { EntryWriter } from "../order/entry-writer.js";
@@ -125,7 +124,6 @@ export class NodeParts {
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
-  readonly stateFormat: StateFormat;
   readonly scrub: Scrub;
   readonly rebalancing: Rebalancing;
   readonly readRepair: ReadRepair;
@@ -195,7 +193,6 @@ export class NodeParts {
     this.linkFacts = new LinkFacts(primitives, facts, (floor) => membership.stamp(floor));
     this.siteNames = new SiteNames(facts, this.linkFacts, membership);
     this.catchUp = new CatchUp(clock, facts, membership);
-    this.stateFormat = new StateFormat(facts, memberTable);
     this.releases = new Releases(facts, memberTable, environment.clock, options.isFromRelease02 === true);
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
@@ -323,13 +320,13 @@ export class NodeParts {
       linkHolds: this.linkHolds,
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
-      ...{ notes, boot, modeOf, entryCheck, hints: hints.queue, stateFormat: this.stateFormat },
+      ...{ notes, boot, modeOf, entryCheck, hints: hints.queue },
       sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
-    this.cuts = new Cuts({ environment, peers, membership, releases });
+    this.cuts = new Cuts({ environment, peers, membership });
     this.backupPauses = new BackupPauses(clock);
     this.streams = this.registers.outboxes = new Streams({
       environment,
@@ -392,12 +389,10 @@ export class NodeParts {
       journalCopies,
       table: assignments,
       fence: this.fence,
-      stateFormat: this.stateFormat,
       synced: options.synced,
       checkpoints: options.checkpoints,
       outbidding: this.outbidding,
       hints,
-      releases: this.releases,
       onPlacements: (partitions) => {
         trees.placementsChanged(identity.partitions);
         notes.placementsChanged(partitions);

@@ -170,17 +170,6 @@ export class FactStore {
     );
   }
 
-  /** Whether the instance is known to run a release up to 0.1. Later ones publish {@link adminKey} before their address. */
-  isEarlier(instance: number | undefined): boolean {
-    const has = (key: string): boolean => instance !== undefined && this.gossip.get(instance, key) !== undefined;
-    return has(addressKey) && !has(adminKey);
-  }
-
-  /** Whether the instance is known to run a later one. Neither is known of an instance whose facts have not arrived. */
-  isCurrent(instance: number, key: string = adminKey): boolean {
-    return this.gossip.get(instance, key) !== undefined;
-  }
-
   /** Takes a gossip message. `done` is called when its durable facts are on disk; the reply may be sent at once. */
   receive(message: GossipMessage, from: number, done: (received: Received) => void): Received {
     const received = this.gossip.receive(message, from);

@@ -83,14 +83,6 @@ export class Releases {
     return instance !== undefined && this.facts.gossip.get(instance, protocol4Key) !== undefined ? 4 : 3;
   }
 
-  isCurrent(_name: string): boolean {
-    return true;
-  }
-
-  get areAllCurrent(): boolean {
-    return true;
-  }
-
   get #earliestFirst(): readonly Upgraded[] {
     return (this.#upgrades ??= this.facts
       .entries(allProtocol3Key)

@@ -9,7 +9,6 @@ import { authorOf, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Jobs } from "../jobs.js";
-import type { StateFormat } from "../membership/state-format.js";
 import { AssignmentDriver } from "./assignment-driver.js";
 import { AssignmentSync } from "./assignment-sync.js";
 import { Departure, type DepartureOptions } from "./departure.js";
@@ -26,7 +25,6 @@ export interface RebalancingOptions
     Omit<SweeperOptions, "hints">,
     Omit<DepartureOptions, "sweeper"> {
   readonly jobs: Jobs;
-  readonly stateFormat: StateFormat;
   /** Called when partitions have new owners. */
   readonly onPlacements: (partitions: readonly number[]) => void;
 }
@@ -104,8 +102,7 @@ export class Rebalancing {
   }
 
   get #needsAll(): boolean {
-    const { environment, stateFormat } = this.#options;
-    return !stateFormat.isKnownToAll || environment.injectedBugs.has("step-waits-for-all");
+    return this.#options.environment.injectedBugs.has("step-waits-for-all");
   }
 
   #assignmentsChanged(partitions: readonly number[]): void {

@@ -10,7 +10,6 @@ import type { Environment } from "../environment.js";
 import { handOver, type HandOverParts } from "../handoff/hand-over.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
@@ -27,7 +26,6 @@ export interface CopyCheckOptions extends HandOverParts {
   readonly environment: Environment;
   readonly replica: Replica;
   readonly membership: Membership;
-  readonly releases: Releases;
   readonly fence: Fence;
   readonly budget: Budget;
 }
@@ -71,9 +69,8 @@ export class CopyCheck {
 
   /** Gives the copies that the owner has on disk: those that it confirms, and those that it is then sent and stores. */
   *#offer(owner: string, partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
-    const { releases, budget } = this.#options;
-    // An earlier release does not know the question, so it gets all states.
-    const isConfirmed = releases.isCurrent(owner) ? yield* this.#verify(owner, partition, copies) : [];
+    const { budget } = this.#options;
+    const isConfirmed = yield* this.#verify(owner, partition, copies);
     if (isConfirmed === undefined) return new Set();
     const held = new Set(copies.filter((_, at) => isConfirmed[at] === true));
     const lacking = copies.filter((copy) => !held.has(copy));

@@ -150,10 +150,9 @@ export class ParticipantCalls {
       this.#progressAt(partition, record.epoch)?.begunAtMs.set(instance, clock.monotonicMs());
     this.heard(instance, reply);
     const stored = this.#decode(reply.proposed);
-    // A member of release 0.1 stores no proposals, and needs none: while there is one, all members see each step.
     const isStored = ({ partition, assignment }: PartitionAssignment): boolean => {
       const theirs = stored.get(partition);
-      return theirs === undefined ? reply.proposed === undefined : compareAssignments(theirs, assignment) === 0;
+      return theirs !== undefined && compareAssignments(theirs, assignment) === 0;
     };
     this.#accepted(instance, proposed.filter(isStored));
     return newer.length === 0;

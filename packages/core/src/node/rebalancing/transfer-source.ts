@@ -11,7 +11,6 @@ import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
-import { excerptOfRemembered } from "../receipts/release-0.2/recall.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
@@ -155,14 +154,12 @@ export class TransferSource {
   }
 
   /** Without them, a new owner would take a late retry, or the second dot of a replaced write, for a new write. */
-  *#copyReceipts({ entries, remembered }: Page): Task<boolean> {
-    const { environment } = this.parts;
+  *#copyReceipts({ entries }: Page): Task<boolean> {
     const { journalCopies } = this.options;
     if (journalCopies === undefined || (entries.length === 0 && this.fromHash === 0n)) return true;
-    return yield* waitFor<boolean>(`${this.from}'s receipts`, (done) => {
-      if (remembered.length === 0) journalCopies.pull(this.from, this.partition, done);
-      else journalCopies.add(this.partition, excerptOfRemembered(remembered, environment.clock.wallMs()), done);
-    });
+    return yield* waitFor<boolean>(`${this.from}'s receipts`, (done) =>
+      journalCopies.pull(this.from, this.partition, done),
+    );
   }
 
   /** A source with another assignment refuses. The two nodes then agree on the newer one, so that the next run can succeed. */

@@ -6,14 +6,12 @@ import { EVERYONE } from "../../replication/copy-notes.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
-import type { StateFormat } from "../membership/state-format.js";
 import type { Notes } from "./notes.js";
 import type { Quiescence } from "./quiescence.js";
 
 export interface NoteReviewOptions {
   readonly environment: Environment;
   readonly placements: Placements;
-  readonly stateFormat: StateFormat;
   readonly epochs: InFlightEpochs;
   readonly notes: Notes;
   readonly quiescence: Quiescence;
@@ -39,9 +37,8 @@ export class NoteReview {
   }
 
   #review(): void {
-    const { environment, placements, stateFormat, epochs, notes, quiescence } = this.#options;
-    // A member of an earlier release goes on sending copies without notes.
-    const due = stateFormat.isKnownToAll ? this.#due() : [];
+    const { environment, placements, epochs, notes, quiescence } = this.#options;
+    const due = this.#due();
     if (due.length === 0) return this.start();
     const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
     const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);

@@ -8,7 +8,6 @@ import type { Message } from "../../wire/messages.js";
 import type { QuiescenceScope } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { StateFormat } from "../membership/state-format.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Notes } from "./notes.js";
 import type { QuiescenceService } from "./quiescence-service.js";
@@ -25,7 +24,6 @@ export interface QuiescenceOptions {
   readonly environment: Environment;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly stateFormat: StateFormat;
   readonly notes: Notes;
   readonly service: QuiescenceService;
 }
@@ -155,10 +153,9 @@ export class Quiescence {
   }
 
   #ask({ order, check, departures, silences }: Run, done: () => void): void {
-    const { environment, peers, service, stateFormat } = this.#options;
+    const { environment, peers, service } = this.#options;
     const partitions = order.partitions.filter((each) => check.partitions.has(each.partition));
-    // An earlier release accepts no long question. Each member then answers for all partitions, without notes.
-    const about = stateFormat.isKnownToAll ? { departures, partitions } : undefined;
+    const about = { departures, partitions };
     const deadlineAtMs = environment.clock.monotonicMs() + limits.reapStepMs;
     const asked = check.waitingFor.map((name) => ({ name, mark: check.markOf(name) }));
     let waiting = asked.length;

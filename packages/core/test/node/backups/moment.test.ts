@@ -1,11 +1,10 @@
 // tier: more
 /** Snapshots that members take at different moments restore whole transactions and whole streams, by a cut (I501) or a pause (I487). */
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import type { CutView } from "../../../src/node/api/cuts.js";
 import type { StreamRead } from "../../../src/node/api/streams.js";
-import { Releases } from "../../../src/node/membership/releases.js";
 import { beginNewCluster } from "../../../src/node/start/restoring.js";
 import { count } from "../../counts.js";
 import { testPrimitives } from "../../primitives.js";
@@ -212,13 +211,6 @@ describe("a cut", () => {
     expect(second.markers).toHaveLength(1);
     cluster.timeline.run(3 * limits.backupCutRoundMs);
     expect([first.markers, second.markers]).toEqual([undefined, undefined]);
-  });
-
-  test("is not begun while a member of 0.2.0 runs", () => {
-    const { cluster } = new Bank();
-    const spy = vi.spyOn(Releases.prototype, "isCurrent").mockImplementation((name) => name !== "n3");
-    onTestFinished(() => spy.mockRestore());
-    expect(cutLate(cluster)).toEqual({ copies: [], view: "earlier-release" });
   });
 });
 

@@ -1,6 +1,5 @@
 /** What it costs to give up copies, and what holds it up (I614 to I617). The simulator's scenarios have the lost disks. */
-import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Releases } from "../../../src/node/membership/releases.js";
+import { describe, expect, it, vi } from "vitest";
 import type { Message } from "../../../src/wire/messages.js";
 import { TestCluster } from "../cluster.js";
 
@@ -57,18 +56,6 @@ describe("a former owner", () => {
     expect(sent).not.toContain("store");
     // An owner that is an epoch behind is asked twice.
     expect(sent.filter((kind) => kind === "verify").length).toBeLessThanOrEqual(4 * partitions);
-  });
-
-  it("sends its states to owners of an earlier release, which do not know the question", () => {
-    const cluster = TestCluster.of(4, 1, NO_HEALERS);
-    const [leaver = ""] = cluster.owners("k");
-    cluster.put(leaver, "k", "v", { w: "all" });
-    const earlier = vi.spyOn(Releases.prototype, "isCurrent").mockReturnValue(false);
-    onTestFinished(() => earlier.mockRestore());
-    const sent: string[] = [];
-    onSend(cluster, leaver, ({ kind }) => sent.push(kind));
-    cluster.leave(leaver, leaver);
-    expect([sent.includes("store"), sent.includes("verify")]).toEqual([true, false]);
   });
 
   it("leaves although one owner has no room for a write that it lacks", () => {

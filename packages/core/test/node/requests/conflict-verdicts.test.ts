@@ -2,9 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { WAITING_SINCE } from "../../../src/merging/waiting.js";
-import { conflictRequest, mergeConflicts } from "../../../src/node/admin/conflict-list.js";
 import type { ConflictQuery, ConflictViews } from "../../../src/node/api/api.js";
-import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
 const contentType = "application/json";
@@ -52,12 +50,4 @@ test("the count follows writes and rules with a member down, and a carried quest
   cluster.wait((done) => cluster.node("n1").setBucketConfig(bucket, { merge: { "/a": "newest" } }, done));
   cluster.timeline.run(3_000);
   expect(listed(cluster)).toMatchObject({ total: 1, others: 19, conflicts: [{ key: "k1" }] });
-});
-
-test("keys of which only members of release 0.2 tell are unchecked", () => {
-  const counts = (...each: number[]) => each.map((count, partition) => ({ partition, count }));
-  const old = { kind: "conflicts-listed", conflicts: [], more: true, counts: counts(5, 7) } as const;
-  const current = { ...old, more: false, counts: counts(1), leftOut: { others: counts(4), unchecked: [] } };
-  const request = conflictRequest(testPrimitives, { limit: 1, merges: false }, 0)!;
-  expect(mergeConflicts(testPrimitives, request, [old, current])).toMatchObject({ total: 1, others: 4, unchecked: 7 });
 });

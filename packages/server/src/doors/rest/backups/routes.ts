@@ -28,12 +28,9 @@ const NAME_RULE = "16-64 of A-Z a-z 0-9 _ -";
 
 function takeCut(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
-  exchange.ask<CutView | "earlier-release">(
+  exchange.ask<CutView>(
     (reply) => exchange.door.node.cuts.take(reply),
-    (cut) => {
-      if (cut !== "earlier-release") return exchange.json(200, cut);
-      throw new ProblemError("not-supported", "a member runs a release before 0.3.0: pause the members instead");
-    },
+    (cut) => exchange.json(200, cut),
   );
 }
 
