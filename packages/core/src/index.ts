@@ -90,6 +90,7 @@ export {
   isHiddenByDelete,
   contentKindOf,
   contentKinds,
+  racedAmong,
   type ConflictReason,
   type ConflictStory,
   type ContentKind,

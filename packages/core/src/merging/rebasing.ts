@@ -30,7 +30,9 @@ export function rebased(
   if (old === undefined || !(isText ? typeof old === "string" : isOfKind(old, after))) return after;
   if (!(isText ? typeof onto === "string" : isOfKind(onto, after))) return onto;
   const apart = takeApart([old, after, onto], rule);
-  if (apart === undefined) return isJsonObject(after) ? after : rebasedSequence(old, after, onto as Json);
+  if (apart === undefined && !isJsonObject(after)) return rebasedSequence(old, after, onto as Json);
+  // An addition to an attribute of an item does not fit one of another type.
+  if (apart === undefined) return isCounted(trail) && takeApart([old, after], rule) !== undefined ? onto : after;
 
   const { shape } = apart;
   const [was, is, other] = apart.parts as [Parts, Parts, Parts];

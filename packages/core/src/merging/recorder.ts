@@ -25,7 +25,7 @@ import { recordBytesMax } from "./record/room.js";
 import { seal } from "./record/sealing.js";
 import { bounded } from "./record/tally.js";
 import { ORDER, Trail } from "./record/trail.js";
-import { provenanceAfter } from "./sequences/following.js";
+import { provenanceAfter, provenanceOfAppended } from "./sequences/following.js";
 import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "./shapes.js";
 import { identitiesIn } from "./site.js";
 import type { MergeVersion, RecordOptions } from "./types.js";
@@ -118,7 +118,8 @@ export class Recorder {
       (question?.totals.length && amountIn(next, rule) !== undefined
         ? { base: OWN, totals: question.totals }
         : undefined);
-    const provenance = old.isWhole ? undefined : isOpen ? carried?.provenance : provenanceAfter(old, next, rule);
+    const isAssigned = old.isWhole || this.options.isIncremented?.(trail.steps) === false;
+    const provenance = isAssigned ? undefined : isOpen ? carried?.provenance : provenanceAfter(old, next, rule);
     const node = leafOf({
       marks: OWN,
       removals,
@@ -199,6 +200,8 @@ export function created(trail: Trail, node: ChangeNode, value: Json | undefined,
   const entry = node.entry as Entry;
   const tally = assignedBy(trail, counting);
   if (tally !== undefined) return leafOf({ ...entry, tally });
+  if (isJsonList(value) && counting.isIncremented?.(trail.steps) === true)
+    return leafOf({ ...entry, provenance: provenanceOfAppended(value, (entry.earlier[0] as Earlier).since) });
   if (receipt === undefined || !trail.rules.maySum) return node;
   const own = isCounted(trail, counting) ? amountIn(value, trail.rules.rule) : undefined;
   if (own !== undefined) {

@@ -105,7 +105,7 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly changes?: ChangesSetting | undefined;
   /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 64). */
   readonly receipt?: Uint8Array | undefined;
-  /** Under the rule `attributes`: whether the write has added to the number at these steps, instead of setting it. */
+  /** Under the rule `attributes`: whether the write has added to the number, or edited the list, at these steps, instead of setting it. */
   readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
   /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
   readonly isBlind?: boolean | undefined;

@@ -4,8 +4,10 @@ import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as hashing } from "../../../core/test/primitives.js";
 import type { Stamp } from "../../../core/src/base/hlc.js";
+import { mergeVersions } from "../../../core/src/merging/merge.js";
 import type { FunctionInput } from "../../../core/src/merging/versions-function.js";
 import { EMPTY_STATE, type KeyState } from "../../../core/src/versions/key-state.js";
+import { conflictStory } from "../../../core/src/versions/reading/conflict.js";
 import type { Sibling } from "../../../core/src/versions/sibling.js";
 import { parseTouch, touchOf } from "../../../core/src/versions/touch.js";
 import { write } from "../../../core/src/versions/write.js";
@@ -13,7 +15,7 @@ import { readExpressions } from "../../src/dynamodb/expressions/read.js";
 import type { Update } from "../../src/dynamodb/expressions/tree.js";
 import { applyUpdate } from "../../src/dynamodb/expressions/update.js";
 import { MERGE_ITEM, mergingOf, type Merging } from "../../src/dynamodb/items/merge-function.js";
-import { versionsAfter, merged } from "../../src/dynamodb/items/merging.js";
+import { ITEM_RULES, versionsAfter, merged } from "../../src/dynamodb/items/merging.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "../../src/dynamodb/items/stored.js";
 import type { Item } from "../../src/dynamodb/values/value.js";
 
@@ -29,6 +31,15 @@ const VALUES: Item = {
   ":bs": { SS: ["b"] },
   ":both": { SS: ["a", "b"] },
   ":many": { SS: Array.from({ length: 300 }, (_, n) => `member ${n}`) },
+  ...Object.fromEntries(Array.from({ length: 12 }, (_, n) => [`:e${n}_`, { L: [{ N: String(n) }] }])),
+  ":none": { L: [] },
+  ":pen": { L: [{ S: "pen" }] },
+  ":ink": { L: [{ S: "ink" }] },
+  ":lamp": { L: [{ S: "lamp" }] },
+  ":two": { L: [{ S: "pen" }, { S: "ink" }] },
+  ":p34": { L: [{ N: "3" }, { N: "4" }] },
+  ":p45": { L: [{ N: "4" }, { N: "5" }] },
+  ":p23": { L: [{ N: "2" }, { N: "3" }] },
   ":map": { M: { n: { N: "5" } } },
 };
 
@@ -49,6 +60,12 @@ class Record {
     return bytes && decodeItem(bytes);
   }
 
+  /** What the inbox offers, the oldest first. */
+  get candidates(): unknown[] {
+    const { open } = mergeVersions(this.state.siblings, ITEM_RULES, hashing);
+    return open.flatMap(({ candidates }) => candidates.map(({ value }) => value));
+  }
+
   get open(): readonly string[] {
     return merged(hashing, this.state.siblings).open;
   }
@@ -60,7 +77,10 @@ class Record {
     const input = { argument, versions: read, receipt, isPrepared: this.isPrepared } as Partial<FunctionInput<Merging>>;
     const made = MERGE_ITEM.run(input as FunctionInput<Merging>, hashing);
     if (!made.ok) throw new Error(made.failure.detail);
-    for (const { value, changes, isTouch } of made.value.versions) this.store(value, read, node, changes, isTouch);
+    for (const { value, changes, isTouch, replaces } of made.value.versions) {
+      const replaced = read.filter(({ dot }) => replaces?.vector.covers(dot) !== false);
+      this.store(value, replaced, node, changes, isTouch);
+    }
     return this;
   }
 
@@ -120,7 +140,7 @@ describe("I471: concurrent updates", () => {
     expect([record.shown, record.open]).toEqual([shown, open]);
   });
 
-  it("leaves a conflict for the inbox until a write names its attribute", () => {
+  it("leaves a conflict for the inbox until a write assigns its attribute", () => {
     const record = new Record().update("SET n = :0").race("SET c = :x, a = :x", "SET c = :y, b = :y");
     record.update("SET a = :1").update("REMOVE b").race("ADD n :1", "ADD n :1").update("ADD n :1");
     expect([record.shown, record.open]).toEqual([{ a: { N: "1" }, c: { S: "y" }, n: { N: "3" } }, ["c"]]);
@@ -222,7 +242,8 @@ describe("I471: concurrent updates", () => {
     const { bytes } = merged(hashing, conflict);
     counts.forEach((count, at) => {
       const own = (): Sibling[] => record.state.siblings.filter(({ dot }) => dot.actor.instance === at + 3);
-      record.store(bytes, conflict, at + 3, versionsAfter(hashing, conflict, bytes as Uint8Array, [], {})[0]?.changes);
+      const [decision] = versionsAfter(hashing, conflict, bytes as Uint8Array, [], {}, () => true);
+      record.store(bytes, conflict, at + 3, decision?.changes);
       for (let i = 0; i < count; i++) record.update("ADD n :1", own(), at + 3);
     });
     const sum = 9 + counts[0] + counts[1];
@@ -261,10 +282,100 @@ describe("I471: concurrent updates", () => {
   });
 });
 
-it("I486: the decision before an update that builds on a conflict leaves the other attributes open", () => {
-  const record = new Record().update("SET z = :x");
-  const read = record.state.siblings;
-  record.update("SET n = :1, a = :x", read, 1).update("SET n = :huge, a = :y", read, 2);
-  record.isPrepared = false;
-  expect(record.update("ADD n :huge").open).toEqual(["a"]);
+describe("I928: what closes a conflict", () => {
+  const list = (...names: string[]) => names.map((S) => ({ S }));
+  const append = (value: string): string => `SET l = list_append(if_not_exists(l, :none), ${value})`;
+
+  it.each([
+    ["ADD n :1", ["2", "10"]],
+    ["SET n = n - :half", ["0.5", "8.5"]],
+    ["SET n = if_not_exists(n, :9) + :1", ["2", "10"]],
+    ["SET n = if_not_exists(n, :0)", ["1", "9"]],
+    ["SET n = :9", []],
+    ["SET n = :half", []],
+    ["REMOVE n", []],
+  ])("a number, after %s", (expression, candidates) => {
+    const record = new Record().update("SET n = :0").race("SET n = :1", "SET n = :9");
+    const after = applyUpdate(updateOf(expression), record.shown as Item);
+    expect([record.update(expression).shown, record.candidates]).toEqual([after, candidates]);
+  });
+
+  it("counts concurrent increments for each candidate, and a repeated one once", () => {
+    const reset = new Record().update("SET k = :x").race("SET n = :0", "SET n = :9").race("ADD n :1", "ADD n :9");
+    const again = reset.state.siblings;
+    reset.update("ADD n :1", again, 1, 7).update("ADD n :1", again, 2, 7);
+    expect(reset.candidates).toEqual(["11", "20"]);
+  });
+
+  it("edits inside a map leave the conflicts of its other entries open, and an assignment of it decides them", () => {
+    const record = new Record().update("SET m = :map").race("SET m.a = :x", "SET m.a = :y");
+    expect(record.update("SET m.b = :x ADD m.n :1").update("REMOVE m.b").candidates).toEqual(["x", "y"]);
+    expect(record.update("SET m = :map").state.siblings).toHaveLength(1);
+  });
+
+  it.each<[string, string, string, unknown[]]>([
+    ["REMOVE a", "SET a = :map", "SET a.b = :x", [undefined, { M: { n: { N: "5" }, b: { S: "x" } } }]],
+    ["SET a = :x", "SET a = :as", "ADD a :bs", [{ S: "x" }, { SS: ["a", "b"] }]],
+    ["SET a = :x", "SET a = :both", "DELETE a :bs", [{ S: "x" }, { SS: ["a"] }]],
+    ["SET a = :x", "SET a = :1", "ADD a :1", [{ S: "x" }, { N: "2" }]],
+    ["SET a = :9", "REMOVE a", "ADD a :1", [{ N: "10" }, { N: "1" }]],
+    ["SET a = :x", "SET a = :pen", "SET a = list_append(a, :ink)", [{ S: "x" }, { L: list("pen", "ink") }]],
+    ["SET a = :pen", "SET a = :ink", "SET a = list_append(a, :lamp)", [list("pen", "lamp"), list("ink", "lamp")]],
+    ["SET a = :pen", "SET a = :ink", "SET a[1] = :x", [list("pen", "x"), list("ink", "x")]],
+    ["SET a = :pen", "SET a = :ink", "SET a = :lamp", []],
+  ])("%s and %s, and then %s", (one, other, later, candidates) => {
+    const record = new Record().update("SET a = :0").race(one, other);
+    const after = applyUpdate(updateOf(later), record.shown as Item);
+    expect([record.update(later).shown, record.candidates]).toEqual([after, candidates]);
+    expect([record.update("SET b = :x").shown?.["a"], record.candidates]).toEqual([after["a"], candidates]);
+  });
+
+  it.each(["SET l = :none", "SET k = :x", "SET l = :pen; REMOVE l", ""])("appends merge after '%s'", (first) => {
+    const record = new Record();
+    for (const expression of first.split("; ").filter(Boolean)) record.update(expression);
+    record.race(append(":pen"), append(":ink"));
+    expect([record.shown?.["l"], record.open]).toEqual([{ L: list("pen", "ink") }, []]);
+    record.race(append(":lamp"), "REMOVE l[0]");
+    expect([record.shown?.["l"], record.open]).toEqual([{ L: list("ink", "lamp") }, []]);
+  });
+
+  it("loses no append, however old the reads are", () => {
+    const step = fc.record({ age: fc.nat(4), node: fc.integer({ min: 1, max: 3 }), other: fc.nat(5) });
+    const others = ["", "", " ADD n :1", ", c = :x", ", c = :y", ", d = :1"];
+    const property = fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
+      const record = new Record();
+      const past = [record.state.siblings];
+      for (const [at, { age, node, other }] of steps.entries()) {
+        record.update(append(`:e${at}_`) + others[other], past.at(-1 - age) ?? [], node);
+        past.push(record.state.siblings);
+      }
+      expect(record.shown?.["l"]?.L?.map(({ N }) => Number(N)).sort((a, b) => a - b)).toEqual([...steps.keys()]);
+    });
+    fc.assert(property, { numRuns: count(40, 5_000) });
+  });
+
+  it.each([
+    [":none", ":pen", ":ink"],
+    [":two", ":pen", ":ink"],
+    [":p34", ":p45", ":p23"],
+  ])("never mixes assigned lists: %s, then %s and %s", (first, one, other) => {
+    const record = new Record().update(`SET l = ${first}`).race(`SET l = ${one}`, `SET l = ${other}`);
+    expect([record.shown, record.candidates]).toEqual([{ l: VALUES[other] }, [VALUES[one]?.L, VALUES[other]?.L]]);
+  });
+
+  it("an update leaves a delete that the item has raced", () => {
+    const record = new Record().update("SET a = :x");
+    const read = record.state.siblings;
+    record.store(undefined, read, 1).update("SET a = :y", read, 2).update("SET a = :1").update("ADD n :1");
+    expect(record.shown).toEqual({ a: { N: "1" }, n: { N: "1" } });
+    expect(conflictStory("b", record.state, 0).reason).toBe("delete");
+  });
+
+  it("I486: stores a set that lost its last member beside an addition, before it is edited", () => {
+    const record = new Record().update("ADD s :as").race("ADD s :bs SET a = :x", "DELETE s :as SET a = :y");
+    record.isPrepared = false;
+    expect([record.update("DELETE s :bs").shown, record.open]).toEqual([{ a: { S: "y" }, s: { SS: ["b"] } }, ["a"]]);
+    record.isPrepared = true;
+    expect(record.race("DELETE s :bs", "ADD s :as").shown?.["s"]).toEqual({ SS: ["a"] });
+  });
 });

@@ -1,7 +1,7 @@
 /** Passes the identities of a sequence's items on to the value that a write makes of it. */
 import { isJsonNumber, type Json } from "../json.js";
 import type { Cursor } from "../record/cursor.js";
-import { NO_MARKS, OWN } from "../record/marks.js";
+import { NO_MARKS, OWN, type Marks } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { PathRule } from "../rules.js";
 import { matched } from "./matching.js";
@@ -39,6 +39,11 @@ export function provenanceAfter(
   const after = followed(before, contentsOf(next), kind);
   if (kind === "list" && isRearranged(before, after)) return undefined;
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
+}
+
+/** Of a list that a write has started by appending to none. `since`: the marks of its absence. */
+export function provenanceOfAppended(list: Json, since: Marks): Provenance {
+  return provenanceOf(followed(firstSequence(contentsOf([]), since, false), contentsOf(list), "list"));
 }
 
 /** Where items are removed and others inserted, the first of those replace the first of these, and take over their identities. */

@@ -1,13 +1,23 @@
 /** The writes of an available table's item, as functions on its versions. docs/formats/items.md has the bytes. */
-import { applyAnswers, asExpiring, conflictStory, countingOf, ok } from "@kvorum/core";
-import type { FunctionInput, Hashing, Json, KeyState, Made, NewVersion, Step, VersionsFunction } from "@kvorum/core";
+import { applyAnswers, asExpiring, conflictStory, countingOf, ok, racedAmong } from "@kvorum/core";
+import type {
+  FunctionInput,
+  Hashing,
+  Json,
+  KeyState,
+  Made,
+  NewVersion,
+  OpenPath,
+  VersionsFunction,
+} from "@kvorum/core";
 import type { Update } from "../expressions/tree.js";
 import type { Item } from "../values/value.js";
 import { unitsOf } from "./capacity.js";
 import { SHOW_ITEM, weightOfAll } from "./computations.js";
-import { buildsOnConflict, hasIncrement, merged, needsNoItem, versionsAfter, type Merged } from "./merging.js";
+import { merged, needsNoItem, versionsAfter, type Merged } from "./merging.js";
 import { weightOf } from "./outline.js";
 import { decodeItem, encodeItem } from "./stored.js";
+import { hasIncrement } from "./update-meaning.js";
 import { decodeWrite, encodeWrite, refusalOf, resultOf, type EncodedWrite } from "./write-function.js";
 import { applyWrite, returned, type Applied, type ItemWrite, type WriteRules } from "./write.js";
 
@@ -35,10 +45,10 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
     } catch (error) {
       return refusalOf(error);
     }
-    // A write that decides a conflict replaces the whole value, and can't be merged with others. So the decision goes first.
-    if (!input.isPrepared && shown.bytes !== undefined && buildsOnConflict(rules.update ?? [], shown)) {
-      const decided = deciding(hashing, input, rules, shown, shown.bytes, []);
-      return ok({ versions: decided.map(asTouch), isPreparation: true, mayDiscard: true });
+    // Where the item shows what no version has, that is stored first. Otherwise concurrent edits of it would have no common start.
+    if (!input.isPrepared && shown.bytes !== undefined && changesMadeUp(rules.update ?? [], shown)) {
+      const settled = versionsOfWrite(hashing, input, rules, shown, shown.bytes, []);
+      return ok({ versions: settled.map(asTouch), isPreparation: true, mayDiscard: true });
     }
     const { stored, written } = applied;
     const versions = stored === undefined ? deletion(input, rules) : replacement(hashing, input, rules, shown, stored);
@@ -101,13 +111,24 @@ function replacement(
   value: Uint8Array,
 ): readonly NewVersion[] {
   const { update = [] } = rules;
-  const made = deciding(hashing, input, rules, shown, value, update);
+  const made = versionsOfWrite(hashing, input, rules, shown, value, update);
   const operation = hasIncrement(update) || made.length > 1 ? undefined : input.operation;
   return made.map((version) => ({ ...version, operation }));
 }
 
-/** An update must not decide conflicts in attributes that it does not name: they wait for a person. `value` has the actions that are `applied`. */
-function deciding(
+function changesMadeUp(update: Update, { blended = [], overflowed = [] }: Merged): boolean {
+  return (
+    blended.some((question) => reaches(update, question)) || update.some(({ path }) => overflowed.includes(path[0]))
+  );
+}
+
+/** Whether an action names the value that is in question, or a map around it. */
+function reaches(update: Update, { steps }: OpenPath): boolean {
+  return update.some(({ path }) => path.every((name, at) => name === steps[2 * at]));
+}
+
+/** An update leaves open the conflicts in what it does not assign, and a delete that it has raced. `value` has the actions that are `applied`. */
+function versionsOfWrite(
   hashing: Hashing,
   input: FunctionInput<Merging>,
   { action, update = [] }: WriteRules,
@@ -115,11 +136,20 @@ function deciding(
   value: Uint8Array,
   applied: Update,
 ): readonly NewVersion[] {
-  const decides = (name: Step | undefined): boolean =>
-    action !== "update" || update.some(({ path }) => path[0] === name);
-  const kept = (shown.blended ?? [])
-    .filter(({ steps }) => !decides(steps[0]))
-    .map((path) => ({ ...path, value: path.candidates.at(-1)?.value }));
+  const { versions } = input;
+  if (action !== "update") return versionsAfter(hashing, versions, value, [], {}, () => true);
+  const { blended = [] } = shown;
+  const kept = blended
+    .filter((question) => !reaches(update, question))
+    .map((question) => ({ ...question, value: question.candidates.at(-1)?.value }));
   const own = kept.length === 0 ? value : encodeItem(applyAnswers(decodeItem(value) as Json, kept) as Item);
-  return versionsAfter(hashing, input.versions, own, applied, applied.length > 0 ? countingOf(input) : {}, decides);
+  // A blended set has the changes of all its candidates.
+  const decides = (question: OpenPath): boolean =>
+    blended.some(({ path }) => path === question.path) && reaches(update, question);
+  const made = versionsAfter(hashing, versions, own, applied, applied.length > 0 ? countingOf(input) : {}, decides);
+  if (shown.bytes === undefined || racedAmong(versions).length === 0) return made;
+  const values = versions.filter(({ deleted }) => !deleted);
+  const vector = values.map(({ clock }) => clock).reduce((all, clock) => all.union(clock));
+  const replaces = { vector, stamp: versions.map(({ stamp }) => stamp).reduce((a, b) => (b > a ? b : a)) };
+  return made.map((version) => ({ ...version, replaces }));
 }

@@ -3,10 +3,11 @@ import { isDeepStrictEqual } from "node:util";
 import { besideConflicts, compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader } from "@kvorum/core";
 import type { Counting, NewVersion } from "@kvorum/core";
 import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
-import { type Action, type Path, type Term, type Update, valueAt } from "../expressions/tree.js";
+import { type Action, type Path, type Update, valueAt } from "../expressions/tree.js";
 import { readItem, Allowance, readValue } from "../values/read.js";
 import { type AttributeValue, type Item, membersOf, type SetType, attributeOf } from "../values/value.js";
 import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
+import { meaningOf } from "./update-meaning.js";
 import type { WriteRules } from "./write.js";
 
 /** Of an available table's bucket. So the conflict inbox merges as the door does. */
@@ -17,10 +18,10 @@ export interface Merged {
   readonly bytes: Uint8Array | undefined;
   /** The attributes in which versions conflict. */
   readonly open: readonly string[];
-  /** Where exactly, in the item's JSON. */
-  readonly places?: readonly (readonly Step[])[];
-  /** The conflicts at which the item has something else than the newest candidate. */
+  /** The conflicts at which the item has a set that is no candidate. */
   readonly blended?: readonly OpenPath[];
+  /** The attributes in which a sum has left the range of numbers. The item has those of the newest version. */
+  readonly overflowed?: readonly string[];
 }
 
 const SET_TYPES = ["SS", "NS", "BS"] as const;
@@ -43,6 +44,7 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
   if (siblings.every((each) => each === newest || each.deleted)) return { bytes: newest.value, open: NONE };
   const places: (readonly Step[])[] = [];
   const blended: OpenPath[] = [];
+  const overflowed: string[] = [];
   const decide = (path: OpenPath): Held | undefined => {
     const chosen = shownAt(path);
     places.push(path.steps);
@@ -56,15 +58,14 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
       try {
         return [[name, readValue(value, UNLIMITED)]];
       } catch {
-        // A sum has left the range of numbers.
-        places.push([name]);
+        overflowed.push(name);
         const kept = attributeOf((ofNewest ??= decodeItem(newest.value)), name);
         return kept === undefined ? [] : [[name, kept]];
       }
     },
   );
-  const open = places.map(([name]) => name).filter((name) => typeof name === "string");
-  return { bytes: encodeItem(Object.fromEntries(attributes)), open, places, blended };
+  const open = [...places.map(([name]) => name).filter((name) => typeof name === "string"), ...overflowed];
+  return { bytes: encodeItem(Object.fromEntries(attributes)), open, blended, overflowed };
 }
 
 /**
@@ -99,47 +100,32 @@ function withoutEmptied(item: Item): Item {
   return Object.fromEntries(kept.map(([name, value]) => [name, value.M ? { M: withoutEmptied(value.M) } : value]));
 }
 
-/** Whether the update changes a number, a set or a map that is in conflict as a whole, instead of replacing it. */
-export function buildsOnConflict(update: Update, { places = NONE }: Merged): boolean {
-  const open = new Set(places.map((place) => JSON.stringify(place)));
-  return (
-    open.size > 0 &&
-    update.some((action) => {
-      const isRelative = action.op === "ADD" || action.op === "DELETE" || isIncrement(action);
-      const steps = stepsToNumber(action.path).slice(0, isRelative ? undefined : -2);
-      return open.has("[]") || steps.some((_, at) => open.has(JSON.stringify(steps.slice(0, at + 1))));
-    })
-  );
-}
-
-/** The versions of a write that replaces these. It decides the conflicts in the attributes that `decides` names. */
+/**
+ * The versions of a write that replaces these. `update`: the actions that have made `value`. It decides the conflicts in what those
+ * assign or remove, and the ones that `decides` names.
+ */
 export function versionsAfter(
   { text, keyedHash }: Hashing,
   replaced: readonly Sibling[],
   value: Uint8Array,
   update: Update,
   counting: Counting,
-  decides: (name: Step) => boolean = () => true,
+  decides: (question: OpenPath) => boolean = () => false,
 ): NewVersion[] {
   // Behind a delete, the writer has seen no item, even if older versions have one.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
   let before: Item | undefined;
-  // A number that starts elsewhere than at zero is set by its first write: a merge would count the start of each writer.
-  const isCounted = (action: Action): boolean => {
-    const start = startOf(action);
-    if (start === undefined || start === "zero") return start === "zero";
-    before ??= decodeItem(merged({ text, keyedHash }, seen).bytes ?? encodeItem({}));
-    return valueAt(before, action.path) !== undefined;
-  };
-  const increments = new Set(update.filter(isCounted).map(({ path }) => JSON.stringify(stepsToNumber(path))));
-  const isIncremented = (steps: readonly Step[]): boolean => increments.has(JSON.stringify(steps));
+  const has = (path: Path): boolean =>
+    valueAt((before ??= decodeItem(merged({ text, keyedHash }, seen).bytes ?? encodeItem({}))), path) !== undefined;
+  const { isAssigned, isIncremented, hasIncrements } = meaningOf(update, has);
   const options = {
     text,
     keyedHash,
     ...counting,
     isIncremented,
-    receipt: increments.size > 0 ? counting.receipt : undefined,
-    decides: ({ steps: [name] }: OpenPath) => name === undefined || decides(name),
+    receipt: hasIncrements ? counting.receipt : undefined,
+    isRelative: (steps: readonly Step[]) => !isAssigned(steps),
+    decides: (question: OpenPath) => question.path === "" || isAssigned(question.steps) || decides(question),
     encode: (item: Json) => encodeItem(item as Item),
   };
   return besideConflicts(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, options);
@@ -150,24 +136,4 @@ export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
   const isAddition = (action: Action): boolean =>
     action.op === "ADD" || (action.op === "SET" && "value" in action.term);
   return condition === undefined && update.every((action) => action.path.length === 1 && isAddition(action));
-}
-
-export const hasIncrement = (update: Update): boolean => update.some(isIncrement);
-
-const isIncrement = (action: Action): boolean => startOf(action) !== undefined;
-
-/** Undefined unless the action adds to its own number, as `ADD n :x` and `SET n = n + …` do. Else where a missing number starts. */
-function startOf(action: Action): "zero" | "other" | undefined {
-  if (action.op !== "SET") return action.op === "ADD" && action.value.N !== undefined ? "zero" : undefined;
-  const { path, term } = action;
-  if (!("op" in term) || (term.op !== "+" && term.op !== "-")) return undefined;
-  const isOwn = (part: Term): boolean =>
-    "op" in part ? isOwn(part.left) : "path" in part && JSON.stringify(part.path) === JSON.stringify(path);
-  const [own, amount] = term.op === "+" && isOwn(term.right) ? [term.right, term.left] : [term.left, term.right];
-  if (!isOwn(own) || isOwn(amount)) return undefined;
-  return !("op" in own) || ("value" in own.right && own.right.value.N === "0") ? "zero" : "other";
-}
-
-function stepsToNumber(path: Path): readonly (string | number)[] {
-  return path.flatMap((step, at) => [step, at === path.length - 1 ? "N" : "M"]);
 }

@@ -2,7 +2,7 @@
 import { versionsOf, type Content, type Ran, type VersionsRead } from "@kvorum/core";
 import { SHOW_ITEM } from "../../../dynamodb/items/computations.js";
 import { hasOnlyValues, MERGE_ITEM, mergingOf, STORE_MERGE } from "../../../dynamodb/items/merge-function.js";
-import { hasIncrement } from "../../../dynamodb/items/merging.js";
+import { hasIncrement } from "../../../dynamodb/items/update-meaning.js";
 import { errorIn, WRITE_ITEM, writtenIn } from "../../../dynamodb/items/write-function.js";
 import type { PlannedWrite, Written } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";

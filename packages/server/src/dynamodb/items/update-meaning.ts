@@ -1,0 +1,68 @@
+/** Tells an update's assignments, which decide conflicts, from its edits, which reach every candidate (I928). */
+import type { Step } from "@kvorum/core";
+import { type Action, isSamePath, type Path, type Term, type Update } from "../expressions/tree.js";
+
+/** Steps lead through the item's JSON, so they name the types too. */
+export interface UpdateMeaning {
+  /** Whether the update replaces or removes what is at these steps, or something around it. */
+  readonly isAssigned: (steps: readonly Step[]) => boolean;
+  /** Whether it adds to the number, or edits the list, at exactly these steps. */
+  readonly isIncremented: (steps: readonly Step[]) => boolean;
+  readonly hasIncrements: boolean;
+}
+
+/** `has`: whether the item had this path before the update. */
+export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateMeaning {
+  const [assigned, incremented] = [new Set<string>(), new Set<string>()];
+  for (const action of update) {
+    const { path } = action;
+    // The merge takes no element of a list apart.
+    const index = path.findIndex((step) => typeof step === "number");
+    const steps = (index < 0 ? path : path.slice(0, index)).flatMap((name, at) => (at === 0 ? name : ["M", name]));
+    const edit = index < 0 ? editOf(action) : IN_LIST;
+    // The first write assigns a value that does not start empty: a merge would count the start of each writer.
+    if (edit === undefined || !(edit.startsEmpty || has(path))) assigned.add(JSON.stringify(steps));
+    else if (edit.type !== undefined) incremented.add(JSON.stringify([...steps, edit.type]));
+  }
+  return {
+    isAssigned: (steps) => steps.some((_, at) => assigned.has(JSON.stringify(steps.slice(0, at + 1)))),
+    isIncremented: (steps) => incremented.has(JSON.stringify(steps)),
+    hasIncrements: incremented.size > 0,
+  };
+}
+
+export const hasIncrement = (update: Update): boolean => update.some((action) => editOf(action)?.type === "N");
+
+interface Edit {
+  /** Undefined for a set, whose members are merged however they were written, and for a value that stays as it is. */
+  readonly type?: "N" | "L";
+  /** Whether a missing value counts as zero or as empty. */
+  readonly startsEmpty: boolean;
+}
+
+const IN_LIST: Edit = { type: "L", startsEmpty: true };
+
+/** Undefined unless the action builds on the value at its own path, as `ADD n :x` and `SET l = list_append(l, :x)` do. */
+function editOf(action: Action): Edit | undefined {
+  if (action.op === "REMOVE") return undefined;
+  if (action.op !== "SET") {
+    const { N, L } = action.value;
+    return L !== undefined ? IN_LIST : N !== undefined ? { type: "N", startsEmpty: true } : { startsEmpty: true };
+  }
+  const isOwn = (term: Term): boolean =>
+    "op" in term ? ownPart(term) !== undefined : "path" in term && isSamePath(term.path, action.path);
+  const ownPart = ({ op, left, right }: Extract<Term, { op: string }>): Term | undefined => {
+    if (op === "if_not_exists") return isOwn(left) ? left : undefined;
+    const [isLeft, isRight] = [isOwn(left), isOwn(right)];
+    return isLeft === isRight ? undefined : isLeft ? left : op === "-" ? undefined : right;
+  };
+  const startsEmpty = (term: Term): boolean => {
+    if (!("op" in term)) return true;
+    if (term.op !== "if_not_exists") return startsEmpty(ownPart(term) as Term);
+    return "value" in term.right && (term.right.value.N === "0" || term.right.value.L?.length === 0);
+  };
+  const { term } = action;
+  if (!isOwn(term)) return undefined;
+  if (!("op" in term) || term.op === "if_not_exists") return { startsEmpty: false };
+  return { type: term.op === "list_append" ? "L" : "N", startsEmpty: startsEmpty(term) };
+}
