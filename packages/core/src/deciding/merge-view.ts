@@ -79,6 +79,8 @@ export interface MergeView {
   readonly questions: number;
   /** The place of the version whose layout and line ends the result has. */
   readonly like: number;
+  /** The values of a question have the undisputed changes of all versions, so taking a version's answers is not taking that version. */
+  readonly woven?: true;
 }
 
 /** The place of a version, or a value that the person has typed. */
@@ -145,7 +147,7 @@ export function valueOfPart(part: Part, picks: Picks): PartValue | undefined {
  * the value that `resolvers.threeWay()` gives. `shown`: the values of the versions.
  */
 export function choiceOfPicks(
-  { kind, root, like }: MergeView,
+  { kind, root, like, woven }: MergeView,
   picks: Picks,
   shown: readonly { readonly value: string }[],
 ): Choice | undefined {
@@ -154,7 +156,7 @@ export function choiceOfPicks(
   // A person who has picked one version everywhere has taken it, with its type and its expiry.
   const [first] = picks.values();
   const isAllOf = (at: number): boolean => parts.every((part) => valueOfPart(part, picks) === part.values[at]);
-  if (typeof first === "number" && isAllOf(first)) return { kind: "take", from: first };
+  if (typeof first === "number" && woven !== true && isAllOf(first)) return { kind: "take", from: first };
   const text = assembled(root, picks) ?? "";
   if (kind === "text") return { kind: "edit", from: like, text };
   return { kind: "merge", from: like, text: layOutLike(text, shown[like]?.value ?? "") };

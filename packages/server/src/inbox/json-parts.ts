@@ -14,6 +14,7 @@ import {
 } from "@kvorum/core";
 import { sameJson, type Held, type Json, type Merge, type MergeRules, type OpenPath, type Step } from "@kvorum/core";
 import { labelsOf, timestampPath, type Group, type Part, type PartValue } from "@kvorum/core/checks";
+import { isWoven, wovenOffers } from "./offers.js";
 import { joinedLists } from "./rules.js";
 
 /** What stands at one path. */
@@ -29,6 +30,8 @@ interface Place {
 }
 
 export class JsonParts {
+  /** Whether a question of the parts that were made has candidates that are woven from several versions. */
+  isWoven = false;
   readonly #open = new Map<string, OpenPath>();
   readonly #openOrders = new Map<string, OpenPath>();
   /** The paths that have an open path below them. */
@@ -85,9 +88,11 @@ export class JsonParts {
     if (open !== undefined) {
       const rulePath =
         place.rules.rule === undefined && this.rules[""] !== "attributes" ? timestampPath(open) : undefined;
+      const offers = isWoven(open, values) ? wovenOffers(open, values) : values;
+      this.isWoven ||= offers !== values;
       return Object.assign(
         placed,
-        question(open, values.map(textOf), ancestor),
+        question(open, offers.map(textOf), ancestor),
         rulePath !== undefined && { rulePath },
       );
     }

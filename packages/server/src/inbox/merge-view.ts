@@ -1,6 +1,6 @@
 /** Makes the view of a merge that the console and the terminal show. */
 import { parseJson, printJson, type Sibling } from "@kvorum/core";
-import { isQuestion, rowsOf, withPlainLineEnds, type MergeView } from "@kvorum/core/checks";
+import { isQuestion, rowsOf, withPlainLineEnds, type Group, type MergeView, type Part } from "@kvorum/core/checks";
 import { shownVersion } from "./decision-writes.js";
 import { JsonParts } from "./json-parts.js";
 import type { Merger } from "./merging.js";
@@ -13,18 +13,21 @@ export function mergeView(merger: Merger, versions: readonly Sibling[]): MergeVi
     return undefined;
   const merge = merger.merge(versions);
   const ancestor = merge.ancestor();
-  const view = (kind: MergeView["kind"], root: MergeView["root"], old: string | undefined): MergeView => {
+  const view = (kind: MergeView["kind"], root: Part | Group, old: string | undefined, woven: boolean): MergeView => {
     const questions = rowsOf(root).filter(({ part }) => isQuestion(part)).length;
-    return { kind, ancestor: old ?? null, root, questions, like: versions.length - 1 };
+    return { kind, ancestor: old ?? null, root, questions, like: versions.length - 1, ...(woven && { woven }) };
   };
   if (merge.kind === "json") {
     const values = shown.map(({ value }) => parseJson(value)).map((parsed) => (parsed.ok ? parsed.value : null));
     const old = ancestor?.value === undefined ? undefined : printJson(ancestor.value);
-    return view("json", new JsonParts(merge, merger.rules, ancestor).root(values), old);
+    const parts = new JsonParts(merge, merger.rules, ancestor);
+    const root = parts.root(values);
+    return view("json", root, old, parts.isWoven);
   }
   const texts = shown.map(({ value }) => withPlainLineEnds(value));
   const before = (merge.open[0]?.ancestor ?? ancestor)?.value;
   const old = typeof before === "string" ? withPlainLineEnds(before) : undefined;
   const rule = merger.rules[""];
-  return view("text", textParts(merge, texts, old, typeof rule === "string" ? rule : undefined), old);
+  const { root, woven } = textParts(merge, texts, old, typeof rule === "string" ? rule : undefined);
+  return view("text", root, old, woven);
 }

@@ -1,12 +1,45 @@
 /** Cuts a merge of texts into runs of lines that a person can pick. All texts here have line feeds only. */
 import { textHunks, type TextHunk } from "@kvorum/client/internal";
-import type { Merge } from "@kvorum/core";
+import type { Merge, OpenPath } from "@kvorum/core";
 import { withPlainLineEnds, type Group, type Part } from "@kvorum/core/checks";
+import { isWoven, wovenOffers } from "./offers.js";
 
-type Judged = Omit<Part, "id" | "name" | "values">;
+type Judged = Omit<Part, "id" | "name" | "values"> & Partial<Pick<Part, "values">>;
 
-/** `rule`: that of the whole value. */
-export function textParts(merge: Merge, texts: readonly string[], old: string | undefined, rule?: string): Group {
+/** `rule`: that of the whole value. `woven`: the answers to its questions have lines of several versions. */
+export function textParts(
+  merge: Merge,
+  texts: readonly string[],
+  old: string | undefined,
+  rule?: string,
+): { readonly root: Group; readonly woven: boolean } {
+  const [open] = merge.open;
+  const plain = merge.kind === "text" ? open && withPlainCandidates(open) : undefined;
+  if (plain === undefined || !isWoven(plain, texts)) return { root: compared(merge, texts, old, rule), woven: false };
+  return { root: amongOffers(plain, texts, old), woven: true };
+}
+
+function withPlainCandidates(open: OpenPath): OpenPath {
+  const candidates = open.candidates.map((each) => ({ ...each, value: withPlainLineEnds(each.value as string) }));
+  return { ...open, candidates };
+}
+
+/** The questions are the lines in which the candidates differ. All others are as the merge has made them. */
+function amongOffers(open: OpenPath, texts: readonly string[], old: string | undefined): Group {
+  const offers = wovenOffers(open, texts) as readonly string[];
+  const holders = open.candidates.flatMap(({ versions }) => versions).sort((a, b) => a - b);
+  return groupOf(textHunks(old ?? (offers[0] as string), [...texts, ...offers]), (hunk) => {
+    const [own, offered] = [hunk.texts.slice(0, texts.length), hunk.texts.slice(texts.length)];
+    const known = old !== undefined && { ancestor: hunk.ancestor };
+    if (new Set(offered).size > 1)
+      return { state: open.kind, ...known, values: offered, changedBy: open.kind === "conflict" ? holders : [] };
+    const changedBy = known ? [...own.keys()].filter((at) => own[at] !== hunk.ancestor) : [];
+    return { state: "merged", ...known, values: own, changedBy, result: offered[0] as string };
+  });
+}
+
+/** For a clean merge, and for a question whose candidates are the versions themselves. */
+function compared(merge: Merge, texts: readonly string[], old: string | undefined, rule?: string): Group {
   const [open] = merge.open;
   const result = open === undefined && typeof merge.value === "string" ? withPlainLineEnds(merge.value) : undefined;
   if (old !== undefined) {
@@ -14,9 +47,8 @@ export function textParts(merge: Merge, texts: readonly string[], old: string | 
     const isStale = (at: number): boolean => open?.candidates.some(({ versions }) => versions.includes(at)) === false;
     const sides = texts.map((text, at) => (isStale(at) ? old : text));
     const hunks = textHunks(old, sides);
-    if (result === undefined || hunks.map(({ merged }) => merged ?? "\0").join("") === result) {
-      return groupOf(hunks, threeWays);
-    }
+    const merged = hunks.map((hunk) => hunk.merged);
+    if ((merged.includes(undefined) ? undefined : merged.join("")) === result) return groupOf(hunks, threeWays);
   }
   if (result !== undefined) {
     const decided = rule === undefined ? ({ state: "merged" } as const) : ({ state: "ruled", rule } as const);

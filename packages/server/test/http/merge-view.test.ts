@@ -1,7 +1,15 @@
 /** The merge that the inbox shows, and the rules for many keys: over HTTP, on a real node in memory. */
 import fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { choiceOfPicks, isQuestion, rowsOf, writeBack, type MergeView, type ShownVersion } from "@kvorum/core/checks";
+import {
+  answersOf,
+  choiceOfPicks,
+  isQuestion,
+  rowsOf,
+  writeBack,
+  type MergeView,
+  type ShownVersion,
+} from "@kvorum/core/checks";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { count } from "../../../core/test/counts.js";
 import { conflictDocuments } from "../../src/doors/rest/conflicts/schemas.js";
@@ -115,6 +123,55 @@ describe("the view of a merge", () => {
     expect(picked(shown, { "4+1": 1 })).toBe(text("A", "b", "c", "two"));
   });
 
+  /** Each side saves its texts one after the other, as an editor does. */
+  async function saves(key: string, base: unknown, ...sides: readonly (readonly unknown[])[]): Promise<Shown> {
+    const start = await put(key, base);
+    for (const side of sides) {
+      let context = start;
+      for (const value of side) context = await put(key, value, context);
+    }
+    return await show(key);
+  }
+  const text = (letters: string): string => letters.replaceAll(/./g, "$&\n");
+
+  test("of a text asks nothing where the merge does not", async () => {
+    const shown = await saves("k", text("abc"), ["1bc", "2bc", "Abc"].map(text), ["a3c", "a4c", "aBc"].map(text));
+    expect([shown.merge.questions, picked(shown)]).toEqual([0, text("ABc")]);
+    expect(picked(await fork("near", text("abc"), text("Abc"), text("aBc")))).toBe(text("ABc"));
+  });
+
+  test.each([
+    ["known", [["Abc1-e"], ["aBc2-E"]]],
+    [
+      "unknown",
+      [
+        ["xbcd-e", "ybcd-e", "Abc1-e"],
+        ["axcd-e", "aycd-e", "aBc2-E"],
+      ],
+    ],
+    ["known, and a third writer has no part in the dispute", [["Abc1-e"], ["aBc2-e"], ["abcd-E"]]],
+  ])("of a text keeps the undisputed lines with each answer, if the ancestor is %s", async (_, sides) => {
+    const shown = await saves("k", text("abcd-e"), ...sides.map((side) => side.map(text)));
+    const answers = sides.map((_, at) => picked(shown, Object.fromEntries(answersOf(shown.merge, at))));
+    expect(shown.merge.questions).toBe(1);
+    expect(answers).toEqual(["ABc1-E", "ABc2-E", "ABc2-E"].slice(0, sides.length).map(text));
+  });
+
+  test("of a text or a list in JSON offers candidates with the undisputed and the later changes", async () => {
+    await send("PUT", `/v1/buckets/${bucket}`, { merge: { "/note": "text" } });
+    const answers = (shown: Shown): unknown[] =>
+      [0, 1].map((at) => JSON.parse(picked(shown, Object.fromEntries(answersOf(shown.merge, at))) ?? ""));
+    const note = (letters: string): object => ({ note: text(letters) });
+    expect(answers(await fork("note", note("abcd-e"), note("Abc1-e"), note("abc2-E")))).toEqual(
+      ["Abc1-E", "Abc2-E"].map(note),
+    );
+
+    const { context } = await fork("list", { l: 0 }, { l: ["pen"] }, { l: ["ink"] });
+    const headers = { "content-type": "application/json", "kvorum-context": context };
+    await door.ask("PUT", `/v1/kv/${bucket}/list?siblings=document`, { headers, body: '{"l":["ink","lamp"]}' });
+    expect(answers(await show("list"))).toEqual([{ l: ["pen", "lamp"] }, { l: ["ink", "lamp"] }]);
+  });
+
   test("of versions without records asks about each difference, and names no writer", async () => {
     await send("PUT", `/v1/buckets/${bucket}`, { changes: "off" });
     const json = await fork("json", { a: 1, b: 1 }, { a: 2, b: 1 }, { a: 1, b: 1 });
@@ -197,10 +254,12 @@ describe("a rule", () => {
     await fork("number", { lines: [pen] }, { lines: [line("pen", 3)] }, { lines: [line("pen", 2)] });
     await fork("removed", { n: 1 }, { n: 2 }, {});
     const cart = { lines: [line("pen", 3), lamp] };
-    const [tags, qty, n] = ["/tags", "/lines/sku=pen/qty", "/n"].map((path) => `the versions differ in ${path}`);
-    expect(await outcomes("merge")).toEqual([cart, tags, qty, n]);
-    expect(await outcomes("union")).toEqual([cart, { tags: ["a", "b", "c"], n: 1 }, qty, n]);
-    expect(await outcomes("higher")).toEqual([cart, tags, { lines: [line("pen", 3)] }, n]);
+    const tags = { tags: ["a", "b", "c"], n: 1 };
+    await fork("point", { at: [3, 4] }, { at: [3, 5] }, { at: [2, 4] });
+    const [at, qty, n] = ["/at", "/lines/sku=pen/qty", "/n"].map((path) => `the versions differ in ${path}`);
+    expect(await outcomes("merge")).toEqual([cart, tags, qty, at, n]);
+    expect(await outcomes("union")).toEqual([cart, tags, qty, { at: [3, 5, 2, 4] }, n]);
+    expect(await outcomes("higher")).toEqual([cart, tags, { lines: [line("pen", 3)] }, at, n]);
   });
 
   test("I296: decides what its dry run showed, and nothing else", async () => {

@@ -57,9 +57,9 @@ export interface Choices {
 
 /**
  * The choices that hold for the merge as it is now. `parts`: those in which the versions differ. A carried version may
- * lack the last write, so only its answers are taken.
+ * lack the last write, and a woven one the edits of others, so only its answers are taken.
  */
-export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versions, areCarried = false): Choices {
+export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versions, takesAnswers = false): Choices {
   const taken = takenOf(draft, versions);
   const drafts = new Map(draft.parts?.map((each) => [each.id, each]));
   const picks = new Map<string, PartPick>();
@@ -67,7 +67,7 @@ export function choicesOf(draft: Draft, parts: readonly Part[], versions: Versio
   for (const part of parts) {
     const own = drafts.get(part.id);
     if (own === undefined || own.among !== candidatesOf(part)) {
-      if (taken !== undefined && (!areCarried || isQuestion(part))) picks.set(part.id, taken);
+      if (taken !== undefined && (!takesAnswers || isQuestion(part))) picks.set(part.id, taken);
     } else if ("typed" in own) {
       typed.set(part.id, own.typed);
       // An empty field removes the part. The whole value cannot be removed so.

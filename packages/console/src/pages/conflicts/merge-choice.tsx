@@ -27,10 +27,11 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
   const { shown, draft, setDraft, decide } = props;
   const { bucket, carried, mayConfigure } = shown;
   const siblings = useMemo(() => namedVersions(shown), [shown]);
+  const takesAnswers = carried === true || view.woven === true;
   const isText = view.kind === "text";
   const rows = useMemo(() => rowsOf(view.root), [view]);
   const parts = useMemo(() => rows.map(({ part }) => part).filter(({ state }) => state !== "same"), [rows]);
-  const choices = useMemo(() => choicesOf(draft, parts, siblings, carried), [draft.taken, draft.parts, parts]);
+  const choices = useMemo(() => choicesOf(draft, parts, siblings, takesAnswers), [draft.taken, draft.parts, parts]);
   const { picks, typed } = choices;
   const [wantsEditor, setWantsEditor] = useState(false);
   const isShortText = isText && siblings.every(({ bytes }) => bytes <= EDITOR_BYTES_MAX);
@@ -55,7 +56,7 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
     }
     const taken = takenOf(draft, siblings);
     // Versions with equal parts may still differ in their layout and their expiry.
-    if (taken !== undefined && draft.parts === undefined && !carried) return { kind: "take", from: taken };
+    if (taken !== undefined && draft.parts === undefined && !takesAnswers) return { kind: "take", from: taken };
     return choiceOfPicks(view, picks, siblings);
   };
   const how = (): string => {

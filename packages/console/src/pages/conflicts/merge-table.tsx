@@ -101,6 +101,7 @@ export function MergeTable({
       version={version}
       at={at}
       isCarried={isCarried}
+      takesAnswers={isCarried || view.woven === true}
       takeAll={isLocked ? undefined : () => takeAll(version)}
     />
   ));

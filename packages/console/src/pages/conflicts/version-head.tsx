@@ -7,12 +7,14 @@ export function VersionHead({
   version,
   at,
   isCarried = false,
+  takesAnswers = isCarried,
   takeAll,
 }: {
   readonly version: Version;
   readonly at: number;
   /** Then its time is that of a later write, and each question tells its own. */
   readonly isCarried?: boolean;
+  readonly takesAnswers?: boolean;
   readonly takeAll?: (() => void) | undefined;
 }) {
   const { origin, timestamp, deleted, expires } = version;
@@ -34,7 +36,7 @@ export function VersionHead({
         )}
         {takeAll !== undefined && (
           <button type="button" class="link" onClick={takeAll}>
-            Take all{isCarried && " answers"}
+            Take all{takesAnswers && " answers"}
             <span class="sr"> of version {letterOf(at)}</span>
           </button>
         )}

@@ -141,7 +141,7 @@ class Walk {
   async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<Step> {
     const { siblings } = conflict;
     const deciding = display && new Deciding(display, this.answers, conflict.table !== undefined);
-    const carried = conflict.carried === true ? display?.merge : undefined;
+    const carried = conflict.carried === true || display?.merge.woven === true ? display?.merge : undefined;
     const ways = [
       ...(display === undefined ? [] : waysToMerge(display)),
       `${siblings.map((_, at) => letterOf(at)).join(", ")} ${carried ? "take all its answers" : "take it whole"}`,

@@ -140,6 +140,10 @@ const merge = z.object({
   root: z.union([mergePart, mergeGroup]),
   questions: count,
   like: count.meta({ description: "The place of the version whose layout and line ends the result has" }),
+  woven: z
+    .literal(true)
+    .optional()
+    .meta({ description: "The values of a question also have the undisputed changes of the other versions" }),
 });
 
 export const conflict = z.object({
