@@ -111,7 +111,7 @@ test("m asks only about what both changed; a value can be typed, and a merged ch
   await fork("k", cart("new", line("pen")), { web: cart("paid", line("pen", 3)), phone: cart("lost", line("pen")) });
   const said = await walk(["m", "= held", '= "held"', "1", "w", "", ""]);
   expect(said).toMatch(
-    /1 question\n {3}2 {2}status {2}changed by A and B in different ways\n {6}was {2}"new"\n {8}A {2}"paid"/,
+    /1 question\n {3}2 {2}status {2}changed by A and B in different ways: A by web at .*, B by phone at .*\n {6}was {2}"new"\n {8}A {2}"paid"/,
   );
   expect(said).toContain("That is not JSON");
   expect(await valueOf("k")).toBe(cart("held", line("pen")));
