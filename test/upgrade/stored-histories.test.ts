@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as client from "@kvorum/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { corrections } from "./histories/corrections.mjs";
+import { corrections, takeOutRacedDelete } from "./histories/corrections.mjs";
 import { inBatches, MOMENTS, readingOf } from "./histories/reads.mjs";
 import { clockAt, started, unpack } from "./stored.js";
 
@@ -29,6 +29,8 @@ describe.each(releases)("the histories of %s", (release) => {
     expect(read.length).toBeGreaterThanOrEqual(countMin);
     const readings = await inBatches(read, (history) => readingOf(site, history, hasDocuments));
 
+    const raced = read.filter((history, at) => takeOutRacedDelete(history, readings[at]));
+    expect(raced.length > 0).toBe(hasDocuments);
     const own = corrections.filter((each) => each.release === release);
     let corrected = "";
     for (const [at, history] of read.entries()) {

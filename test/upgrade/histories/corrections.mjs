@@ -14,3 +14,16 @@ export const corrections = [
     applies: ({ bucket, key }) => bucket.startsWith("uuids") && key === "k10",
   },
 ];
+
+/**
+ * Release 0.3 did not show a delete that had raced a change. Takes that candidate out of today's reading, so that all the rest is
+ * still compared with the release's. Returns whether there was one.
+ */
+export function takeOutRacedDelete({ story }, { document }) {
+  const [first] = document?.questions ?? [];
+  if (first?.path !== "" || first.candidates[0] !== null || !story.some((step) => step.endsWith(": delete")))
+    return false;
+  first.candidates.shift();
+  if (first.candidates.length === 1) document.questions.shift();
+  return true;
+}

@@ -24,6 +24,7 @@ import { checkDecision, storedAnswers, type Answered } from "./checked-answers.j
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
 import { isRefusalOfInitial, refusePatch } from "./initial.js";
 import type { DecideOptions, Document } from "./options.js";
+import { editedAlone } from "./refused-merge.js";
 import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
@@ -55,8 +56,8 @@ export class Editing<T> {
     const bytes = draft ? rebased(draft, seen) : seen;
     if (draft) steps.saves.noteWritten(options.context as string, draft.written);
     const read = this.#hasSchema ? (this.#lastRead ?? recentRead(context)?.read) : undefined;
-    // The caller may have been shown one version in the place of a merge that the schema refuses.
-    const only = read && read.siblings.length > 1 ? (await steps.viewOf(read, deadline))?.only : undefined;
+    const only =
+      read && read.siblings.length > 1 ? editedAlone(read, await steps.viewOf(read, deadline), bytes) : undefined;
     const done = writtenOf(options, await this.#save(bytes, only, options));
     return draft ? { ...done, context: draftContext(done.context, { ...draft, seen, written: bytes }) } : done;
   }

@@ -126,6 +126,20 @@ describe("I920: a delete that has raced a change", () => {
   });
 });
 
+test("I633: the question of a schema outlives a form's save, but not the program's own merge", async () => {
+  const schema = z.object({ from: z.number(), to: z.number(), n: z.number() }).refine(({ from, to }) => from <= to);
+  const spans = kv.documents("spans", { schema });
+  await spans.put(
+    "own",
+    { from: 1, to: 3, n: 1 },
+    await race(spans, "own", { from: 1, to: 9, n: 0 }, { from: 7 }, { to: 3 }),
+  );
+  const found = await spans.get("own");
+  expect(paths(found)).toEqual([""]);
+  await spans.put("own", { from: 3, to: 3, n: 1 }, found);
+  expect(await spans.get("own")).toMatchObject({ value: { from: 3, to: 3, n: 1 }, questions: [] });
+});
+
 describe("I922: a merge above the limit of a value", () => {
   const text = (kB: number): string => "x".repeat(1000 * kB);
 

@@ -58,6 +58,15 @@ export function writeBack(shown: readonly ShownVersion[], choice: Choice): Write
   return same === undefined ? made(text, values, from?.contentType ?? TEXT) : made(same, [same], same.contentType);
 }
 
+/** The document as programs read it, of a conflict that has a delete and several values. */
+export function choiceOfDocument(reading?: {
+  readonly value?: string;
+  readonly isDocument: boolean;
+}): Choice | undefined {
+  const text = reading?.isDocument === true ? reading.value : undefined;
+  return text === undefined ? undefined : { kind: "merge", from: 0, text };
+}
+
 const TEXT = "text/plain; charset=utf-8";
 
 /** A value that comes from `sources`: it has the type that they share, or else `otherType`. */

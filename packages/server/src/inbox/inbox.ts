@@ -137,6 +137,8 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
   // If an undo has restored all versions, they are shown with their original writers, times and reason.
   const shown = originals === undefined ? story : storyOf(name.bucket, withWriters(originals, merging), keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
+  // Beside a delete only whole versions are offered, and none of these has the changes of all.
+  const offersMerge = story.reason === "delete" && story.versions.filter(({ deleted }) => !deleted).length > 1;
   return {
     // A value for a key that had expired already is a first value, and no decision for an expired one.
     context: hasExpired && story.versions.length === 0 ? new Uint8Array() : context,
@@ -144,7 +146,7 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
     story: shown,
     state: story.versions.length > (withReading ? 0 : 1) ? returnable(body) : undefined,
     carried: story.versions.length > 1 && (await unless(keys.compute(CARRIED, { versions: shown.versions }), false)),
-    reading: withReading ? await readAsPrograms(keys, name.bucket, story.versions) : undefined,
+    reading: withReading || offersMerge ? await readAsPrograms(keys, name.bucket, story.versions) : undefined,
     kind,
     merge:
       kind === "image" || shown.versions.length < 2

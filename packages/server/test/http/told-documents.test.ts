@@ -1,5 +1,5 @@
 /** Over HTTP, on the command line and in the inbox: raced deletes, the writers of candidates, and large merges. */
-import { isQuestion, rowsOf } from "@kvorum/core/checks";
+import { choiceOfDocument, isQuestion, rowsOf, writeBack } from "@kvorum/core/checks";
 import { afterAll, describe, expect, test } from "vitest";
 import { openPath } from "../../src/doors/rest/keys/schemas.js";
 import { runCli } from "../cli/run-cli.js";
@@ -21,7 +21,7 @@ const questions = ({ headers }: Answer) => headers["kvorum-questions"];
 
 /** By the writer's name; null deletes. */
 async function race(path: string, sides: Record<string, object | null>): Promise<void> {
-  const seen = contextOf(await ask("PUT", `kv/${path}`, '{"t":"old"}'));
+  const seen = contextOf(await ask("PUT", document(path), '{"t":"old"}'));
   for (const [writer, side] of Object.entries(sides)) {
     const body = side === null ? undefined : JSON.stringify(side);
     const answer = await ask(side ? "PUT" : "DELETE", `kv/${path}`, body, { ...seen, "kvorum-writer": writer });
@@ -51,6 +51,14 @@ describe("I920: a raced delete", () => {
       /\(shown\) or deleted\n +set by till at .*, or by office at /,
     );
     expect(await kvorum("get reads k --merge")).toMatchObject({ exit: 0, out: '{"t":"new"}' });
+  });
+
+  test("can be decided in the inbox for the merge of all changes", async () => {
+    await race("inbox/k", { office: null, till: { t: "old", a: 1 }, phone: { t: "old", b: 1 } });
+    const { context, siblings, reading } = json(await ask("GET", "conflicts/inbox/k"));
+    const decision = { context, ...writeBack(siblings, choiceOfDocument(reading)!) };
+    await ask("POST", "conflicts/inbox/k/resolve", JSON.stringify(decision));
+    expect(await envelope("inbox/k")).toMatchObject({ merged: { t: "old", a: 1, b: 1 }, paths: [] });
   });
 
   test("stays through writes that go on from each other's answers, until a decision", async () => {

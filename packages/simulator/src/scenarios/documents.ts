@@ -1,5 +1,5 @@
 /** Scenarios of documents: updates that run again, and questions that stay open (decision 84). */
-import { live, operationTag, showDocument } from "@kvorum/core";
+import { live, operationTag, showDocument, versionsOf } from "@kvorum/core";
 import type { DocumentAction, DocumentWrite, GetCommand, Got, Message, PutCommand } from "@kvorum/core";
 import { createBucket } from "../workload/create-bucket.js";
 import { PATCHED } from "../world/world.js";
@@ -183,6 +183,29 @@ export const documents: readonly Scenario[] = [
         const shown = JSON.stringify(showDocument(versions, {}, world.primitives)?.value);
         if (shown !== '{"paid":5,"lamps":1}') scene.report("no-acknowledged-write-lost", `${node} shows ${shown}`);
       }
+    },
+  },
+  {
+    name: "a delete that has raced a change of a document stays a question through writes at each member",
+    finds: [],
+    play: (scene) => {
+      const { world } = scene;
+      const questions = (): number | undefined =>
+        showDocument(versionsOf(scene.clients.lens.state(read(scene, "n1").body)), {}, world.primitives)?.questions
+          .length;
+      write(scene, "n1", "update", { n: 0 }, read(scene, "n1"));
+      const form = read(scene, "n1");
+      const { id } = world.keyOf(PATCHED, "k");
+      const deletion = { kind: "put", id, value: undefined, contentType: "", context: form.context, w: "all" } as const;
+      ask(scene, "n2", { ...deletion, operation: undefined, sloppy: false, ifAbsent: false, hops: 0 });
+      write(scene, "n3", "put", { n: 1 }, form);
+      for (const node of ["n1", "n2", "n3"]) {
+        world.run(1_000);
+        write(scene, node, "update", { node }, read(scene, node));
+      }
+      if (questions() !== 1) scene.report("no-acknowledged-write-lost", "a delete has gone without a decision");
+      write(scene, "n2", "decide", { "": { node: "n3" } }, read(scene, "n2"));
+      if (questions() !== 0) throw new WaitedInVain("the decision has not closed the question");
     },
   },
   {

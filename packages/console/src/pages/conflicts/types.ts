@@ -67,6 +67,8 @@ export interface Conflict extends KeyName {
   readonly siblings: readonly Version[];
   /** Later writes have made these versions, so their times and writers are not those of the candidates. */
   readonly carried: boolean;
+  /** Only where a delete has raced several values. */
+  readonly reading?: { readonly value?: string; readonly isDocument: boolean };
   readonly mayConfigure: boolean;
   readonly kind: Kind;
   /** Null if only whole versions can be chosen. */

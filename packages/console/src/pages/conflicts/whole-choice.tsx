@@ -2,7 +2,7 @@
  * For images, files and deletes, the person chooses one version as a whole. Images are shown, other values are
  * described by type and size and can be downloaded.
  */
-import { letterOf } from "@kvorum/core/checks";
+import { choiceOfDocument, letterOf } from "@kvorum/core/checks";
 import { useKeys } from "../../app/keys.js";
 import { Content } from "../../parts/content.js";
 import { based, takenOf } from "./draft.js";
@@ -23,6 +23,7 @@ export function WholeChoice(props: ChoiceProps) {
   const save = (): void => {
     if (taken !== undefined) void decide({ kind: "take", from: taken });
   };
+  const kept = choiceOfDocument(shown.reading);
   return (
     <>
       <fieldset class="wholes">
@@ -42,7 +43,18 @@ export function WholeChoice(props: ChoiceProps) {
           </section>
         ))}
       </fieldset>
-      <SaveBar {...props} save={save} missing={taken === undefined ? "Take a version" : undefined} />
+      <SaveBar {...props} save={save} missing={taken === undefined ? "Take a version" : undefined}>
+        {kept !== undefined && (
+          <button
+            type="button"
+            class="btn"
+            disabled={props.isSaving}
+            onClick={() => void decide(kept, "kept the merged document")}
+          >
+            Keep the merge that programs read
+          </button>
+        )}
+      </SaveBar>
     </>
   );
 }

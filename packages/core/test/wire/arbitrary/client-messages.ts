@@ -188,10 +188,13 @@ export const clientMessages = {
   }),
   "client-list": fc.record({ kind: kind("client-list"), bucket: text, prefix: text, limit: natural, cursor: text }),
   "client-listed": fc.record({ kind: kind("client-listed"), keys: list(text), cursor: text }),
-  "client-conflicts": fc.record(
-    { kind: kind("client-conflicts"), bucket: text, limit: natural, cursor: text, deletes: fc.constant(true) },
-    { requiredKeys: ["kind", "bucket", "limit", "cursor"] },
-  ),
+  "client-conflicts": fc.record({
+    kind: kind("client-conflicts"),
+    bucket: text,
+    limit: natural,
+    cursor: text,
+    deletes: fc.constant(true),
+  }),
   "client-conflicts-listed": fc.record({
     kind: kind("client-conflicts-listed"),
     conflicts: list(

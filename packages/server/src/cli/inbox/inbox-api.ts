@@ -30,6 +30,8 @@ export interface Conflict extends Name {
   readonly kind: ContentKind;
   readonly state?: string;
   readonly carried?: boolean;
+  /** Only where a delete has raced several values. */
+  readonly reading?: { readonly value?: string; readonly isDocument: boolean };
   /** Null if only whole versions can be chosen. Release 0.1 leaves it out. */
   readonly merge?: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };

@@ -2,7 +2,7 @@
  * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
-import { answersOf, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
+import { answersOf, choiceOfDocument, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import type { KvorumApi } from "../api.js";
@@ -142,8 +142,10 @@ class Walk {
     const { siblings } = conflict;
     const deciding = display && new Deciding(display, this.answers, conflict.table !== undefined);
     const carried = conflict.carried === true || display?.merge.woven === true ? display?.merge : undefined;
+    const kept = choiceOfDocument(conflict.reading);
     const ways = [
       ...(display === undefined ? [] : waysToMerge(display)),
+      ...(kept === undefined ? [] : ["m keep the merge that programs read"]),
       `${siblings.map((_, at) => letterOf(at)).join(", ")} ${carried ? "take all its answers" : "take it whole"}`,
       ...["s skip", "p postpone until tomorrow"],
       ...(this.#decided.length === 0 ? [] : ["u undo the last"]),
@@ -160,6 +162,8 @@ class Walk {
         };
         return await this.#decide(conflict, { choice, how: `took the answers of version ${letterOf(from)}` });
       }
+      if (answer === "m" && kept)
+        return await this.#decide(conflict, { choice: kept, how: "kept the merged document" });
       if (answer === "s") return "next";
       if (answer === "p") return await this.#postpone(conflict);
       if (answer === "u" && this.#decided.length > 0) return await this.#undo(conflict);

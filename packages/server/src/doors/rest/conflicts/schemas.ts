@@ -173,7 +173,10 @@ export const conflict = z.object({
       questions: count,
     })
     .optional()
-    .meta({ description: "With `reading=true`, of several versions: what programs read" }),
+    .meta({
+      description:
+        "With `reading=true`, of several versions: what programs read. Also where a delete has raced several values",
+    }),
   mayConfigure: z.boolean().meta({ description: "Whether the caller may set the bucket's rules" }),
   restored: z
     .boolean()
