@@ -213,6 +213,7 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "sortKeyBytesMax",
     "valueBytesMax",
     "valueBytesCeiling",
+    "sentDocumentBytesMax",
     "contentTypeBytesMax",
     "writerCharsMax",
     "ttlSecondsMax",

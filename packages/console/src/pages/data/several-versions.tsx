@@ -42,7 +42,8 @@ interface Props {
 
 export function SeveralVersions({ of: stored, ruled }: Props) {
   const { bucket, sort, siblings, reading, merge, mayConfigure = false } = stored;
-  const has = `This ${sort === undefined ? "key" : "item"} has ${siblings.length} versions.`;
+  const raced = siblings.some(({ deleted }) => deleted) ? " It was changed and deleted at the same time." : "";
+  const has = `This ${sort === undefined ? "key" : "item"} has ${siblings.length} versions.${raced}`;
   if (reading?.questions === 0) {
     return (
       <p class="merges dim">
@@ -60,11 +61,7 @@ export function SeveralVersions({ of: stored, ruled }: Props) {
         <Icon shape="open" />
         <span>
           <strong>
-            {siblings.some(({ deleted }) => deleted)
-              ? `This ${sort === undefined ? "key" : "item"} was changed and deleted at the same time.`
-              : rows.length === 0
-                ? has
-                : `${count(rows.length, "question waits", "questions wait")} for a decision.`}
+            {rows.length === 0 ? has : `${count(rows.length, "question waits", "questions wait")} for a decision.`}
           </strong>{" "}
           {reading?.value === undefined ? "Decide which is right." : "Programs read the value below meanwhile."}
         </span>
