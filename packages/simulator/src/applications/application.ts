@@ -1,14 +1,13 @@
 /** What an application is to a run. It uses documents through {@link User}, which shows it no question. */
 import type { BucketChange, Rng } from "@kvorum/core";
-import type { Trace } from "./evidence.js";
+import type { Evidence, Trace } from "./evidence.js";
 import type { User } from "./user.js";
 
 export interface Application<T> {
   readonly bucket: string;
   readonly settings: BucketChange;
   readonly keys: readonly string[];
-  /** See `Evidence.hasScalars`. */
-  readonly hasScalars: boolean;
+  readonly assigns: Evidence["assigns"];
   /** The mean pause of a user between two visits. */
   readonly pauseMs: number;
   /** The traces in a document, or in a part of one. */

@@ -49,8 +49,8 @@ export interface Evidence {
   readonly name: string;
   /** Infinity if the bucket has none. */
   readonly bucketTtlMs: number;
-  /** Whether a trace in the key's history can count. Nothing in a cart is a scalar that users assign. */
-  readonly hasScalars: boolean;
+  /** What a save assigns: nothing, the fields or lines whose traces it removes, or one number that has all traces. */
+  readonly assigns: "nothing" | "parts" | "number";
   readonly cuts: readonly Cut[];
   /** In the order of their ends. */
   readonly writes: Write[];

@@ -12,7 +12,7 @@ export function notes(chance: Rng): Application<Note> {
   const [hasParagraphs, crlfShare] = [chance.chance(0.5), chance.pick([0, 0.3, 0.5])];
   return {
     ...{ bucket: "notes", settings: { merge: { "/text": "text" } }, keys: ["plan", "minutes"] },
-    ...{ hasScalars: true, pauseMs: 2_000, tracesIn: numberedIn },
+    ...{ assigns: "parts", pauseMs: 2_000, tracesIn: numberedIn },
     create(user, key) {
       const lines = Array.from({ length: key === "plan" ? 6 : 24 }, (_, at) =>
         hasParagraphs && at % 4 === 3 ? "" : line(),

@@ -98,7 +98,8 @@ class Oracle {
   #assignsOver(other: Write, trace: Trace, write: Write): boolean {
     if (other === write || latestMs(other) < write.startMs) return false;
     if (other.kind === "delete") return true;
-    if (!this.evidence.hasScalars) return false;
+    if (this.evidence.assigns === "nothing") return false;
+    if (this.evidence.assigns === "number") return isHidden(trace, other.opened);
     const place = placeOf(trace);
     if (place !== "") return other.removes.some((removed) => placeOf(removed) === place);
     return overruledBy(other).some((candidate) => candidate.includes(trace));
@@ -163,6 +164,10 @@ class Oracle {
 
 function latestMs({ outcome, endMs }: Write): number {
   return outcome === "unknown" ? endMs + LATE_MS : endMs;
+}
+
+function isHidden(trace: Trace, sight: Sight | undefined): boolean {
+  return sight !== undefined && !sight.shown.includes(trace) && heldIn(sight).includes(trace);
 }
 
 function placeOf(trace: Trace): string {

@@ -90,9 +90,9 @@ class ApplicationsRun {
     ] as unknown[] as Application<unknown>[];
     this.documents = this.#applications.flatMap((application) =>
       application.keys.map((key) => {
-        const { bucket, settings, hasScalars } = application;
+        const { bucket, settings, assigns } = application;
         const evidence = {
-          ...{ name: `${bucket}/${key}`, bucketTtlMs: (settings.ttl ?? Infinity) * 1_000, hasScalars },
+          ...{ name: `${bucket}/${key}`, bucketTtlMs: (settings.ttl ?? Infinity) * 1_000, assigns },
           ...{ cuts: this.#faults.cuts, writes: [], sights: [], history: new Set<string>(), ends: [] },
         };
         return { application, key, evidence };
@@ -205,12 +205,13 @@ class ApplicationsRun {
       documents: client.documents(application.bucket, { r: this.#quorum, w: this.#quorum }),
       tracesIn: application.tracesIn,
       evidenceOf: (key) => watched(key).evidence,
-      wrote: (key, { kind, removes, opened }, siblings) => {
+      wrote: (key, { kind, opened }, siblings) => {
         if (siblings > SIBLINGS_MAX)
           ledger.report("siblings-stay-few", `${watched(key).evidence.name} has ${siblings} after a put of ${name}`);
         // The history is bounded, and a member that leaves takes its part along. So it is read just after it may have grown.
-        const mayDiscard = (kind === "delete" || application.hasScalars) && opened?.questions.length !== 0;
-        if (mayDiscard && removes.length > 0) this.#lookIntoHistory(watched(key), [site]);
+        const mayDiscard = opened ? opened.questions.length > 0 : application.assigns === "parts";
+        if (mayDiscard && (kind === "delete" || application.assigns !== "nothing"))
+          this.#lookIntoHistory(watched(key), [site]);
       },
       refused: (what) => ledger.report("no-ordinary-call-is-refused", what),
       tell: options.story && ((text) => this.world.tell(text)),

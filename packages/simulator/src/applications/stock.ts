@@ -21,7 +21,7 @@ export function stock(): Application<Product> {
   const next = (counts: Map<string, number>, key: string): number =>
     (counts.set(key, (counts.get(key) ?? 0) + 1).get(key) as number) - 1;
   return {
-    ...{ bucket: "stock", settings: { merge: { "/stock": "sum" } }, keys, hasScalars: true, pauseMs: 1_300 },
+    ...{ bucket: "stock", settings: { merge: { "/stock": "sum" } }, keys, assigns: "number", pauseMs: 1_300 },
     tracesIn: tracesInStock,
     create: (user, key) => user.replace(key, { stock: stocktake(next(stocktakes, key)) }),
     async visit(user, key, rng) {
@@ -29,7 +29,7 @@ export function stock(): Application<Product> {
         const [seen, at] = [await user.get(key), next(stocktakes, key)];
         return at < COUNTS.length && user.replace(key, { stock: stocktake(at) }, { seen });
       }
-      const [at, how] = [next(sales, key), rng.pick(["update", "update", "patch", "patch", "put"])];
+      const [at, how] = [next(sales, key), rng.pick(["update", "update", "update", "patch", "patch", "patch", "put"])];
       if (at >= SALES_MAX) return undefined;
       const sold = (product: Product): Product => ({ stock: product.stock - sale(at) });
       if (how === "update") return user.update(key, (product) => product && sold(product));

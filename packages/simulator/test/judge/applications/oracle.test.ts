@@ -14,7 +14,7 @@ import { Timeline } from "../../../src/world/timeline.js";
 
 function evidenceOf(parts: Partial<Evidence>): Evidence {
   const nothing = { cuts: [], writes: [], sights: [], history: new Set<string>(), ends: [] };
-  return { name: "b/k", bucketTtlMs: Infinity, hasScalars: true, ...nothing, ...parts };
+  return { name: "b/k", bucketTtlMs: Infinity, assigns: "parts", ...nothing, ...parts };
 }
 
 describe.each([
@@ -25,7 +25,7 @@ describe.each([
 ] as const)("%s, on a store in which the last write wins", (_, make, key) => {
   async function verdictWith(users: number): Promise<ReturnType<typeof judgeDocument>> {
     const [application, timeline] = [make(), new Timeline(new RunDigest())];
-    const evidence = evidenceOf({ hasScalars: application.hasScalars });
+    const evidence = evidenceOf({ assigns: application.assigns });
     let stored: { stock: number };
     const found = async () => {
       const value = stored;
@@ -110,7 +110,7 @@ describe("a trace", () => {
     const [rival, other] = ["#2", "#3"].map((line) => [...three, write(6, [], { opened, removes: [line] })]);
     expect(violated(rival, [sight(9, ["#3"])], { history })).toEqual([]);
     expect(violated(rival, [sight(9, ["#3"])])).toEqual(LOST);
-    expect(violated(rival, [sight(9, ["#3"])], { history, hasScalars: false })).toEqual(LOST);
+    expect(violated(rival, [sight(9, ["#3"])], { history, assigns: "nothing" })).toEqual(LOST);
     expect(violated(other, [sight(9, ["#2"])], { history })).toEqual(LOST);
   });
 
@@ -121,9 +121,15 @@ describe("a trace", () => {
     expect(violated([...before, write(6, [], { removes: ["city#3"] })], [sight(9, ["name#2"])], kept)).toEqual(LOST);
   });
 
+  it("may be in the history if a put has assigned the number that hid it, but not after an update", () => {
+    const [end, kept] = [[sight(9, ["#2", "#3", "#4"])], { history, assigns: "number" } as const];
+    expect(violated([...three, write(6, ["#4"], { opened })], end, kept)).toEqual([]);
+    expect(violated([...three, write(6, ["#4"], { call: "update" })], end, kept)).toEqual(LOST);
+  });
+
   it("must be in the history if a delete has not seen it", () => {
     const writes = [...three, write(6, [], { kind: "delete", opened, removes: ["#2", "#3"] })];
-    expect(violated(writes, [sight(9, [])], { history, hasScalars: false })).toEqual([]);
+    expect(violated(writes, [sight(9, [])], { history, assigns: "nothing" })).toEqual([]);
     expect(violated(writes, [sight(9, [])])).toEqual(LOST);
   });
 
