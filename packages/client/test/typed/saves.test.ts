@@ -6,9 +6,17 @@ import { json, resolvers } from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";
 
 type Fields = Record<string, unknown>;
-const merge = { "/n": "sum", "/tags": "set" } as const;
+const merge = { "/n": "sum", "/tags": "set", "/text": "text" } as const;
 const at = (second: number): string => new Date(second * 1_000).toISOString();
-const start = { n: 10, light: "off", tags: ["a"], lines: [{ id: 1 }], updatedAt: at(0) };
+const start = {
+  n: 10,
+  light: "off",
+  tags: ["a"],
+  lines: [{ id: 1 }],
+  items: ["a", "b"],
+  text: "Dear Ada\n",
+  updatedAt: at(0),
+};
 
 let kv: FakeKvorum;
 let keys = 0;
@@ -32,6 +40,12 @@ const forms: [string, Fields[]][] = [
   ["on, a note, and off", [{ light: "on" }, { light: "on", note: "x" }, { note: "x" }]],
   ["an element of a set", [{ tags: ["a", "b", "c"] }, { tags: ["a", "b"] }]],
   ["a line", [{ lines: [{ id: 1 }, { id: 2 }] }, {}]],
+  ["a plain list that grows and shrinks", [{ items: ["a", "b", "c"] }, { items: ["a", "b", "c", "d"] }, { items: ["a", "b", "d"] }]],
+  ["an element that is taken back", [{ items: ["a", "b", "c", "d"] }, { items: ["a", "b", "c"] }]],
+  ["a removal that is taken back", [{ items: [] }, { items: ["b"] }]],
+  ["a new line that is being typed", [{ text: "Dear Ada\nHel\n" }, { text: "Dear Ada\nHello\n" }, { text: "Dear Ada\nHi\n" }]],
+  ["an old line that is being typed", [{ text: "Dear Ada L\n" }, { text: "Dear Ada Lovelace\n" }]],
+  ["a corrected line", [{ text: "Dear Ada\nHello\nteh\n" }, { text: "Dear Ada\nHello\nthe end\n" }]],
 ];
 
 describe.each([
@@ -94,6 +108,21 @@ describe.each([
     const { context } = await get();
     for (const change of [{ n: 9 }, { light: "on" }, { light: "dim" }]) await save(context, change);
     expect(await documents().get(key)).toMatchObject({ value: { n: 9 }, questions: [{ path: "/light" }] });
+  });
+
+  // prettier-ignore
+  test.each<[string, Fields, Fields, Fields | undefined]>([
+    ["elements", { items: ["a", "b", "pen"] }, { items: ["a", "b", "pencil"] }, { items: ["a", "b", "pen", "pencil"] }],
+    ["elements beside a shared one", { items: ["b", "x"] }, { items: ["b", "y"] }, { items: ["b", "x", "y"] }],
+    ["lines", { text: "Dear Ada\nmilk\n" }, { text: "Dear Ada\nmint\n" }, { text: "Dear Ada\nmilk\nmint\n" }],
+    ["replacements of a line", { text: "Dear Bob\n" }, { text: "Dear Cy\n" }, undefined],
+    ["changes of a line, of which one removes it", { text: "Dear Bob\n" }, { text: "" }, undefined],
+    ["points", { point: [3, 4] }, { point: [3, 5] }, undefined],
+  ])("keeps both of two different %s", async (_name, first, second, merged) => {
+    const { key, get, save } = await started();
+    const { context } = await get();
+    for (const change of [first, second]) await save(context, change);
+    expect(await documents().get(key)).toMatchObject(merged ? { value: merged, questions: [] } : { questions: [{}] });
   });
 
   test("keeps two edits of different fields that both count and set the time", async () => {
