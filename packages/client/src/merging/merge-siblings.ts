@@ -33,7 +33,7 @@ export interface SiblingsMerge<T> {
   unmerged(): Unmerged;
 }
 
-export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
+export interface SiblingsOptions extends Pick<MergeOptions, "decide" | "isOfRelease03"> {
   /** They come before those of the bucket. */
   readonly rules?: MergeRules | undefined;
   /** Whether the stored JSON has the shape of the values. A codec may have packed them into another. */
@@ -43,7 +43,7 @@ export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
 export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: SiblingsOptions): SiblingsMerge<T> {
   const read = Conflicted.of(siblings);
   const { versions, isAsRead } = read?.versionsOf(siblings) ?? {};
-  const merging = { ...MERGING, decide: options.decide };
+  const merging = { ...MERGING, decide: options.decide, isOfRelease03: options.isOfRelease03 };
   const trouble = { bucket: "", key: "", context: "", ...read?.trouble, siblings };
   const resultOf = (merge: Merge, partOf: (json: Json) => unknown, whole: () => T): SiblingsMerge<T> => {
     const merged = (): unknown => (merge.value === undefined ? undefined : partOf(merge.value));

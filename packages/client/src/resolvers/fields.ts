@@ -65,8 +65,10 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     const opens = [...answered.values()];
     if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
     const merged = fieldsOf(merge.value());
+    // A field's rule also gets the plain lists and texts that would merge. The merge of release 0.3 leaves those open.
+    const unwoven = ruled.size === 0 ? [] : mergeSiblings(siblings, { fits, isOfRelease03: true }).open;
     for (const [field, rule] of ruled) {
-      const within = opens.filter((open) => fieldOf(open) === field);
+      const within = [...opens, ...unwoven].filter((open) => fieldOf(open) === field);
       const values = rivalsOf(siblings, within).flatMap(({ value }) => {
         const fields = fieldsOf(value);
         return fields.has(field) ? [fields.get(field)] : [];

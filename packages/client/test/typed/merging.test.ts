@@ -188,6 +188,27 @@ describe("fields()", () => {
     expect(await read(resolvers.fields({ rules }) as Resolver<Fields>)).toEqual({ a: 1, b: 2, c: 0 });
   });
 
+  // prettier-ignore
+  test.each([
+    ["one has all changes of the other", [["a", "b"], ["a"]], ["a", "b"]],
+    ["a third has not changed it", [["x", "a", "b"], ["a", "b", "y"], ["a", "b", "c"]], ["x", "a", "b", "y"]],
+  ])("gives a plain list to its rule, although it would merge, if %s", async (_, lists, united) => {
+    const sides = lists.map((list, side) => ({ list, side: side === 2 }));
+    const { bucket, read } = await forked<Fields>({ list: ["a", "b", "c"], side: false }, sides);
+    const rules = { list: (a: string[], b: string[]) => [...new Set([...a, ...b])] };
+    const ruled = resolvers.fields({ rules, otherwise: "refuse" }) as Resolver<Fields>;
+    expect((await bucket.update("k", (old) => old!, { resolve: ruled })).value.list).toEqual(united);
+    expect((await read())?.list).toEqual(united);
+  });
+
+  test("merges a plain list without a rule, and takes the newest of two points", async () => {
+    const { read } = await forked<Fields>({ list: ["a"], at: [3, 4] }, [
+      { list: ["a", "x"], at: [5, 4] },
+      { list: ["a", "y"], at: [3, 6] },
+    ]);
+    expect(await read(resolve)).toEqual({ list: ["a", "x", "y"], at: [3, 6] });
+  });
+
   test("takes the newest of two changes, or refuses with the paths", async () => {
     const { read } = await forked<Fields>(order, [paid, cancelled, noted]);
     expect(await read(resolve)).toEqual({ ...both, status: "cancelled" });
