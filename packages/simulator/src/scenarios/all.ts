@@ -12,6 +12,7 @@ import { losses } from "./losses.js";
 import { lostFacts } from "./lost-facts.js";
 import { lostVotes } from "./lost-votes.js";
 import { order } from "./order.js";
+import { ordinaryEdits } from "./ordinary-edits.js";
 import { outsiders } from "./outsiders.js";
 import { plannedChanges } from "./planned-changes.js";
 import { ranges } from "./ranges.js";
@@ -48,6 +49,7 @@ export const scenarios: readonly Scenario[] = [
   ...reaping,
   ...receipts,
   ...documents,
+  ...ordinaryEdits,
   ...plannedChanges,
   ...registerReceipts,
   ...registers,

@@ -15,9 +15,9 @@ function ask(scene: Scene, node: string, command: GetCommand | PutCommand): Mess
 
 const bytesOf = (json: string): Uint8Array => Uint8Array.from(json, (ascii) => ascii.charCodeAt(0));
 
-function read(scene: Scene, node: string): Got {
+export function read(scene: Scene, node: string, r: "one" | "all" = "all"): Got {
   const { id } = scene.world.keyOf(PATCHED, "k");
-  const reply = ask(scene, node, { kind: "get", id, r: "all", sloppy: false, local: false, hops: 0 });
+  const reply = ask(scene, node, { kind: "get", id, r, sloppy: false, local: false, hops: 0 });
   if (reply?.kind !== "got") throw new WaitedInVain("the document cannot be read");
   return reply;
 }
@@ -28,12 +28,12 @@ function write(scene: Scene, node: string, action: DocumentAction, value: object
 }
 
 /** One copy is enough, and equal values are attempts of one write. Returns why it was not done. */
-function send(
+export function send(
   scene: Scene,
   node: string,
   document: DocumentWrite,
   value: object,
-  from: Got,
+  from: Got | undefined,
   attempt = 1,
   ttlSeconds?: number,
 ): string | undefined {
@@ -43,7 +43,13 @@ function send(
     kind: "put",
     id: world.keyOf(PATCHED, "k").id,
     ...{ value: bytesOf(json), contentType: "application/json" },
-    ...{ context: from.context, document: { ...document, read: from.body }, sloppy: false, ifAbsent: false, hops: 0 },
+    ...{
+      context: from?.context ?? new Uint8Array(),
+      document: { ...document, read: from?.body },
+      sloppy: false,
+      ifAbsent: false,
+      hops: 0,
+    },
     w: "one",
     ttlSeconds,
   } as const;
