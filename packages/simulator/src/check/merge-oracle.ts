@@ -3,6 +3,7 @@ import type { Merge } from "@kvorum/core";
 import type { Excuse, Report } from "../excuses.js";
 import { leavesOf } from "../workload/documents.js";
 import { type Change, has, isWithin, PathHistory, valuesOf, type Writes } from "./path-history.js";
+import { SumHistory } from "./sum-history.js";
 
 const COUNTER = "/count";
 const NEWEST = "/seen";
@@ -25,7 +26,7 @@ export class MergeOracle {
   readonly counts = { merges: 0, needless: 0, ancestors: 0 };
   /** For each write, itself and all that it has seen. */
   readonly #pasts: Writes[] = [];
-  readonly #added: number[] = [];
+  readonly #sum = new SumHistory();
   readonly #history = new PathHistory();
   /** Paths at which the history no longer tells what a merge must show, because an exception has applied there. */
   readonly #excused = new Map<string, Excuse>();
@@ -53,8 +54,8 @@ export class MergeOracle {
       if (!isDecided && before.get(path) === after.get(path)) continue;
       this.#history.add(path, { write, seen: past, value: after.get(path) });
     }
-    if (open.some(({ path }) => path === COUNTER)) this.#excused.set(COUNTER, "sum-resolved");
-    this.#added.push(Number(after.get(COUNTER)) - Number(before.get(COUNTER) ?? 0));
+    const isSet = open.some(({ path }) => path === COUNTER);
+    this.#sum.wrote(past, Number(before.get(COUNTER) ?? 0), Number(after.get(COUNTER)), isSet);
   }
 
   /** Checks the merge of the writes `read`. */
@@ -75,9 +76,10 @@ export class MergeOracle {
   }
 
   #judgeSum(read: readonly number[], value: unknown): void {
-    const sum = this.#sumOf(this.#pastOf(read));
+    const past = this.#pastOf(read);
+    const sum = this.#sum.of(past);
     if (value === sum) return;
-    const excuse = (value === undefined && !this.isTyped && "sum-in-conflict") || this.#excuseAt(COUNTER);
+    const excuse = value === undefined ? !this.isTyped && "sum-in-conflict" : this.#sum.excuseFor(past);
     this.report("a-sum-is-exact", `the merge of ${read.join()} has the sum ${String(value)} instead of ${sum}`, excuse);
   }
 
@@ -121,10 +123,11 @@ export class MergeOracle {
     const common = read.slice(0, 2).reduce((both, write) => both & this.#pastOf([write]), -1n);
     for (const path of new Set([...this.#history.paths, ...leaves.keys()])) {
       const value = leaves.get(path);
-      const isRight = path === COUNTER ? (value ?? 0) === this.#sumOf(common) : this.#couldHold(path, common, value);
+      const isRight = path === COUNTER ? (value ?? 0) === this.#sum.of(common) : this.#couldHold(path, common, value);
       if (isRight) continue;
       const wasRuled = hasRule(path) && this.#history.heads(path, common).length > 1;
-      const excuse = this.#excuseAt(path) || (wasRuled && "rule-forgets-losers");
+      const excuse =
+        path === COUNTER ? this.#sum.excuseFor(common) : this.#excuseAt(path) || (wasRuled && "rule-forgets-losers");
       this.report("an-ancestor-is-right", `the ancestor of ${read.join()} has ${String(value)} at ${path}`, excuse);
     }
   }
@@ -141,10 +144,6 @@ export class MergeOracle {
 
   #excuseAt(path: string): Excuse {
     return [...this.#excused].find(([outer]) => isWithin(path, outer))?.[1] ?? false;
-  }
-
-  #sumOf(past: Writes): number {
-    return this.#added.reduce((sum, added, write) => sum + (has(past, write) ? added : 0), 0);
   }
 
   #pastOf(writes: readonly number[]): Writes {

@@ -16,7 +16,7 @@ import type { Writes } from "../../../src/check/path-history.js";
 import type { Excuse, ExcuseName } from "../../../src/excuses.js";
 import { Tally } from "../../../src/tally.js";
 import { byOlderProgram } from "./older-program.js";
-import { DocumentOracle, type View } from "./oracle.js";
+import { DocumentOracle, unchanged, type View, type Writing } from "./oracle.js";
 import { edit, firstList, timeOf, type TodoList } from "./todo-list.js";
 
 export interface Setting {
@@ -48,11 +48,11 @@ export class Applications {
     private readonly seed: number,
     private readonly setting: Setting,
   ) {
-    const { Key = DocumentKey, forgotten } = setting;
+    const { Key = DocumentKey } = setting;
     this.#rng = new Rng(seed);
     const isTimeRuled = this.#rng.chance(0.5);
     this.#key = new Key({ "/count": "sum", "/tags": "set", ...(isTimeRuled && { "/updatedAt": "max" }) });
-    this.oracle = new DocumentOracle((...found) => this.#report(...found), { isTimeRuled, isAllRecorded: !forgotten });
+    this.oracle = new DocumentOracle((...found) => this.#report(...found), { isTimeRuled });
   }
 
   /** Ends at the first step that finds something. */
@@ -101,7 +101,7 @@ export class Applications {
     this.setting.tell?.(`replica ${this.#node} is copied`);
     this.#key.replaceByCopy();
     this.#look(past, false);
-    this.oracle.judgeWrite(this.#here, value, questions);
+    this.oracle.judgeWrite(this.#here, value, questions.map(unchanged));
     this.#replicas.fill(this.#here);
     this.#forms.length = 0;
   }
@@ -123,14 +123,14 @@ export class Applications {
       ? byOlderProgram(read.value, edited)
       : { meant: edited, sent: edited };
     const own = this.#send(action, sent, { read, isForgotten });
-    const { bit, open } = this.#wrote(isForgotten ? "forgotten form" : action, read, saved);
+    const { bit, open } = this.#wrote(read, saved, { action, isUnrecorded: isForgotten });
     // The form stays open, and may be saved again with the context of the answer.
     if (action === "put")
       this.#forms.push({
         ...own,
         past: read.past | bit,
         value: saved,
-        questions: open,
+        questions: open.map(({ question }) => question),
         isPartial: isForgotten || read.isPartial,
       });
   }
@@ -146,7 +146,7 @@ export class Applications {
       [KVORUM_PATCH_TYPE, { add: { "/tags": [tag] } }, { tags: [...value.tags, tag] }],
     ] as [string, object, object][]);
     this.#send("patch", patch, { contentType });
-    this.#wrote("patch", this.#here, { ...value, ...result });
+    this.#wrote(this.#here, { ...value, ...result }, { action: "patch" });
   }
 
   #decide(): void {
@@ -157,7 +157,7 @@ export class Applications {
     const { answers, decided } = this.#answer(read, questions);
     const body = answers.map(({ path, value }) => (value === undefined ? [path] : [path, value]));
     this.#send("decide", body, { read });
-    this.#wrote("decision", read, decided, questions);
+    this.#wrote(read, decided, { action: "decide", named: questions.map(({ path }) => path) });
   }
 
   /** A program that uses `bucket`, with a resolver that answers every question. */
@@ -165,7 +165,7 @@ export class Applications {
     const read = this.#here;
     const saved = this.#edited(this.#answer(read, read.questions).decided);
     this.#key.put(saved, read, { node: this.#node });
-    this.#wrote("bucket", read, saved, read.questions);
+    this.#wrote(read, saved, { named: read.questions.map(({ path }) => path) });
   }
 
   #answer(read: Form, questions: readonly OpenPath[]) {
@@ -182,17 +182,19 @@ export class Applications {
     return answer;
   }
 
-  #wrote(kind: string, read: Form, saved: TodoList, named: readonly OpenPath[] = []) {
-    const paths = named.map(({ path }) => path);
-    this.setting.tell?.(`write ${this.oracle.next} at replica ${this.#node}: ${kind} ${paths.join()}`);
-    const { bit, open } = this.oracle.wrote(read, saved, paths);
+  #wrote(read: Form, saved: TodoList, how: Writing) {
+    this.setting.tell?.(`write ${this.oracle.next} at replica ${this.#node}: ${JSON.stringify(how)}`);
+    const { bit, open } = this.oracle.wrote(read, saved, how);
     const isAlone = read.context.vector.dominates(this.#here.context.vector) && "state" in read;
     this.#look(this.#here.past | read.past | bit, !isAlone);
     if (!isAlone) return { bit, open };
     this.oracle.judgeWrite(this.#here, saved, open);
     const { length } = this.#here.versions;
     const losers = (isOrder: boolean): number =>
-      Math.max(0, ...open.map(({ order, candidates }) => (isOrder === !!order ? candidates.length - 1 || 1 : 0)));
+      Math.max(
+        0,
+        ...open.map(({ question: { order, candidates } }) => (isOrder === !!order ? candidates.length - 1 || 1 : 0)),
+      );
     if (length > 1 + losers(false) + losers(true))
       this.#report("siblings-are-bounded", `${length} versions are more than the candidates need`);
     return { bit, open };

@@ -1,9 +1,12 @@
 /** Judges what readers of a todo list are shown, by what its writers were shown and have saved (I642). */
 import { isDeepStrictEqual } from "node:util";
+import type { DocumentAction } from "../../../../core/src/base/document-action.js";
 import type { OpenPath } from "../../../../core/src/checks.js";
 import { type Change, has, isWithin, PathHistory, valuesOf, type Writes } from "../../../src/check/path-history.js";
+import { SumHistory } from "../../../src/check/sum-history.js";
 import type { Report } from "../../../src/excuses.js";
 import { leavesOf } from "../../../src/workload/documents.js";
+import { candidateLeaves, candidatesAfter, type Leaves } from "./deciding.js";
 import type { TodoList } from "./todo-list.js";
 
 export interface View {
@@ -11,6 +14,24 @@ export interface View {
   readonly past: Writes;
   readonly value: TodoList;
   readonly questions: readonly OpenPath[];
+}
+
+export interface Writing {
+  readonly action?: DocumentAction;
+  /** The paths that it decides explicitly. */
+  readonly named?: readonly string[];
+  readonly isUnrecorded?: boolean;
+}
+
+/** A question that a write leaves open, and its candidates after that. An order has none here. */
+export interface Waiting {
+  readonly question: OpenPath;
+  readonly left: readonly Leaves[];
+}
+
+export function unchanged(question: OpenPath): Waiting {
+  const { path, order, candidates } = question;
+  return { question, left: order ? [] : candidates.map(({ value }) => candidateLeaves(path, value)) };
 }
 
 const [COUNTER, TIME, LIST] = ["/count", "/updatedAt", "/todos"];
@@ -35,30 +56,32 @@ export class DocumentOracle {
   readonly #orders = new PathHistory();
   /** A decision to keep a todo does not set its fields anew. For each such field, the write that has set it. */
   readonly #origins = new Map<Change, number>();
-  readonly #added: number[] = [];
-  /** A decision sets the counter, so these writes leave no sum to compare with. */
-  #settingCounter: Writes = 0n;
+  readonly #sum = new SumHistory();
+  #unrecorded: Writes = 0n;
 
   constructor(
     private readonly report: Report,
-    private readonly how: { readonly isTimeRuled: boolean; readonly isAllRecorded: boolean },
+    private readonly how: { readonly isTimeRuled: boolean },
   ) {}
 
   get next(): number {
-    return this.#added.length;
+    return this.#shown.length;
   }
 
-  /** Notes a write, and returns it with the questions that it leaves open. `named`: the paths that it decides explicitly. */
-  wrote(read: View | undefined, saved: TodoList, named: readonly string[] = []): { bit: Writes; open: OpenPath[] } {
+  /** Notes a write, and returns it with the questions that it leaves open, whose candidates have its edits. */
+  wrote(read: View | undefined, saved: TodoList, how: Writing = {}): { bit: Writes; open: Waiting[] } {
     const [write, seen, questions] = [this.next, read?.past ?? 0n, read?.questions ?? []];
     const bit = 1n << BigInt(write);
     const [before, after] = [leavesOf(read?.value), leavesOf(saved)];
     const paths = [...new Set([...this.#values.paths, ...after.keys()])];
     const changed = paths.filter((path) => before.get(path) !== after.get(path));
     const isMoved = read === undefined || !agree(idsOf(read.value), idsOf(saved));
-    const isChanged = ({ path, order }: OpenPath): boolean =>
-      order ? isMoved : changed.some((each) => isWithin(each, path) || isWithin(path, each));
-    const decided = questions.filter((question) => named.includes(question.path) || isChanged(question));
+    const open = questions.flatMap((question): Waiting[] => {
+      if (how.named?.includes(question.path) === true || (question.order && isMoved)) return [];
+      const left = question.order ? [] : candidatesAfter(question, before, after, how.action);
+      return left === undefined ? [] : [{ question, left }];
+    });
+    const decided = questions.filter((each) => !open.some(({ question }) => question === each));
     const isDecided = (path: string): boolean =>
       decided.some((each) => !each.order && isWithin(path, each.path)) && this.#values.heads(path, seen).length > 0;
 
@@ -70,25 +93,30 @@ export class DocumentOracle {
       this.#values.add(path, change);
     }
     if (isMoved || decided.some(({ order }) => order)) this.#orders.add(LIST, { write, seen, value: idsOf(saved) });
-    if (isDecided(COUNTER)) this.#settingCounter |= bit;
+    if (how.isUnrecorded === true) this.#unrecorded |= bit;
     if (read && isMoved) this.#unmoved.set(write, idsOf(read.value));
     this.#shown.push(before);
-    this.#added.push(saved.count - (read?.value.count ?? 0));
-    return { bit, open: questions.filter((question) => !decided.includes(question)) };
+    this.#sum.wrote(seen, read?.value.count ?? 0, saved.count, isDecided(COUNTER));
+    return { bit, open };
   }
 
   /** After a write that had seen everything: the value is the saved one, and exactly the questions `open` remain. */
-  judgeWrite({ value, questions }: View, saved: TodoList, open: readonly OpenPath[]): void {
+  judgeWrite({ value, questions }: View, saved: TodoList, open: readonly Waiting[]): void {
     if (!isDeepStrictEqual(leavesOf(value), leavesOf(saved)) || !agree(idsOf(value), idsOf(saved)))
       this.report("a-write-is-read-back", `${JSON.stringify(saved)} reads as ${JSON.stringify(value)}`);
-    for (const { path, order, candidates } of open) {
+    for (const { question, left } of open) {
+      const { path, order, candidates } = question;
       const kept = questions.find((each) => each.path === path)?.candidates ?? (order ? [{ value: idsOf(value) }] : []);
-      const same = order ? agree : isDeepStrictEqual;
-      for (const lost of candidates.filter((old) => !kept.some((each) => same(each.value, old.value))))
-        this.report("a-question-stays-open", `${path} has lost ${JSON.stringify(lost.value)}`);
+      const lost = order
+        ? candidates.flatMap((old) => (kept.some((each) => agree(each.value, old.value)) ? [] : [old.value]))
+        : left.flatMap((old) =>
+            kept.some((each) => isDeepStrictEqual(candidateLeaves(path, each.value), old)) ? [] : [[...old]],
+          );
+      for (const each of lost) this.report("a-question-stays-open", `${path} has lost ${JSON.stringify(each)}`);
     }
     for (const { path } of questions)
-      if (!open.some((each) => each.path === path)) this.report("a-decision-holds", `${path} is asked after the write`);
+      if (!open.some(({ question }) => question.path === path))
+        this.report("a-decision-holds", `${path} is asked after the write`);
   }
 
   judge(view: View): void {
@@ -153,15 +181,10 @@ export class DocumentOracle {
   }
 
   #judgeSum({ past, value }: View, isAsked: boolean): void {
-    const sum = this.#added.reduce((all, added, write) => all + (has(past, write) ? added : 0), 0);
-    if (isAsked)
-      this.report("a-sum-is-exact", `a question instead of ${sum}`, !this.how.isAllRecorded && "sum-in-conflict");
-    else if (value.count !== sum)
-      this.report(
-        "a-sum-is-exact",
-        `${value.count} instead of ${sum}`,
-        (past & this.#settingCounter) !== 0n && "sum-resolved",
-      );
+    const sum = this.#sum.of(past);
+    if (!isAsked && value.count === sum) return;
+    const excuse = isAsked ? (past & this.#unrecorded) !== 0n && "sum-in-conflict" : this.#sum.excuseFor(past);
+    this.report("a-sum-is-exact", `${isAsked ? "a question" : value.count} instead of ${sum}`, excuse);
   }
 
   /** Compares the todos that every writer had in its list. The others have no place in some of the orders. */
@@ -186,8 +209,4 @@ function keepsPart(
 ): boolean {
   if (order || path === outer || !isWithin(path, outer) || !after.has(outer)) return false;
   return candidates.some(({ value }) => value !== undefined && leavesOf(value, outer).get(path) === after.get(path));
-}
-
-function candidateLeaves(path: string, value: unknown): ReadonlyMap<string, unknown> {
-  return path.startsWith("/tags/") && value !== undefined ? new Map([[path, "there"]]) : leavesOf(value, path);
 }
