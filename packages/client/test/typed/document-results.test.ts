@@ -23,13 +23,13 @@ async function all<T>(list: AsyncIterable<T>): Promise<T[]> {
 }
 
 /** All writers start from one read. `undefined` deletes. */
-async function race(documents: Documents<any>, key: string, base: Form, ...sides: (Form | undefined)[]) {
+async function race<T extends Form>(documents: Documents<T>, key: string, base: T, ...sides: (Form | undefined)[]) {
   const { context } = await documents.put(key, base);
   for (const [at, side] of sides.entries()) {
     const options = { context, idempotencyKey: `${documents.name} ${key} ${context} ${at}` };
     await (side ? documents.put(key, { ...base, ...side }, options) : documents.delete(key, options));
   }
-  return (await documents.get(key)) as Document<Form>;
+  return (await documents.get(key)) as Document<T>;
 }
 
 describe("I920: a delete that has raced a change", () => {
