@@ -70,7 +70,8 @@ export function afterWrite(
   let own: MarkedCandidate = isEdited
     ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } }
     : shown;
-  let rivals = candidates.slice(0, -1);
+  // Equal numbers that may hide a change are one candidate, and a second version must keep that doubt.
+  let rivals = candidates.length === 1 && amountIn(shown.value, rule) !== undefined ? [shown] : candidates.slice(0, -1);
 
   const sequences = sequencesAmong([...rivals, own], rule);
   const last = sequences.at(-1);
