@@ -197,10 +197,10 @@ export const excuses = {
     "where change records are missing or full",
     "A sum is reported as a conflict, where some writes have no change record.",
   ),
-  "sum-resolved": finding(
+  "sum-decided-twice": finding(
     "merging",
-    "until a decision sets it",
-    "A sum differs from its increments after a writer has resolved a conflict there.",
+    "unless another decision is concurrent",
+    "A sum is not the decided number plus the other changes, after two writers have decided it unaware of each other.",
   ),
   "updates-at-two-owners": finding(
     "documents",

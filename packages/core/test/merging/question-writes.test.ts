@@ -72,19 +72,22 @@ describe("a sum that was set while a till was offline", () => {
   });
 });
 
-it.each([undefined, "off"] as const)("a sum whose equal numbers may hide a change stays in question (%s)", (changes) => {
-  const [a, b] = sites({ n: 10 }, { "/n": "sum" }, changes);
-  for (const site of [a, b]) site.put({ n: 9 }, site.read(), { node: site.node, plain: true });
-  expect(meet(a, b).questions).toEqual({ "/n": [9] });
-  expect(a.save({ note: "" }).questions).toEqual({ "/n": [9] });
-  expect(a.update((value) => value.n--).update((value) => value.n--).questions).toEqual({ "/n": [7] });
-  if (changes === undefined) {
-    meet(a, b);
-    for (const site of [a, b]) site.patch({ increment: { "/n": -1 } });
-    expect(meet(a, b).questions).toEqual({ "/n": [5] });
-  }
-  expect(a.save({ n: 4 }).questions).toEqual({});
-});
+it.each([undefined, "off"] as const)(
+  "a sum whose equal numbers may hide a change stays in question (%s)",
+  (changes) => {
+    const [a, b] = sites({ n: 10 }, { "/n": "sum" }, changes);
+    for (const site of [a, b]) site.put({ n: 9 }, site.read(), { node: site.node, plain: true });
+    expect(meet(a, b).questions).toEqual({ "/n": [9] });
+    expect(a.save({ note: "" }).questions).toEqual({ "/n": [9] });
+    expect(a.update((value) => value.n--).update((value) => value.n--).questions).toEqual({ "/n": [7] });
+    if (changes === undefined) {
+      meet(a, b);
+      for (const site of [a, b]) site.patch({ increment: { "/n": -1 } });
+      expect(meet(a, b).questions).toEqual({ "/n": [5] });
+    }
+    expect(a.save({ n: 4 }).questions).toEqual({});
+  },
+);
 
 it("names the writer of a candidate, and not that of its version", () => {
   const [a, b, c] = sites({ title: "" });

@@ -21,6 +21,6 @@ export class SumHistory {
   excuseFor(past: Writes): Excuse {
     const decisions = this.#decisions.filter(({ write }) => has(past, write));
     const last = decisions.pop();
-    return last !== undefined && decisions.some(({ write }) => !has(last.seen, write)) && "sum-resolved";
+    return last !== undefined && decisions.some(({ write }) => !has(last.seen, write)) && "sum-decided-twice";
   }
 }
