@@ -1,4 +1,4 @@
-/** Forms that expire by the bucket's TTL, by their own, or never. Users assign fields, and now and then renew a form, which never shortens its life. */
+/** Forms that expire by the bucket's TTL, by their own, or never. Users assign fields, and now and then renew a form. */
 import type { Rng } from "@kvorum/core";
 import { numberedIn, numbering, type Application } from "./application.js";
 

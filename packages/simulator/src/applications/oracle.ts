@@ -118,12 +118,15 @@ class Oracle {
       this.#report("no-removed-trace-returns", () => `${trace} is back after ${writeText(write)}: ${sightText(end)}`);
   }
 
-  /** The latest expiry that any user was told together with this write. */
+  /** The latest expiry that any user was told together with this write, unless a user has set an earlier one since. */
   #promisedUntilMs({ ttlMs, startMs, opened, adds }: Write): number {
-    const own = ttlMs === undefined ? opened?.expiresMs : startMs + ttlMs;
-    if (own === Infinity) return own;
+    const own = ttlMs === undefined ? opened : { startMs, expiresMs: startMs + ttlMs };
     const sights = this.#sights.filter((sight) => heldIn(sight).some((trace) => adds.includes(trace)));
-    const told = [...(own === undefined ? [] : [own]), ...sights.map(({ expiresMs }) => expiresMs)];
+    const lifetimes = this.#writes.filter((write) => write.ttlMs !== undefined);
+    const told = [...(own ? [own] : []), ...sights].map((each) => {
+      const since = lifetimes.filter((write) => latestMs(write) > each.startMs);
+      return Math.min(each.expiresMs, ...since.map((write) => write.startMs + (write.ttlMs as number)));
+    });
     return told.length === 0 ? Infinity : Math.max(...told);
   }
 

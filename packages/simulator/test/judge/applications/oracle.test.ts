@@ -188,6 +188,10 @@ describe("a form that expires after 30 s", () => {
     expect(violated(writes, [{ ...whole, expiresMs }], { bucketTtlMs: 30_000 })).toEqual(["an-edit-keeps-the-expiry"]);
   });
 
+  it("may end earlier if a user has asked for that", () => {
+    expect(violated([...writes, write(10_000, [], { ttlMs: 5_000 })], [gone(20_000)])).toEqual([]);
+  });
+
   it("keeps an edit for as long as a read has promised after a renewal", () => {
     const renewed = [...writes, write(10_000, [], { ttlMs: 30_000 })];
     const sights = [sight(15_000, ["#1", "#2"], { expiresMs: 40_000 })];
