@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as client from "@kvorum/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { corrections, takeOutRacedDelete } from "./histories/corrections.mjs";
+import { corrections, takeOutRacedDelete, withAllEdits } from "./histories/corrections.mjs";
 import { inBatches, MOMENTS, readingOf } from "./histories/reads.mjs";
 import { clockAt, started, unpack } from "./stored.js";
 
@@ -21,7 +21,8 @@ describe.each(releases)("the histories of %s", (release) => {
     { moment: "later", isRead: expires, countMin: 50 },
   ])("read the same $moment", async ({ moment, isRead, countMin }) => {
     const { root, endedAt, hasDocuments, histories } = unpack(release, ARCHIVES);
-    const [node] = await started([join(root, "n1"), join(root, "n2")], clockAt(endedAt + MOMENTS[moment]));
+    const nowMs = endedAt + MOMENTS[moment];
+    const [node] = await started([join(root, "n1"), join(root, "n2")], clockAt(nowMs));
     const kv = await client.connect([node.peer], { timeout: 60_000 });
     onTestFinished(() => kv.close());
     const site = { client, kv, http: node.http.url, dynamodb: node.dynamodb };
@@ -35,9 +36,10 @@ describe.each(releases)("the histories of %s", (release) => {
     let corrected = "";
     for (const [at, history] of read.entries()) {
       const name = `${history.bucket}/${history.key}`;
-      if (own.some(({ applies }) => applies(history, history[moment])))
+      const expected = (moment === "later" && withAllEdits(history, readings[at], nowMs)) || history[moment];
+      if (own.some(({ applies }) => applies(history, expected)))
         corrected += `${name} ${JSON.stringify(readings[at])}\n`;
-      else expect.soft(readings[at], [name, ...history.story].join("\n")).toEqual(history[moment]);
+      else expect.soft(readings[at], [name, ...history.story].join("\n")).toEqual(expected);
     }
     if (corrected !== "") await expect(corrected).toMatchFileSnapshot(`histories/corrected/${release}-${moment}.txt`);
   });
