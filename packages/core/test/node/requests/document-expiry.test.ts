@@ -2,13 +2,17 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { showDocument } from "../../../src/merging/document.js";
+import { KVORUM_PATCH_TYPE } from "../../../src/merging/patch.js";
 import type { BucketChange, ConflictViews } from "../../../src/node/api/api.js";
+import { creationStamp } from "../../../src/versions/creation-stamp.js";
 import { valueStamp } from "../../../src/versions/sibling.js";
 import type { Got, PutCommand } from "../../../src/wire/messages.js";
 import type { DocumentWrite } from "../../../src/wire/put-messages.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
-import { split } from "../patching.js";
+import { Sites } from "../links/sites.js";
+import { ONE_MORE, split } from "../patching.js";
+import { Follower } from "../watch/follower.js";
 
 const contentType = "application/json";
 
@@ -136,6 +140,61 @@ describe("I917: a document reads the same until it expires as a whole", () => {
     for (const member of ["n1", "n3"]) expect(document.read(member)).toMatchObject({ value: BOTH, questions: [] });
   });
 
+  test.each([
+    { editor: "till", renewer: "hq" },
+    { editor: "hq", renewer: "till" },
+  ])(
+    "so does one of $editor, over a chain of links",
+    ({ editor, renewer }) => {
+      const sites = new Sites();
+      for (const name of ["hq", "shop", "till"]) sites.found(name, 1, { reapIntervalMs: 1_000, gossipIntervalMs: 500 });
+      const write = (site: string, action: "put" | "touch", value: unknown, more: Partial<PutCommand>): void =>
+        expect(
+          sites.site(site).put("n1", "k", JSON.stringify(value), { contentType, document: { action }, ...more }).ok,
+        ).toBe(true);
+      write("hq", "put", ORDER, { ttlSeconds: 60 });
+      for (const [caller, to] of [
+        ["shop", "hq"],
+        ["till", "shop"],
+      ] as const) {
+        sites.link(caller, to, { keepDeletesMs: 8_000 });
+        sites.wait(caller, to);
+      }
+      const till = sites.site("till");
+      const atTill = (): void =>
+        editor === "till"
+          ? write("till", "put", PAID, { context: till.contextOf("n1", "k") })
+          : write("till", "touch", "", { ttlSeconds: 0 });
+      atTill();
+      till.stop("n1");
+      if (renewer === "hq") write("hq", "touch", "", { ttlSeconds: 0 });
+      else write("hq", "put", PAID, { context: sites.site("hq").contextOf("n1", "k") });
+      sites.timeline.run(200_000);
+      till.start("n1");
+      till.settle();
+      sites.wait("till", "shop");
+      sites.timeline.run(20_000);
+      for (const site of sites.all.values()) {
+        const { siblings } = site.stateOf(site.get("n1", "k"));
+        expect(showDocument(siblings, {}, testPrimitives)).toMatchObject({ value: PAID, questions: [] });
+      }
+    },
+    60_000,
+  );
+
+  test("a watcher hears of one expiry", () => {
+    const document = new Document();
+    const read = document.put(ORDER);
+    document.put(PAID, read, { ttlSeconds: 10 });
+    document.put(MORE, read, { ttlSeconds: 30 });
+    const follower = new Follower(document.cluster, "n2");
+    follower.drain();
+    document.wait(12);
+    expect(follower.drain()).toEqual([]);
+    document.wait(20);
+    expect(follower.drain()).toEqual(["k="]);
+  });
+
   test("a reader of the newest version still learns that this one has expired", () => {
     const document = new Document();
     const read = document.put(ORDER);
@@ -160,6 +219,25 @@ describe("I918: a version keeps its own expiry", () => {
     document.heal();
     expect(document.read()).toMatchObject({ questions: [] });
     expect(document.read()?.value).toEqual({ paid: 1 });
+  });
+
+  test("because edits, a full record and receipts leave the time of that creation readable", () => {
+    const document = new Document({ merge: { "/n": "sum", "/text": "text" } });
+    const { cluster } = document;
+    const versions = () => cluster.stateOf(cluster.get("n1", "k")).siblings;
+    const many = (n: number) => Object.fromEntries(Array.from({ length: 400 }, (_, at) => [`f${at}`, at % 2 || n]));
+    document.put({ n: 0, list: [1], text: "a\n", ...many(0) });
+    const [created] = versions();
+    const increment = { contentType: KVORUM_PATCH_TYPE, document: { action: "patch" } } as const;
+    const operation = cluster.node("n1").operationOf("once", cluster.putCommand("k", ONE_MORE, increment));
+    for (const write of [
+      () => document.put({ n: 0, list: [1, 2], text: "a\nb\n", ...many(0) }, document.got(), {}, "n2"),
+      () => document.put({ n: 0, list: [1, 2], text: "a\nb\n", ...many(7) }, document.got()),
+      () => cluster.put("n1", "k", ONE_MORE, { ...increment, operation }),
+    ]) {
+      write();
+      expect(versions().map(creationStamp)).toEqual([created?.stamp]);
+    }
   });
 
   test.each([
