@@ -1,8 +1,8 @@
-/** One program of planned-changes.test.ts, with default settings. It counts on all keys until it gets a message, and then sends its tally. */
+/** One program of planned-changes.test.ts, without rules. It counts on all keys until it gets a message, and then sends its tally. */
 import { connect } from "kvorum";
 
-const [keys, ...seeds] = process.argv.slice(2);
-const kv = await connect(seeds);
+const [keys, timeout, ...seeds] = process.argv.slice(2);
+const kv = await connect(seeds, { timeout: Number(timeout) });
 const counts = kv.documents("counts");
 const tally = { acknowledged: Array.from({ length: Number(keys) }, () => 0), errors: [] };
 const state = { goesOn: true };

@@ -11,6 +11,8 @@ import { kvorum } from "../support/program.js";
 const PROGRAMS = 3;
 const KEYS = 12;
 const ROLLING_RESTARTS = count(1, 10);
+/** Only the long run has the machine to itself, and takes the default. */
+const TIMEOUT_MS = count(30_000, 5_000);
 
 interface Tally {
   readonly acknowledged: readonly number[];
@@ -19,14 +21,14 @@ interface Tally {
 
 it.each(isLong ? [3, 4] : [4])(
   "%i members lose no update through rolling restarts, a join and a leave",
-  { timeout: count(180_000, 900_000) },
+  { timeout: count(300_000, 1_800_000) },
   async (members) => {
     const cluster = await Cluster.start({ count: members, flags: isLong ? ["--gossip-interval", "1s"] : [] });
     onTestFinished(() => cluster.destroy());
     onTestFailed(() => cluster.show());
     const seeds = cluster.nodes.map(({ peer }) => peer);
     const programs = Array.from({ length: PROGRAMS }, () =>
-      fork(new URL("counter.mjs", import.meta.url), [String(KEYS), ...seeds], { execArgv: [] }),
+      fork(new URL("counter.mjs", import.meta.url), [String(KEYS), String(TIMEOUT_MS), ...seeds], { execArgv: [] }),
     );
     onTestFinished(() => programs.forEach((each) => each.kill()));
     await Promise.all(programs.map((each) => once(each, "message")));
@@ -52,7 +54,7 @@ it.each(isLong ? [3, 4] : [4])(
         return ((await once(each, "message")) as [Tally])[0];
       }),
     );
-    const kv = await connect(seeds);
+    const kv = await connect(seeds, { timeout: TIMEOUT_MS });
     onTestFinished(() => kv.close());
     const keys = Array.from({ length: KEYS }, (_, key) => key);
     const acknowledged = keys.map((key) => tallies.reduce((sum, each) => sum + (each.acknowledged[key] ?? 0), 0));

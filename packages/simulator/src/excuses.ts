@@ -205,7 +205,7 @@ export const excuses = {
   "updates-at-two-owners": finding(
     "documents",
     "two updates of one value may both be taken",
-    "Concurrent updates are merged instead of run again, in the first seconds after the healing.",
+    "Concurrent updates are merged instead of run again, in the first seconds after the healing of a split, a crash or a hang.",
   ),
 
   // ── Ranges and watchers ──

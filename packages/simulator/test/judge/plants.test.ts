@@ -40,6 +40,8 @@ const directedOnly: readonly InjectedBug[] = [
   "unproven-time-believed",
   "removed-owners-forgotten",
   "touch-is-a-write",
+  "permits-not-asked",
+  "unread-request-doubted",
   "expired-winner-forgotten",
   "abort-without-compare-and-set",
   "checked-key-without-intent",

@@ -9,6 +9,8 @@ import { RULES, SharedList } from "./shared-list.js";
 const CONTENDERS = 4;
 /** Members need some seconds to notice that connections work again. Until then, they may pass an owner over. */
 const PAUSES_MS = [0, 3_000, 10_000, 30_000];
+/** The faults after which a member may take a living owner for silent. A stop, a start, a join and a leave are none of them (I912). */
+const SILENCING = ["partition", "clog", "storm", "pause", "slow-disk", "kill", "power"];
 
 /** `isLax`: one copy is enough, so both sides of a split go on. */
 export function documents(stage: Stage, isLax: boolean): RetryingWorkload {
@@ -42,6 +44,7 @@ async function contend(writes: NamedWrites, rng: Rng): Promise<void> {
     const { list, versions } = await shared.readAll(rng);
     if (list.n === CONTENDERS && versions.length === 1) return;
     const what = `${CONTENDERS} updates have counted ${list.n}, in ${versions.length} versions`;
-    writes.stage.report("updates-rebase", what, pauseMs !== PAUSES_MS.at(-1) && "updates-at-two-owners");
+    const wasSilenced = SILENCING.some((fault) => writes.stage.world.chronicle.hasBegun(fault));
+    writes.stage.report("updates-rebase", what, wasSilenced && pauseMs !== PAUSES_MS.at(-1) && "updates-at-two-owners");
   }
 }
