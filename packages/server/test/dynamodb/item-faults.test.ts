@@ -263,6 +263,9 @@ describe("an available table", () => {
     await race(member("a"));
     await race(member("b"), ["REMOVE s"]);
     expect(await race(member("c"), member("d"))).toMatchObject({ s: { SS: ["b", "c", "d"] } });
+    // I928: the additions have not decided between the two numbers.
+    expect(conflicts()).toMatchObject({ value: { conflicts: [{ key: "reset" }] } });
+    await race(["SET n = :v", N(0)]);
   });
 
   it("I416: has an item in an index under its merged key, which none of its versions has", async () => {

@@ -1,10 +1,16 @@
-/** What the clients of an available table do, and what its items must hold in the end (I471). */
+/** What the clients of an available table do, and what its items must hold in the end (I471, I928). */
 import type { Rng } from "@kvorum/core";
 import type { Call, Sdk } from "./sdk.js";
 import { anyExpiry, GROUPS, N, S, TableName } from "./table.js";
 
-type Item = Readonly<Record<string, { readonly S?: string; readonly N?: string; readonly SS?: readonly string[] }>>;
-type Change = "count" | "attribute" | "member";
+interface Value {
+  readonly S?: string;
+  readonly N?: string;
+  readonly SS?: readonly string[];
+  readonly L?: readonly Value[];
+}
+type Item = Readonly<Record<string, Value>>;
+type Change = "count" | "attribute" | "member" | "element";
 
 /** These only grow, so every change of them must last. */
 const GROWING = ["a", "b", "c", "d"];
@@ -41,21 +47,27 @@ export class AvailableClients {
       if (count < least || count > most) found.push(`${pk} has counted ${count} instead of ${least} to ${most}`);
       for (const id of done("attribute")) if (item[id] === undefined) found.push(`${pk} lacks the attribute ${id}`);
       for (const id of done("member")) if (!item["ids"]?.SS?.includes(id)) found.push(`${pk} lacks the member ${id}`);
+      for (const id of done("element")) {
+        const times = item["list"]?.L?.filter((element) => element.S === id).length ?? 0;
+        if (times !== 1) found.push(`${pk} has the element ${id} ${times} times`);
+      }
     }
     return found;
   }
 
   async #grow(rng: Rng): Promise<Call> {
     const [pk, id] = [rng.pick(GROWING), this.sdk.newId()];
-    const change = rng.pick<Change>(["count", "count", "attribute", "member"]);
+    const change = rng.pick<Change>(["count", "count", "attribute", "member", "element"]);
     const [UpdateExpression, name, value] = {
       count: ["ADD #name :value", "n", N(1)],
       attribute: ["SET #name = :value", id, N(1)],
       member: ["ADD #name :value", "ids", { SS: [id] }],
+      element: ["SET #name = list_append(if_not_exists(#name, :none), :value)", "list", { L: [S(id)] }],
     }[change] as [string, string, object];
+    const values = { ":value": value, ...(change === "element" && { ":none": { L: [] } }) };
     const request = {
       ...{ TableName, Key: keyOf(pk), UpdateExpression },
-      ...{ ExpressionAttributeNames: { "#name": name }, ExpressionAttributeValues: { ":value": value } },
+      ...{ ExpressionAttributeNames: { "#name": name }, ExpressionAttributeValues: values },
     };
     const call = await this.sdk.call("UpdateItem", request, id);
     this.#changes.push({ pk, change, call });
