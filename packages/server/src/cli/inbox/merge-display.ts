@@ -147,9 +147,7 @@ export class MergeDisplay {
     const mark = this.merge.kind === "text" ? "question: " : "";
     const { label } = this.differences.view;
     const origins = part.values.flatMap((_, at) => {
-      const [site, setAt] = [part.sites?.[at], part.setAt?.[at]];
-      // The writers of the versions are listed above, unless later writes have carried the candidates.
-      const writer = part.writers?.[at] === this.versions[at]?.origin.writer ? undefined : part.writers?.[at];
+      const [writer, site, setAt] = [part.writers?.[at], part.sites?.[at], part.setAt?.[at]];
       const who = writer ? ` by ${printable(writer)}${setAt ? ` at ${formatTime(setAt)}` : ""}` : "";
       return writer || site ? `${label(at)}${who}${site ? ` from ${printable(site)}` : ""}` : [];
     });
