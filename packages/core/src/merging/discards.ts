@@ -37,9 +37,11 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
     const open = new Map(amongValues(after?.questions ?? []).map((question) => [question.path, question]));
-    const shrunk = questions.filter(
-      ({ path, candidates }) => (open.get(path)?.candidates.length ?? 0) < candidates.length,
-    );
+    // Another candidate may have taken the place of the lost one.
+    const shrunk = questions.filter(({ path, candidates }) => {
+      const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
+      return candidates.some(({ stamp }) => !stamps.has(stamp));
+    });
     if (shrunk.length === 0) return ok(undefined);
     const read = input.read === input.before ? before : show(input.read);
 

@@ -57,6 +57,22 @@ test("a candidate has its own writer and time, and names the write that discarde
   expect(stampMs(kept!.discard!.byStamp) - stampMs(kept!.stamp)).toBeGreaterThanOrEqual(3_000);
 });
 
+test("a candidate is kept although the question stays, with a candidate that the writer has missed", () => {
+  const { write, read, first, lines } = trips();
+  const form = read();
+  write("put", trip("Bern"), first);
+  write("put", trip("Oslo"), form);
+  expect(lines()).toEqual([ROME]);
+});
+
+test("a candidate is kept although the write adds one in its place", () => {
+  const { write, read, lines } = trips();
+  const form = read();
+  write("put", trip("Bern"), form);
+  write("put", trip("Oslo"), form);
+  expect(lines()).toEqual([ROME]);
+});
+
 test("only the question that the write closes loses a candidate", () => {
   const edits = { ada: trip("Rome", { n: 1 }), bob: trip("Paris", { n: 2 }) };
   const { write, read, lines } = disputed(clusterWith(), trip("Trip", { n: 0 }), edits);
