@@ -1,5 +1,7 @@
 /** The expiry of a write that edits a value: the one that the value has, unless the call gives another (I919). */
+import { stampMs } from "../base/hlc.js";
 import { STAYS } from "../base/ttl.js";
+import { creationStamp } from "../versions/creation-stamp.js";
 import { isExpired, type Sibling } from "../versions/sibling.js";
 import type { FunctionInput, NewVersion } from "./versions-function.js";
 
@@ -9,7 +11,15 @@ export type Expiry = Pick<NewVersion, "ttlSeconds" | "expiresAtMs">;
 export function keptExpiry(input: FunctionInput<unknown>, { ttlSeconds, expiresAtMs }: Expiry = {}): Expiry {
   if (ttlSeconds !== undefined || expiresAtMs !== undefined) return { ttlSeconds, expiresAtMs };
   const lastMs = editedValues(input).reduce((ms, each) => Math.max(ms, each.expiresAtMs ?? Infinity), 0);
-  return lastMs === 0 ? {} : lastMs === Infinity ? { ttlSeconds: STAYS } : { expiresAtMs: lastMs };
+  return lastMs === 0 ? renewed(input) : lastMs === Infinity ? { ttlSeconds: STAYS } : { expiresAtMs: lastMs };
+}
+
+/** A value that has expired between its read and its edit lives as long again. Without a TTL of the bucket, it would stay for ever. */
+function renewed({ gone = [] }: FunctionInput<unknown>): Expiry {
+  const lifetimesMs = gone.flatMap((each) =>
+    each.expiresAtMs === undefined ? [] : each.expiresAtMs - stampMs(creationStamp(each)),
+  );
+  return lifetimesMs.length === 0 ? {} : { ttlSeconds: Math.max(1, Math.round(Math.max(...lifetimesMs) / 1_000)) };
 }
 
 /** What stands now may be newer than the writer's read, as after a touch. But this owner may also have missed what was read. */

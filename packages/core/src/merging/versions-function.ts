@@ -24,6 +24,8 @@ export interface FunctionInput<Argument> {
   readonly attempt: "first" | "retry" | "done";
   /** The context of a call that follows a read, and the versions of that read if they are still known. */
   readonly seen?: { readonly context: CausalContext; readonly versions: readonly Sibling[] | undefined } | undefined;
+  /** Only in a bucket without a TTL, if the key has no value: the values of the read that the call has brought along. */
+  readonly gone?: readonly Sibling[] | undefined;
   /** Whether the versions of this call's {@link Made.isPreparation} are written. */
   readonly isPrepared: boolean;
   /** For {@link NewVersion.operation}. Attempts share it only if they run on the same versions. */

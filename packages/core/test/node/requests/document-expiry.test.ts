@@ -311,4 +311,13 @@ describe("I919: an edit keeps the expiry", () => {
     expect(document.read()).toMatchObject({ value: PAID });
     expect(Math.round((document.read()!.expires - expires) / 1_000)).toBe(55 + seconds);
   });
+
+  test("and a save after the expiry does not make it permanent", () => {
+    const document = new Document({});
+    const { context, body } = document.put(ORDER, undefined, { ttlSeconds: 5 });
+    const { expires } = document.read()!;
+    document.wait(6);
+    document.write({ action: "put", read: body }, PAID, { context });
+    expect(Math.round((document.read()!.expires - expires) / 1_000)).toBe(6);
+  });
 });

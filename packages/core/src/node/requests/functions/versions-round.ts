@@ -16,7 +16,7 @@ import type { FunctionInput, Made } from "../../../merging/versions-function.js"
 import type { EarlierAttempt } from "../../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../../versions/actor.js";
 import { contextOf, contextOfAdopted, EMPTY_CONTEXT, type CausalContext } from "../../../versions/context.js";
-import { EMPTY_STATE, live, versionsOf, withoutExpired, type KeyState } from "../../../versions/key-state.js";
+import { EMPTY_STATE, live, valued, versionsOf, withoutExpired, type KeyState } from "../../../versions/key-state.js";
 import { decodePast, encodePast, type PastOperation } from "../../../versions/past-operation.js";
 import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
@@ -115,9 +115,11 @@ export class VersionsRound {
     if (earlier.kind === "mismatch") return earlier.refusal;
     const { failure } = this.gathered.searched;
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
-    const { merge = {}, changes, conflicts } = buckets.configOf(this.key.id);
+    const { merge = {}, changes, conflicts, ttl } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     const versions = withReleases(versionsOf(withoutExpired(state, nowMs)), releases.timeOfRelease02);
+    const body = ttl || versions.some(({ deleted }) => !deleted) ? undefined : call.seen?.body;
+    const read = body && this.node.states.receive(body)?.state;
     return ok({
       argument,
       versions,
@@ -132,6 +134,7 @@ export class VersionsRound {
       nowMs,
       rules: merge,
       changes: conflicts === "lww" ? "off" : changes,
+      gone: read && valued(read),
       valueBytesMax: settings.valueBytesMax,
     });
   }
