@@ -121,18 +121,6 @@ export class Judge {
     return sides.every((side) => this.#isAgainstAll(side, sides, "changed"));
   }
 
-  /** For the order of a list: the sides that are known to have moved an element. */
-  movedAmong(sides: readonly Side[]): readonly Side[] {
-    return sides.filter((side) =>
-      sides.some(({ version: { clock } }) => {
-        if (clock === side.version.clock) return false;
-        if (hasUnseenEntry(side, clock)) return true;
-        const old = this.ancestors.between(this.site, side.version.clock, clock);
-        return typeof old === "object" && !this.same(side.at.value, old.value);
-      }),
-    );
-  }
-
   #isAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
     let isFound = false;
     for (const other of sides) {

@@ -9,6 +9,7 @@ import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./
 import { Judge, withoutDecided, withoutRepeatedOrders, withoutReplaced, withoutSuperseded } from "./judging.js";
 import type { Same } from "./judging.js";
 import { carriedBy, isEditedCandidate, type Carried } from "./record/carried.js";
+import { annexIn } from "./record/codec.js";
 import { Cursor } from "./record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
 import { coversAll } from "./record/marks.js";
@@ -249,11 +250,10 @@ export class Walk {
       sides = judge.withoutUnchanged(sides);
       const differ = sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)));
       if (differ) return this.#settle(site, sides, judge);
-      // The first order prevails. All elements may count as added, as when both sides have created the list.
-      const moving = new Judge(this.options.ancestors, site, (a, b) => inSameOrder(keysOf(a), keysOf(b))).movedAmong(
-        sides,
-      );
-      if (this.options.isOfRelease03 !== true) sides = [...new Set([...moving, ...sides])];
+      // The first order prevails, and a move seems like none if both sides have created the list. What earlier releases have stored keeps its order.
+      const hasMoved = (side: Side): boolean =>
+        annexIn(side.version.changes).length > 0 && sides.some(({ version }) => hasUnseenEntry(side, version.clock));
+      if (this.options.isOfRelease03 !== true) sides = [...new Set([...sides.filter(hasMoved), ...sides])];
     }
     const ids = new Map(
       sides.flatMap(({ at }) => (at.value as Json[]).map((id, place) => [keys.get(at.value)?.[place], id])),

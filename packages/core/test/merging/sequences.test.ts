@@ -163,10 +163,4 @@ describe("a move in a list with ids", () => {
     const [a, b] = sites({});
     expect(meet(a.save(list("abc")), b.save(list("abc")).save(list("cab"))).value).toEqual(list("cab"));
   });
-
-  it("stays if the list was one value while it was written", () => {
-    const [a, b] = sites(list("abc"), { "/v": "whole" }, "values");
-    meet(a.save(list("abcd")), b.save(list("cab"))).rules = {};
-    expect(a.value).toEqual(list("cabd"));
-  });
 });

@@ -11,6 +11,7 @@ import { NO_MARKS } from "./marks.js";
 import type { Provenance, Run } from "./provenance.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
+import { ORDER } from "./trail.js";
 
 /** It ends the annex. A receipt ends with a digit. */
 const FORMAT = 1;
@@ -38,7 +39,8 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
-  if (found.length + writers.length === 0) return NO_RECEIPTS;
+  // An empty annex tells that a move was recorded by this release or a later one (walk.ts).
+  if (found.length + writers.length === 0 && !hasMove(root)) return NO_RECEIPTS;
   const writer = new Writer(text, 64);
   writer.u16(0);
   writeSpans(writer, writers);
@@ -98,6 +100,12 @@ function readerOf(annex: Uint8Array, text: TextCodec): Reader {
   const end = annex.length - TAIL_BYTES;
   check(u32At(annex, end) === checksumOf(annex, end, 0));
   return new Reader(text, annex, HEAD_BYTES, end);
+}
+
+function hasMove({ children }: ChangeNode): boolean {
+  if (children === undefined) return false;
+  for (const [token, child] of children) if (token === ORDER || hasMove(child)) return true;
+  return false;
 }
 
 interface Found {
