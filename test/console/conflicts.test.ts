@@ -148,7 +148,7 @@ test("the order of a list is picked, and lists without identities are joined", a
   await race(
     writer(),
     key,
-    { stops: [a, b, c], tags: [] },
+    { stops: [a, b, c] },
     {
       till: { stops: [c, a, b], tags: ["gift"] },
       desk: { stops: [b, a, c], tags: ["rush"] },
