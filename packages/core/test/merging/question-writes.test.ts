@@ -202,6 +202,15 @@ describe("two lists that have no common start", () => {
     },
   );
 
+  it("get an element that is put before the disputed ones in that place", () => {
+    expect(carts()[0].update(({ l }) => l.splice(1, 0, "lamp")).questions).toEqual({
+      "/l": [
+        ["book", "lamp", "pen"],
+        ["book", "lamp", "ink"],
+      ],
+    });
+  });
+
   it("are decided by a new point", () => {
     const [a, b] = sites({ at: [3, 4] });
     expect(meet(a.save({ at: [5, 4] }), b.save({ at: [3, 6] })).save({ at: [3, 7] }).questions).toEqual({});

@@ -5,7 +5,7 @@ import { showDocument } from "../../src/merging/document.js";
 import { meet, sites, type Site } from "./sites.js";
 import { bytesOf, hashing } from "./support.js";
 
-function updateAsRelease03(site: Site, change: (value: any) => unknown): Site {
+function updateAsRelease03(site: Site, change: (value: Site["value"]) => unknown): Site {
   const { versions, context } = site.read();
   const options = { ...hashing, isOfRelease03: true, isUpdate: true };
   const value = structuredClone(showDocument(versions, site.rules, options)?.value);
@@ -21,20 +21,20 @@ function cart(): Site {
 }
 
 it.each([
-  ["an append", (value: any) => value.items.push("lamp"), ["book", "pen", "ink", "lamp"]],
-  ["a removal", (value: any) => value.items.pop(), ["book", "pen"]],
-  ["another field", (value: any) => value.n++, ["book", "pen", "ink"]],
-  ["its own merge", (value: any) => value.items.push("pen"), ["book", "ink", "pen"]],
-  ["the other candidate", (value: any) => (value.items = ["book", "pen"]), ["book", "pen"]],
-  ["a new list", (value: any) => (value.items = ["cup"]), ["cup"]],
+  ["an append", (value) => value.items.push("lamp"), ["book", "pen", "ink", "lamp"]],
+  ["a removal", (value) => value.items.pop(), ["book", "pen"]],
+  ["another field", (value) => value.n++, ["book", "pen", "ink"]],
+  ["its own merge", (value) => value.items.push("pen"), ["book", "ink", "pen"]],
+  ["the other candidate", (value) => (value.items = ["book", "pen"]), ["book", "pen"]],
+  ["a new list", (value) => (value.items = ["cup"]), ["cup"]],
 ])("to a list that it takes for a question: %s", (_, change, items) => {
   const site = updateAsRelease03(cart(), change);
   expect([site.value.items, site.questions]).toEqual([items, {}]);
 });
 
 it.each([
-  ["a sale", (value: any) => value.n--, { "/n": [497, 96] }],
-  ["the other candidate, as it has seen it", (value: any) => (value.n = 500), {}],
+  ["a sale", (value) => value.n--, { "/n": [497, 96] }],
+  ["the other candidate, as it has seen it", (value) => (value.n = 500), {}],
 ])("to a sum of which it has missed a sale: %s", (_, change, questions) => {
   const [a, b] = sites({ n: 100 }, { "/n": "sum" });
   meet(a.replace({ n: 500 }), b.patch({ increment: { "/n": -1 } }));

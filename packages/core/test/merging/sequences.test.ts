@@ -17,8 +17,8 @@ function merged(first: unknown, saves: readonly (readonly unknown[])[], rules = 
 }
 
 function expectResult(site: Site, result: unknown): void {
-  if (result === QUESTION) return void expect(Object.keys(site.questions)).toEqual(["/v"]);
-  expect([site.value.v, site.questions]).toEqual([result, {}]);
+  if (result === QUESTION) expect(Object.keys(site.questions)).toEqual(["/v"]);
+  else expect([site.value.v, site.questions]).toEqual([result, {}]);
 }
 
 // A letter is an element or a line. The saves of each writer are separated by spaces.

@@ -4,6 +4,9 @@ import type { ChangesSetting, MergeRules } from "../../src/merging/rules.js";
 import { merge } from "../../src/versions/merge.js";
 import { DocumentKey } from "./document-key.js";
 
+/** Tests reach into documents of any shape. */
+type Edited = ReturnType<typeof JSON.parse>;
+
 export class Site extends DocumentKey {
   constructor(
     readonly name: string,
@@ -15,7 +18,7 @@ export class Site extends DocumentKey {
     super(rules, changes, clock);
   }
 
-  get value(): any {
+  get value(): Edited {
     return this.show().value;
   }
 
@@ -26,7 +29,7 @@ export class Site extends DocumentKey {
     );
   }
 
-  update(change: (value: any) => unknown, action: "update" | "put" = "update"): this {
+  update(change: (value: Edited) => unknown, action: "update" | "put" = "update"): this {
     const value = structuredClone(this.value);
     change(value);
     return this.#wrote(action, value, { read: this.read() });

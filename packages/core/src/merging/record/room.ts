@@ -2,7 +2,6 @@
 import { sharedLimits } from "../../base/limits.js";
 import { birthOf } from "./births.js";
 import { carriedBy } from "./carried.js";
-import type { Encoding } from "./codec.js";
 import { earlierBytes } from "./details.js";
 import type { ChangeNode, Entry } from "./record.js";
 
@@ -41,7 +40,7 @@ export function isCounted(entry: Entry | undefined, isInSet: boolean): boolean {
 export function limitOf(
   root: ChangeNode,
   sizes: readonly number[],
-  { valueBytes, newest }: Encoding,
+  { valueBytes, newest }: { readonly valueBytes: number; readonly newest: number },
   isOutline = false,
 ): number {
   const entriesByStamp = new Map<number, number>();

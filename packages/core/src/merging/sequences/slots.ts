@@ -37,18 +37,37 @@ export function slotsOf(strands: readonly Strand[]): Slot[] | undefined {
   const byId = strands.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
   if (byId.some(({ size }, at) => size !== strands[at]?.items.length)) return undefined;
   const slots: Slot[] = [];
-  const orders = byId.map((items) => [...items.keys()]);
-  // Rivals are placed first, so that a later insertion does not come between them.
-  const isOld = (id: string): boolean =>
-    byId.every((each) => each.has(id)) || byId.some((each) => each.get(id)?.disputed.length);
-  const old = strands.some(({ isCarried }) => isCarried) ? orders.map((ids) => ids.filter(isOld)) : [];
-  for (const id of interleaved([...old, ...orders])) {
+  for (const id of orderOf(
+    byId,
+    strands.some(({ isCarried }) => isCarried),
+  )) {
     const items = byId.map((each) => each.get(id));
     const original = items.find((item) => item?.changed.length === 0);
     if (items.some((item) => item?.changed.length === 0 && item.key !== original?.key)) return undefined;
     slots.push(slotOf(id, items, strands));
   }
   return slots.at(-1)?.items.every((item, at) => item === strands[at]?.items.at(-1)) === true ? slots : undefined;
+}
+
+/** Rivals stay together, so that a later insertion stands before or behind all of them. */
+function orderOf(byId: readonly ReadonlyMap<string, Item>[], hasRivals: boolean): readonly string[] {
+  const orders = byId.map((items) => [...items.keys()]);
+  if (!hasRivals) return interleaved(orders);
+  const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
+  const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
+  const old = interleaved(orders.map((ids) => ids.filter(isOld)));
+  // Each strand's insertions are placed as if it had the rivals of its own disputed items.
+  const withRivals = (ids: readonly string[], place: number): string[] => {
+    const around = new Map<string, string[]>();
+    let [before, last]: [string[], string[] | undefined] = [[], undefined];
+    for (const id of old) {
+      if (!isDisputed(id)) [before, last] = [[], undefined];
+      else if (byId[place]?.has(id) !== true) (last ?? before).push(id);
+      else around.set(id, (last = [...before.splice(0), id]));
+    }
+    return ids.flatMap((id) => around.get(id) ?? id);
+  };
+  return interleaved([old, ...orders.map(withRivals)]);
 }
 
 export function idOf({ born, index }: Item): string {
