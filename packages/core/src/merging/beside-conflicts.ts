@@ -2,10 +2,11 @@
  * Writes a JSON value while its questions stay open (I603, decision 84). The write makes one version for each candidate,
  * and each replaces all that was read. So the space depends on the candidates, and not on the number of writes.
  */
-import { applyAnswers, type Answer } from "./answers.js";
+import { applyAnswers } from "./answers.js";
 import { printJson, type Json } from "./json.js";
 import { mergeForWrite } from "./merge.js";
-import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
+import { keysOf } from "./orders.js";
+import { afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
 import { Cursor } from "./record/cursor.js";
 import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "./record/record.js";
@@ -17,7 +18,6 @@ import { RulesAt, type MergeRules } from "./rules.js";
 import { inSameOrder, interleaved, partsIn, putTogether, stepTo } from "./shapes.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "./types.js";
 import { bytesOfText, contentOf } from "./values.js";
-import { keysOf } from "./walk.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
 type Choice = (question: Question) => MarkedCandidate | undefined;
@@ -62,52 +62,23 @@ export function besideConflicts(
 
   /** Each question that stays, with the candidates that it has after the write. */
   const waiting = new Map<Question, Question>();
-  const trails = new Map<Question, Trail>();
   const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
     // The order that was shown also has the elements that only other versions have.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
-    const { rule } = here.rules;
-    const { carried, provenance } = afterWrite(
-      here,
-      question.order ? "whole" : rule,
-      question,
-      value,
-      intentAt(question, options),
-    );
+    const rule = question.order ? "whole" : here.rules.rule;
+    const intent = intentAt(question, options);
+    const { carried, provenance } = afterWrite(here, rule, question, value, intent);
     if (carried.length === 0) return { provenance };
-    waiting.set(question, { ...question, candidates: carried });
-    trails.set(question, here);
+    waiting.set(question, { ...question, candidates: isRecorded ? carried : withEditInAll(here, carried, intent) });
     return carried.at(-1) as MarkedCandidate;
   };
   const own = recorded(written, after.value, unlessDecided, options);
 
-  /** Without records, every difference between versions is a question, and no merge brings the edit to a rival. */
-  const withEdit = (question: Question, rival: MarkedCandidate): Answer => {
-    const { value, edited } = waiting.get(question)?.candidates.at(-1) as MarkedCandidate;
-    const lacksEdit =
-      edited !== undefined &&
-      rival.value !== undefined &&
-      rival.edited?.from === rival.value &&
-      typeof value !== "undefined";
-    const { isCounted } = intentAt(question, options);
-    return {
-      ...question,
-      value: lacksEdit
-        ? rebased(trails.get(question) as Trail, [edited.from, value], rival.value, isCounted)
-        : rival.value,
-    };
-  };
   const losers = choicesFor(waiting).map((pick) => {
-    const picks = [...waiting.keys()].map((question) => ({ question, ...(pick(question) as MarkedCandidate) }));
-    const value = (
-      isRecorded
-        ? withCandidates(trail, draft, node, pick)
-        : applyAnswers(
-            after.value,
-            picks.map((each) => withEdit(each.question, each)),
-          )
-    ) as Json;
+    const picks = [...waiting.keys()].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
+    // Without records, every difference between versions is a question.
+    const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
     const version = { value: encode(value), contentType: written.contentType };
     const [writer, ...more] = new Set(
       picks.flatMap((each) => each.writer ?? each.versions.map((at) => versions[at]?.origin?.writer)),
@@ -118,6 +89,15 @@ export function besideConflicts(
     };
   });
   return [...losers, own];
+}
+
+/** For a bucket without records, where no merge brings the edit of the last candidate to those that lack it. */
+function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { isCounted }: Intent): MarkedCandidate[] {
+  const own = candidates.at(-1) as MarkedCandidate;
+  return candidates.map((each) => {
+    const lacksEdit = each !== own && each.value !== undefined && each.edited?.from === each.value;
+    return lacksEdit ? { ...each, value: rebased(trail, [own.edited?.from, own.value], each.value, isCounted) } : each;
+  });
 }
 
 /** For each version but the last, which candidates it carries. */

@@ -4,11 +4,12 @@ import type { Ancestors } from "./ancestors.js";
 import type { Old } from "./earlier.js";
 import { sameJson, type Json } from "./json.js";
 import type { Same } from "./judging.js";
+import { keysOf } from "./orders.js";
 import { ORDER } from "./record/trail.js";
 import { inSameOrder, interleaved, isKeyed } from "./shapes.js";
 import { hasUnseenEntry, type Site } from "./site.js";
 import type { ChangedPath } from "./types.js";
-import { keysOf, placeOf } from "./walk.js";
+import { placeOf } from "./walk.js";
 
 /** By the places of the versions in the caller's list, of which there are `count`. */
 export function changedPaths(root: Site, ancestors: Ancestors, count: number): ChangedPath[][] {

@@ -1,10 +1,10 @@
 /** Tells which versions have changed a path. */
 import type { Ancestors } from "./ancestors.js";
-import { isJsonList, sameJson, type Json } from "./json.js";
+import { isJsonList, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
 import { birthOf } from "./record/births.js";
 import { carriedBy, carriesAny, isDecision, isEditedCandidate, marksOfChanges } from "./record/carried.js";
-import { coversAll, sameMarks, type Marks } from "./record/marks.js";
+import { coversAll, type Marks } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
 import { mayBeShortened } from "./values.js";
 
@@ -82,21 +82,6 @@ export function withoutReplaced(sides: readonly Side[], groups: readonly (readon
   const kept = new Set(sides.filter((side) => left.includes(side) || hasEdits(side)));
   for (const group of groups) if (group.some((side) => kept.has(side))) for (const side of group) kept.add(side);
   return sides.filter((side) => kept.has(side));
-}
-
-/**
- * Merges may put concurrent additions to a list in different places. Orders that differ only so have the same changes, and
- * the newest stands for them.
- */
-export function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
-  const haveSameChanges = (a: Side, b: Side): boolean => {
-    const [x, y] = [carriedBy(a.at.node?.entry), carriedBy(b.at.node?.entry)];
-    return x && y ? sameMarks(x.since, y.since) : hasSeen(a, b) && hasSeen(b, a);
-  };
-  return sides.filter((side) => {
-    const newest = sides.findLast((other) => haveSameChanges(side, other)) ?? side;
-    return sameJson(newest.at.value, side.at.value);
-  });
 }
 
 /** Compares the values of sides with their ancestors, for what their entries don't say. */

@@ -67,37 +67,46 @@ export function afterWrite(
   const shown = candidates.at(-1) as MarkedCandidate;
   const isEdited = !sameJson(shown.value, next);
   const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
-  let own: MarkedCandidate = isEdited
-    ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } }
-    : shown;
+  const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
   // Equal numbers that may hide a change are one candidate, and a second version must keep that doubt.
-  let rivals = candidates.length === 1 && amountIn(shown.value, rule) !== undefined ? [shown] : candidates.slice(0, -1);
+  const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
+  const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
 
-  const sequences = sequencesAmong([...rivals, own], rule);
-  const last = sequences.at(-1);
-  if (last?.value !== undefined && (last === own || !(decides || isEdited))) {
-    const kind = sequenceKind(last.value, rule) as "list" | "text";
-    const base = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
-    const after = afterDispute(base, sequences.slice(0, -1), last.value, kind, {
-      decides,
-      mayClose: !intent.isRelative,
-    });
-    const isTuple = kind === "list" && isTupleChange(contentsOf(shown.value), contentsOf(next));
-    const stayed = new Map(after.rivals.map((rival) => [rival.versions, rival]));
-    stayed.set(last.versions, { ...last, provenance: after.provenance });
-    rivals = rivals.flatMap((rival) => (sequences.includes(rival) ? (stayed.get(rival.versions) ?? []) : rival));
-    if (last === own) own = stayed.get(own.versions) as MarkedCandidate;
-    if (decides || rivals.length === 0) return { carried: [], provenance: isTuple ? undefined : own.provenance };
-  } else if (decides) return { carried: [] };
-  else {
-    rivals = rivals.map((rival) => ({ ...rival, provenance: undefined }));
-    if (isEdited && typeof next === "object")
-      rivals = rivals.flatMap((rival) => edited(trail, question, rival, next, intent));
-    if (rivals.length === 0) return { carried: [] };
+  let left = afterSequences([...rivals, own], shown, rule, { ...intent, decides });
+  if (left === undefined) {
+    const isPartEdited = isEdited && !decides && typeof next === "object";
+    const bare = rivals.map((rival) => ({ ...rival, provenance: undefined }));
+    left = [...(isPartEdited ? bare.flatMap((rival) => edited(trail, question, rival, next, intent)) : bare), own];
+  }
+  if (decides || left.length === 1) {
+    const isTuple = isJsonList(next) && isTupleChange(contentsOf(shown.value), contentsOf(next));
+    return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
   }
   // Otherwise release 0.3 would take the edited candidate for one that has replaced the others.
-  if (isEdited) rivals = rivals.map((rival) => ({ edited: { from: rival.value }, ...rival }));
-  return { carried: [...rivals, own] };
+  return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
+}
+
+/**
+ * The candidates that stay, with the identities of their items. The write's own is the last. Undefined unless it is a list without ids
+ * or a text, or the write leaves such rivals as they are.
+ */
+function afterSequences(
+  candidates: readonly MarkedCandidate[],
+  shown: MarkedCandidate,
+  rule: PathRule | undefined,
+  { decides, isRelative }: Intent,
+): MarkedCandidate[] | undefined {
+  const sequences = sequencesAmong(candidates, rule);
+  const [own, last] = [candidates.at(-1), sequences.at(-1)];
+  const kind = sequenceKind(last?.value, rule);
+  if (last?.value === undefined || kind === undefined || (last !== own && (decides || own !== shown))) return undefined;
+  const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
+  const after = afterDispute(start, sequences.slice(0, -1), last.value, kind, { decides, mayClose: !isRelative });
+  // A candidate is known by its list of versions, which its copies share.
+  const stayed = new Map(
+    [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
+  );
+  return candidates.flatMap((each) => (sequences.includes(each) ? (stayed.get(each.versions) ?? []) : each));
 }
 
 /** Whether `next`, which differs from the shown candidate, is an answer to the question. */

@@ -1,6 +1,7 @@
 /** One path in all versions of a merge. */
 import type { VersionVector } from "../versions/version-vector.js";
 import { isJsonList, type Json } from "./json.js";
+import { carriedBy, isEditedCandidate } from "./record/carried.js";
 import { Cursor, type Above } from "./record/cursor.js";
 import { coversAll } from "./record/marks.js";
 import { eachEntry, type ChangeNode, type Total } from "./record/record.js";
@@ -125,4 +126,9 @@ export function hasUnseenEntry({ at }: Side, clock: VersionVector): boolean {
   let isFound = false;
   eachEntry(at.node, ({ isExact, marks }) => (isFound ||= isExact && !coversAll(clock, marks)));
   return isFound;
+}
+
+/** Whether the side's value is a carried candidate, of which no write has changed a part after its question had gone. */
+export function isCarrier({ at: { node } }: Side): boolean {
+  return carriedBy(node?.entry) !== undefined && (node?.children === undefined || isEditedCandidate(node.entry));
 }

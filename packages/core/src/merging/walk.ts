@@ -5,20 +5,18 @@ import { candidatesOf, markedCandidates } from "./candidates.js";
 import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
 import { carriedAncestor } from "./earlier.js";
-import { canonicalJson, isJsonList, isJsonNumber, sameJson, type Json } from "./json.js";
-import { Judge, withoutDecided, withoutRepeatedOrders, withoutReplaced, withoutSuperseded } from "./judging.js";
-import type { Same } from "./judging.js";
-import { carriedBy, isEditedCandidate, type Carried } from "./record/carried.js";
-import { annexIn } from "./record/codec.js";
+import { isJsonNumber, sameJson, type Json } from "./json.js";
+import { Judge, withoutDecided, withoutReplaced, withoutSuperseded } from "./judging.js";
+import { keysOf, mergedOrder } from "./orders.js";
+import { carriedBy, type Carried } from "./record/carried.js";
 import { Cursor } from "./record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./record/joining.js";
-import { coversAll } from "./record/marks.js";
 import { leafOf, type ChangeNode, type Entry, type Question } from "./record/record.js";
 import { ORDER } from "./record/trail.js";
 import type { PathRule } from "./rules.js";
 import { sequenceGroups, wovenSides } from "./sequences/strands.js";
-import { inSameOrder, interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
-import { hasSeen, hasUnseenEntry, type Level, type Side, type Site } from "./site.js";
+import { interleaved, isKeyed, putTogether, type Parts, type Shape } from "./shapes.js";
+import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type Site } from "./site.js";
 import type { MergeOptions, OpenPath, Place } from "./types.js";
 
 export interface Outcome {
@@ -233,48 +231,10 @@ export class Walk {
     return { value, draft: isComplete ? value : putTogether(shape, drafts), node };
   }
 
-  /** The order is one more field, but two orders are the same as long as the elements that both have are. */
   #mergeOrder(site: Site, taking: readonly Side[], element: (key: string) => readonly Side[]): Outcome {
-    let sides = taking;
-    const keys = new Map(taking.map(({ at }) => [at.value, keysOf(at.value)]));
-    const orders = (): string[][] => sides.map(({ at }) => keys.get(at.value) as string[]);
-    const all = interleaved(orders());
-    if (!orders().every((order) => inSameOrder(all, order))) {
-      sides = withoutRepeatedOrders(withoutDecided(withoutSuperseded(sides)));
-      // Where an element was put when it was added is no change of the order.
-      const added = new Set(sides.every(isCarrier) ? [] : all.filter((key) => comesOrGoes(element(key), sides)));
-      const settled = (ids: Json | undefined): string[] =>
-        (keys.get(ids) ?? keysOf(ids)).filter((key) => !added.has(key));
-      const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
-      const judge = new Judge(this.options.ancestors, site, same);
-      sides = judge.withoutUnchanged(sides);
-      const differ = sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)));
-      if (differ) return this.#settle(site, sides, judge);
-      // The first order prevails, and a move seems like none if both sides have created the list. What earlier releases have stored keeps its order.
-      const hasMoved = (side: Side): boolean =>
-        annexIn(side.version.changes).length > 0 && sides.some(({ version }) => hasUnseenEntry(side, version.clock));
-      if (this.options.isOfRelease03 !== true) sides = [...new Set([...sides.filter(hasMoved), ...sides])];
-    }
-    const ids = new Map(
-      sides.flatMap(({ at }) => (at.value as Json[]).map((id, place) => [keys.get(at.value)?.[place], id])),
-    );
-    const order = interleaved(orders()).map((key) => ids.get(key) as Json);
-    return plain(order, this.#equal(sides).node);
+    const { sides, order, judge } = mergedOrder(site, taking, element, this.options);
+    return judge === undefined ? plain(order, this.#equal(sides).node) : this.#settle(site, sides, judge);
   }
-}
-
-/** Whether one of `sides` has missed the element's addition, or a removal that is not in question. */
-function comesOrGoes(element: readonly Side[], sides: readonly Side[]): boolean {
-  return element.some(({ at: { entry }, version: { clock } }) => {
-    if (!entry.isExact || entry.earlier[0]?.kept.kind === "open") return false;
-    if (sides.every(({ version }) => coversAll(version.clock, entry.marks))) return false;
-    return !entry.isAbsent || !element.some((other) => other.at.value !== undefined && hasUnseenEntry(other, clock));
-  });
-}
-
-/** Whether the side's value is a carried candidate, of which no write has changed a part after its question had gone. */
-function isCarrier({ at: { node } }: Side): boolean {
-  return carriedBy(node?.entry) !== undefined && (node?.children === undefined || isEditedCandidate(node.entry));
 }
 
 /** The merged sides in the place of those that they were made of. */
@@ -294,10 +254,6 @@ function carriesUnknown(sides: readonly Side[]): boolean {
 
 function plain(value: Json | undefined, node: ChangeNode | undefined): Outcome {
   return { value, draft: value, node };
-}
-
-export function keysOf(ids: Json | undefined): string[] {
-  return isJsonList(ids) ? ids.map(canonicalJson) : [];
 }
 
 export function placeOf({ trail: { steps, pointer: path }, way }: Site): Place {

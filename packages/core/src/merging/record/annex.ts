@@ -39,7 +39,7 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
-  // An empty annex tells that a move was recorded by this release or a later one (walk.ts).
+  // An empty annex tells that a move was recorded by this release or a later one (orders.ts).
   if (found.length + writers.length === 0 && !hasMove(root)) return NO_RECEIPTS;
   const writer = new Writer(text, 64);
   writer.u16(0);
