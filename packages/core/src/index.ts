@@ -91,6 +91,7 @@ export {
   isHiddenByDelete,
   contentKindOf,
   contentKinds,
+  racedAmong,
   type ConflictReason,
   type ConflictStory,
   type ContentKind,

@@ -23,13 +23,13 @@ async function all<T>(list: AsyncIterable<T>): Promise<T[]> {
 }
 
 /** All writers start from one read. `undefined` deletes. */
-async function race(documents: Documents<any>, key: string, base: Form, ...sides: (Form | undefined)[]) {
+async function race<T extends Form>(documents: Documents<T>, key: string, base: T, ...sides: (Form | undefined)[]) {
   const { context } = await documents.put(key, base);
   for (const [at, side] of sides.entries()) {
     const options = { context, idempotencyKey: `${documents.name} ${key} ${context} ${at}` };
     await (side ? documents.put(key, { ...base, ...side }, options) : documents.delete(key, options));
   }
-  return (await documents.get(key)) as Document<Form>;
+  return (await documents.get(key)) as Document<T>;
 }
 
 describe("I920: a delete that has raced a change", () => {
@@ -124,6 +124,20 @@ describe("I920: a delete that has raced a change", () => {
     await race(spans, "gone", { from: 1, to: 9, n: 0 }, { from: 7 }, undefined, { to: 3 });
     expect(await spans.decide("gone", { "": undefined })).toBeUndefined();
   });
+});
+
+test("I633: the question of a schema outlives a form's save, but not the program's own merge", async () => {
+  const schema = z.object({ from: z.number(), to: z.number(), n: z.number() }).refine(({ from, to }) => from <= to);
+  const spans = kv.documents("spans", { schema });
+  await spans.put(
+    "own",
+    { from: 1, to: 3, n: 1 },
+    await race(spans, "own", { from: 1, to: 9, n: 0 }, { from: 7 }, { to: 3 }),
+  );
+  const found = await spans.get("own");
+  expect(paths(found)).toEqual([""]);
+  await spans.put("own", { from: 3, to: 3, n: 1 }, found);
+  expect(await spans.get("own")).toMatchObject({ value: { from: 3, to: 3, n: 1 }, questions: [] });
 });
 
 describe("I922: a merge above the limit of a value", () => {

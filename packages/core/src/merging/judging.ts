@@ -1,10 +1,10 @@
 /** Tells which versions have changed a path. */
 import type { Ancestors } from "./ancestors.js";
-import { isJsonList, sameJson, type Json } from "./json.js";
+import { isJsonList, type Json } from "./json.js";
 import { unseenAssignment } from "./record/assignments.js";
 import { birthOf } from "./record/births.js";
 import { carriedBy, carriesAny, isDecision, isEditedCandidate, marksOfChanges } from "./record/carried.js";
-import { coversAll, sameMarks, type Marks } from "./record/marks.js";
+import { coversAll, type Marks } from "./record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type Site } from "./site.js";
 import { mayBeShortened } from "./values.js";
 
@@ -84,21 +84,6 @@ export function withoutReplaced(sides: readonly Side[], groups: readonly (readon
   return sides.filter((side) => kept.has(side));
 }
 
-/**
- * Merges may put concurrent additions to a list in different places. Orders that differ only so have the same changes, and
- * the newest stands for them.
- */
-export function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
-  const haveSameChanges = (a: Side, b: Side): boolean => {
-    const [x, y] = [carriedBy(a.at.node?.entry), carriedBy(b.at.node?.entry)];
-    return x && y ? sameMarks(x.since, y.since) : hasSeen(a, b) && hasSeen(b, a);
-  };
-  return sides.filter((side) => {
-    const newest = sides.findLast((other) => haveSameChanges(side, other)) ?? side;
-    return sameJson(newest.at.value, side.at.value);
-  });
-}
-
 /** Compares the values of sides with their ancestors, for what their entries don't say. */
 export class Judge {
   constructor(
@@ -119,18 +104,6 @@ export class Judge {
   /** Whether each side is known to have a change that no side with another value has seen. */
   isConflict(sides: readonly Side[]): boolean {
     return sides.every((side) => this.#isAgainstAll(side, sides, "changed"));
-  }
-
-  /** For the order of a list: the sides that are known to have moved an element. */
-  movedAmong(sides: readonly Side[]): readonly Side[] {
-    return sides.filter((side) =>
-      sides.some(({ version: { clock } }) => {
-        if (clock === side.version.clock) return false;
-        if (hasUnseenEntry(side, clock)) return true;
-        const old = this.ancestors.between(this.site, side.version.clock, clock);
-        return typeof old === "object" && !this.same(side.at.value, old.value);
-      }),
-    );
   }
 
   #isAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {

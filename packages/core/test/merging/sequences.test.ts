@@ -17,8 +17,8 @@ function merged(first: unknown, saves: readonly (readonly unknown[])[], rules = 
 }
 
 function expectResult(site: Site, result: unknown): void {
-  if (result === QUESTION) return void expect(Object.keys(site.questions)).toEqual(["/v"]);
-  expect([site.value.v, site.questions]).toEqual([result, {}]);
+  if (result === QUESTION) expect(Object.keys(site.questions)).toEqual(["/v"]);
+  else expect([site.value.v, site.questions]).toEqual([result, {}]);
 }
 
 // A letter is an element or a line. The saves of each writer are separated by spaces.
@@ -162,11 +162,5 @@ describe("a move in a list with ids", () => {
   it("stays if both writers have created the list", () => {
     const [a, b] = sites({});
     expect(meet(a.save(list("abc")), b.save(list("abc")).save(list("cab"))).value).toEqual(list("cab"));
-  });
-
-  it("stays if the list was one value while it was written", () => {
-    const [a, b] = sites(list("abc"), { "/v": "whole" }, "values");
-    meet(a.save(list("abcd")), b.save(list("cab"))).rules = {};
-    expect(a.value).toEqual(list("cabd"));
   });
 });

@@ -1,4 +1,4 @@
-/** Forms that expire by the bucket's TTL, by their own, or never. Users assign fields, and now and then renew a form, which never shortens its life. */
+/** Forms that expire by the bucket's TTL, by their own, or never. Users assign fields, and now and then renew a form. */
 import type { Rng } from "@kvorum/core";
 import { numberedIn, numbering, type Application } from "./application.js";
 
@@ -13,7 +13,7 @@ export function forms(chance: Rng): Application<Form> {
   const ttls: Record<string, number | undefined> = { usual: undefined, permanent: 0, own: chance.pick([8, 18, 22]) };
   return {
     ...{ bucket: "forms", settings: bucketTtl === undefined ? {} : { ttl: bucketTtl }, keys: Object.keys(ttls) },
-    ...{ hasScalars: true, pauseMs: 1_100, tracesIn: numberedIn },
+    ...{ assigns: "parts", pauseMs: 1_100, tracesIn: numberedIn },
     create: (user, key) =>
       user.replace(key, Object.fromEntries(FIELDS.map((field) => [field, next(field)])), { ttl: ttls[key] }),
     async visit(user, key, rng) {

@@ -140,6 +140,10 @@ const merge = z.object({
   root: z.union([mergePart, mergeGroup]),
   questions: count,
   like: count.meta({ description: "The place of the version whose layout and line ends the result has" }),
+  woven: z
+    .literal(true)
+    .optional()
+    .meta({ description: "The values of a question also have the undisputed changes of the other versions" }),
 });
 
 export const conflict = z.object({
@@ -169,7 +173,10 @@ export const conflict = z.object({
       questions: count,
     })
     .optional()
-    .meta({ description: "With `reading=true`, of several versions: what programs read" }),
+    .meta({
+      description:
+        "With `reading=true`, of several versions: what programs read. Also where a delete has raced several values",
+    }),
   mayConfigure: z.boolean().meta({ description: "Whether the caller may set the bucket's rules" }),
   restored: z
     .boolean()
