@@ -3,6 +3,8 @@
  * 25), and stores what the next start needs to know.
  */
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import type { Task } from "../../base/task.js";
 import type { Storage } from "../../ports/storage.js";
 import type { Hello } from "../../wire/greeting-messages.js";
 import type { StartMark, StartAnswer } from "../../wire/start-messages.js";
@@ -14,10 +16,13 @@ import type { Placements } from "../membership/placements.js";
 import { refusals } from "../membership/refusals.js";
 import { encodeBoot, provisionalBirth, smallBirth, type Actors, type BootRecord } from "../replica/actors.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask } from "../rpc/waits.js";
 import { CloneCheck } from "./clone-check.js";
 
 export interface BootOptions {
   readonly environment: Environment;
+  /** Owns the clone check. */
+  readonly scope: Scope;
   readonly storage: Storage;
   readonly peers: Peers;
   readonly memberTable: MemberTable;
@@ -65,8 +70,9 @@ export class Boot {
     this.#check = new CloneCheck(
       {
         clock,
+        scope: options.scope,
         others: () => memberTable.members().flatMap(({ name }) => (name === self ? [] : [name])),
-        ask: (name, done) => this.#ask(name, done),
+        ask: (name) => this.#ask(name),
         // The marks of earlier starts can't be recognised, if the folder has its key only since this one.
         onClaim: () => {
           if (record.isKeyNew === true) this.disown(refusals.copied(self));
@@ -104,10 +110,6 @@ export class Boot {
     const { actors, record } = this.#options;
     this.#processes.set(instance, process);
     if (record.witnesses?.includes(process) === true) actors.witnessed();
-  }
-
-  stop(): void {
-    this.#check.stop();
   }
 
   /** What this start leaves for the next one. `clean`: each dot that it minted is on disk, or known not to be. */
@@ -160,12 +162,11 @@ export class Boot {
     storage.apply({ meta: [encodeBoot(environment.primitives, this.shutdownRecord(false))] }, () => {});
   }
 
-  #ask(name: string, done: (answer: StartAnswer) => void): void {
+  *#ask(name: string): Task<StartAnswer> {
     const { environment, peers, starts } = this.#options;
     const message = { kind: "start", instance: environment.identity.instance, starts } as const;
-    peers.askWithin(name, message, limits.cloneCheckMs, (reply) =>
-      done(reply.kind === "start-said" ? reply.answer : "unknown"),
-    );
+    const reply = yield* ask(peers, name, message, limits.cloneCheckMs);
+    return reply.kind === "start-said" ? reply.answer : "unknown";
   }
 
   #checked(confirmed: boolean): void {

@@ -11,15 +11,18 @@
  * such a mark only leaves the start unconfirmed: that member may err, or may have believed one that errs (I165).
  */
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { first, Signal, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { StartAnswer } from "../../wire/start-messages.js";
 
 export interface CloneCheckOptions {
   readonly clock: Clock;
+  readonly scope: Scope;
   /** All other members' names. */
   readonly others: () => readonly string[];
   /** Asks a member about this start. The answer is `unknown` if none arrives. */
-  readonly ask: (name: string, done: (answer: StartAnswer) => void) => void;
+  readonly ask: (name: string) => Task<StartAnswer>;
   /** Called when a member claims to know of a later start, or of another one with the same number. */
   readonly onClaim: () => void;
   /** Called once at the end. `confirmed` is false if the time was up, or if there is no other member. */
@@ -33,17 +36,16 @@ export class CloneCheck {
   /** Members that claim to know of a later start. */
   readonly #claiming = new Set<string>();
   readonly #asked = new Set<string>();
+  readonly #confirmation = new Signal();
+  readonly #isNeeded: boolean;
   #open: boolean;
   #isConfirmed: boolean;
-  #stopped: boolean;
-  #cancel: (() => void) | undefined;
 
   /** `isNeeded` is false for the first start of a folder, which cannot be a copy. */
   constructor(options: CloneCheckOptions, isNeeded: boolean) {
     this.#options = options;
-    this.#open = isNeeded;
+    this.#isNeeded = this.#open = isNeeded;
     this.#isConfirmed = !isNeeded;
-    this.#stopped = !isNeeded;
   }
 
   /** Whether half of the other members have confirmed this start, however late. True for a cluster's only member. */
@@ -58,57 +60,51 @@ export class CloneCheck {
 
   /** Starts to ask, as soon as the members are known. */
   begin(): void {
-    if (!this.#open) return;
-    this.#cancel = this.#options.clock.after(limits.cloneCheckMs, () => this.#end(false));
+    if (this.#isNeeded) this.#options.scope.start(this.#awaitConfirmation());
     this.ask();
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
-  }
-
-  /** Asks all members that have not answered. Each gets one request at a time. */
+  /** Asks all members that have not confirmed this start. Each gets one request at a time. */
   ask(): void {
-    if (this.#stopped) return;
+    const { scope, others } = this.#options;
+    if (!this.#isNeeded || scope.isStopped) return;
     // Members that did not answer may have been removed.
-    if (!this.#isConfirmed) this.#endWhenConfirmed();
-    for (const name of this.#options.others()) {
-      if (this.#confirmed.has(name) || this.#asked.has(name)) continue;
-      this.#asked.add(name);
-      this.#options.ask(name, (answer) => this.#take(name, answer));
-    }
+    if (!this.#isConfirmed) this.#countConfirmations();
+    for (const name of others())
+      if (!this.#confirmed.has(name) && !this.#asked.has(name)) scope.start(this.#askMember(name));
   }
 
-  #take(name: string, answer: StartAnswer): void {
+  *#awaitConfirmation(): Task {
+    const { clock, others, onOver } = this.#options;
+    const timeout = sleep(clock, limits.cloneCheckMs, "half of the other members to confirm this start");
+    yield* first(timeout, this.#confirmation.wait(undefined));
+    this.#open = false;
+    // If there is no other member, no answer can come, and the next start asks about this one too.
+    onOver(this.#isConfirmed && others().length > 0);
+  }
+
+  *#askMember(name: string): Task {
+    this.#asked.add(name);
+    const answer = yield* this.#options.ask(name);
     this.#asked.delete(name);
-    if (this.#stopped) return;
     if (answer === "later") {
       this.#claiming.add(name);
       return this.#options.onClaim();
     }
     if (answer === "fine") this.#confirmed.add(name);
-    this.#endWhenConfirmed();
+    this.#countConfirmations();
   }
 
   /**
    * Half of the others are enough. Gossip tells all members of a start within moments, so every member that was up
    * would know of a later one.
    */
-  #endWhenConfirmed(): void {
+  #countConfirmations(): void {
     const others = this.#options.others();
     if (others.some((name) => this.#claiming.has(name))) return;
     const confirmed = others.filter((name) => this.#confirmed.has(name)).length;
     if (confirmed < Math.ceil(others.length / 2)) return;
     this.#isConfirmed = true;
-    // If there is no other member, no answer can come, and the next start asks about this one too.
-    this.#end(others.length > 0);
-  }
-
-  #end(confirmed: boolean): void {
-    if (!this.#open) return;
-    this.#open = false;
-    this.#cancel?.();
-    this.#options.onOver(confirmed);
+    this.#confirmation.wake();
   }
 }

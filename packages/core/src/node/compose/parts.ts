@@ -296,6 +296,7 @@ export class NodeParts {
     // boot, handoff, tombstones
     this.boot = new Boot({
       environment,
+      scope: this.jobs.scope("clone check"),
       storage,
       peers,
       memberTable,
@@ -432,7 +433,6 @@ export class NodeParts {
   /** Ends all background work. */
   quiet(): void {
     this.jobs.stop();
-    this.boot.stop();
     this.cuts.stop();
     this.handoff.stop();
     this.registers.stop();

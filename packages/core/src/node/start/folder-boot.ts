@@ -1,7 +1,8 @@
 /** Counts a start in the data folder, and then reads everything that a node keeps in memory. */
 import { assert } from "../../base/assert.js";
+import { wait, type Task } from "../../base/task.js";
 import type { Faults } from "../../ports/faults.js";
-import type { Batch, MetaWrite, StorageError } from "../../ports/storage.js";
+import type { MetaWrite } from "../../ports/storage.js";
 import { Journal } from "../../receipts/journal.js";
 import type { Identity } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
@@ -28,7 +29,8 @@ import {
 import { loadMarks } from "../order/build-marks.js";
 import { BucketTags } from "../replica/bucket-tags.js";
 import { loadNotes } from "../tombstones/note-blocks.js";
-import { reportUnusable } from "./fact-report.js";
+import { checkpointRemovals, readMeta, write } from "./folder.js";
+import { diskFailed, StartFailure, unusable } from "./start-failure.js";
 import type { StartOptions } from "./start-options.js";
 
 export interface FolderBootOptions extends Pick<
@@ -41,135 +43,112 @@ export interface FolderBootOptions extends Pick<
   readonly process: number;
   /** Whether the store has lost records whose keys are unknown. */
   readonly hasLosses: boolean;
-  /** The folder cannot tell `untold`, because the record `damaged` is. */
-  readonly onUnusable: (untold: string, damaged: string) => void;
-  readonly onDiskFailed: (error: StorageError) => void;
 }
 
-type OfOwners = Pick<NodeOptions, "assignments" | "checkpoints" | "promises">;
-type OfData = Pick<NodeOptions, "synced" | "tags" | "hints" | "marks">;
+type Counted = Pick<NodeOptions, "boot" | "start" | "journal">;
+type Loaded = Pick<
+  NodeOptions,
+  "synced" | "tags" | "hints" | "marks" | "assignments" | "checkpoints" | "promises" | "notes"
+>;
 
 /** Everything that was read from the data folder. */
-export type Known = Pick<NodeOptions, "boot" | "start" | "facts" | "notes" | "journal"> & OfData & OfOwners;
+export type Known = Counted & Loaded & Pick<NodeOptions, "facts">;
 
-export class FolderBoot {
-  readonly #options: FolderBootOptions;
+/** The log names at most this many of the invalid facts. */
+const SKIPPED_SHOWN = 10;
 
-  constructor(options: FolderBootOptions) {
-    this.#options = options;
-  }
+/** `firstRecords`: those of a new folder, which are written in one batch with its first start. */
+export function* bootFolder(
+  options: FolderBootOptions,
+  firstRecords: readonly MetaWrite[],
+): Task<Known | StartFailure> {
+  const counted = yield* countStart(options, firstRecords);
+  if (counted instanceof StartFailure) return counted;
+  const facts = yield* loadFacts(options, counted);
+  if (facts instanceof StartFailure) return facts;
+  return { ...counted, facts, ...(yield* loadRest(options, counted.boot)) };
+}
 
-  /**
-   * Increases the number of starts on disk, in one batch with `news`, the first records of a new folder. Then reads
-   * the folder.
-   *
-   * The number is flushed twice before any other member hears of this start. If the last flush before a crash is
-   * damaged, it looks like an incomplete write and is removed. With a single copy, the next start would have the same
-   * number as this one, and the others would take the folder for a copy.
-   */
-  run(news: readonly MetaWrite[], done: (known: Known) => void): void {
-    const { storage, primitives, rng, entropy, hasLosses, onUnusable, onDiskFailed } = this.#options;
-    const { settings, identity, injectedBugs = NO_INJECTED_BUGS, clock: machine } = this.#options;
-    const clock = {
-      wallMs: () => wallMsOf(machine),
-      monotonicMs: () => machine.monotonicMs(),
-      after: machine.after.bind(machine),
-    };
-    const journal = new Journal({
-      primitives,
-      storage,
-      clock,
-      settings,
-      injectedBugs,
-      partitions: identity.partitions,
-    });
-    storage.getMeta(bootMetaName, (outcome) => {
-      const last = decodeBoot(primitives, outcome);
-      if (last === "damaged") return onUnusable("how often it was started", "its boot record");
-      const start = Math.floor(rng.fork("start").float() * 2 ** 48);
-      const key = last?.key ?? entropy(FOLDER_KEY_BYTES);
-      const boot = nextBoot(last && { ...last, clean: last.clean && !hasLosses }, start, key);
-      const counted = encodeBoot(primitives, boot);
-      const meta = [counted, ...news];
-      const write = (batch: Batch, then: () => void): void =>
-        storage.apply(batch, (error) => (error === undefined ? then() : onDiskFailed(error)));
-      const keep = (batch: Batch): void =>
-        write(batch, () => write({ meta: [counted] }, () => this.#load(boot, start, journal, done)));
-      // The journal must note the losses before the store forgets them.
-      journal.load({ hasLosses, isFirstStart: last === undefined }, () => {
-        if (hasLosses)
-          this.#removeSynced((more) =>
-            keep({ meta: [...meta, ...more, FORGET_FEED_HISTORY, UNCOUNTED_LOSS], heard: true }),
-          );
-        else keep({ meta });
-      });
-    });
-  }
+function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrite[]): Task<Counted | StartFailure> {
+  const { primitives, rng, entropy, identity, hasLosses } = options;
+  const journal = newJournal(options);
+  const last = yield* readMeta(options, bootMetaName, decodeBoot);
+  if (last === "damaged") return unusable("how often it was started", "its boot record");
+  const start = Math.floor(rng.fork("start").float() * 2 ** 48);
+  const key = last?.key ?? entropy(FOLDER_KEY_BYTES);
+  const boot = nextBoot(last && { ...last, clean: last.clean && !hasLosses }, start, key);
+  const record = encodeBoot(primitives, boot);
+  const meta = [record, ...firstRecords];
 
-  /**
-   * Forgets which partitions are complete, and the progress of all transfers, because data that was received from
-   * others may be lost too.
-   */
-  #removeSynced(done: (meta: readonly MetaWrite[]) => void): void {
-    const { primitives, storage, identity } = this.#options;
+  // The journal must note the losses before the store forgets them.
+  yield* wait<void>((done) => journal.load({ hasLosses, isFirstStart: last === undefined }, done));
+  if (hasLosses) {
+    // Records that transfers have brought may be lost too. So no partition counts as complete, and this node proves no
+    // key absent, until it has merged them all again (I63).
     const nothing = new SyncedPartitions().encode(primitives, identity.partitions);
-    Checkpoints.removals(storage, (removals) => done([nothing, ...removals]));
+    meta.push(nothing, ...(yield* checkpointRemovals(options)), FORGET_FEED_HISTORY, UNCOUNTED_LOSS);
   }
 
-  #load(boot: BootRecord, start: number, journal: Journal, done: (known: Known) => void): void {
-    this.#loadFacts(boot, start, (facts) =>
-      this.#loadOfData((ofData) =>
-        this.#loadOfOwners((ofOwners) =>
-          this.#loadNotes(boot, (notes) => done({ boot, start, facts, notes, journal, ...ofData, ...ofOwners })),
-        ),
-      ),
-    );
-  }
+  // The number of starts is flushed twice before any other member hears of this start. If the last flush before a crash
+  // is damaged, it looks like an incomplete write and is removed. With a single copy, the next start would have the same
+  // number as this one, and the others would take the folder for a copy.
+  const error =
+    (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ??
+    (yield* write(options, { meta: [record] }));
+  return error === undefined ? { boot, start, journal } : diskFailed(error);
+}
 
-  #loadFacts(boot: BootRecord, start: number, done: (facts: Known["facts"]) => void): void {
-    const { storage, primitives, rng, log, clock, faults, identity, process, onUnusable } = this.#options;
-    const { key } = boot;
-    assert(key !== undefined, "each start has the folder's key");
-    const proof = new StartProof({ primitives, key, process, starts: startsToReport(boot, start) });
-    const wallMs = (): number => wallMsOf(clock);
-    FactStore.load(
-      { primitives, storage, rng, instance: identity.instance, boot: boot.boot, proof, wallMs, clock },
-      (facts) => {
-        if (facts.ownDamaged.length > 0)
-          return onUnusable("what this member has told the cluster", facts.ownDamaged.join(", "));
-        reportUnusable(facts, faults, log);
-        done(facts);
-      },
-    );
-  }
+/** It reads the machine's clock until the node gives it the cluster's. */
+function newJournal(options: FolderBootOptions): Journal {
+  const { primitives, storage, settings, identity, injectedBugs = NO_INJECTED_BUGS, clock: machine } = options;
+  const clock = {
+    wallMs: () => wallMsOf(machine),
+    monotonicMs: () => machine.monotonicMs(),
+    after: machine.after.bind(machine),
+  };
+  return new Journal({ primitives, storage, clock, settings, injectedBugs, partitions: identity.partitions });
+}
 
-  #loadOfData(done: (loaded: OfData) => void): void {
-    const { storage, primitives, log } = this.#options;
-    storage.getMeta(syncedMetaName, (outcome) => {
-      const synced = SyncedPartitions.decode(primitives, outcome);
-      BucketTags.load(primitives, storage, (tags) => {
-        loadHints({ primitives, storage }, (hints, damaged) => {
-          if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
-          loadMarks(primitives.text, storage, (marks) => done({ synced, tags, hints, marks }));
-        });
-      });
-    });
+function* loadFacts(options: FolderBootOptions, { boot, start }: Counted): Task<FactStore | StartFailure> {
+  const { storage, primitives, rng, log, clock, faults, identity, process } = options;
+  const { key } = boot;
+  assert(key !== undefined, "each start has the folder's key");
+  const proof = new StartProof({ primitives, key, process, starts: startsToReport(boot, start) });
+  const wallMs = (): number => wallMsOf(clock);
+  const given = { primitives, storage, rng, instance: identity.instance, boot: boot.boot, proof, wallMs, clock };
+  const facts = yield* wait<FactStore>((done) => FactStore.load(given, done));
+  const { ownDamaged, skipped, damaged } = facts;
+  if (ownDamaged.length > 0) return unusable("what this member has told the cluster", ownDamaged.join(", "));
+  if (skipped.length > 0) {
+    const about = { facts: skipped.slice(0, SKIPPED_SHOWN) };
+    faults.report("fact-skipped", "invalid facts were skipped; they have no effect", about);
+    faults.lasts("fact-skipped", true);
   }
+  if (damaged > 0) log("error", "damaged facts; gossip brings them again", { count: damaged });
+  return facts;
+}
 
-  #loadOfOwners(done: (loaded: OfOwners) => void): void {
-    const { storage, primitives, log, identity } = this.#options;
-    AssignmentTable.load({ primitives, storage, partitions: identity.partitions }, (assignments, damaged) => {
-      if (damaged > 0) log("error", "damaged assignments; the other members send them again", { count: damaged });
-      Checkpoints.load(primitives, storage, (checkpoints) =>
-        Promises.load(primitives, storage, (promises) => done({ assignments, checkpoints, promises })),
-      );
-    });
-  }
-
-  /** If records were lost, later notes may be among them. */
-  #loadNotes({ boot }: BootRecord, done: (notes: Known["notes"]) => void): void {
-    const { storage, primitives, hasLosses } = this.#options;
-    if (hasLosses) done(new Map());
-    else loadNotes(primitives, storage, boot, done);
-  }
+/** The node can do without any of these records, so damage among them does not end the start. */
+function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loaded> {
+  const { storage, primitives, log, identity, hasLosses } = options;
+  const synced = yield* readMeta(options, syncedMetaName, (_, outcome) => SyncedPartitions.decode(primitives, outcome));
+  const tags = yield* wait<BucketTags>((done) => BucketTags.load(primitives, storage, done));
+  const hints = yield* wait<Loaded["hints"]>((done) =>
+    loadHints(options, (found, damaged) => {
+      if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
+      done(found);
+    }),
+  );
+  const marks = yield* wait<Loaded["marks"]>((done) => loadMarks(primitives.text, storage, done));
+  const [assignments, damaged] = yield* wait<[AssignmentTable, number]>((done) =>
+    AssignmentTable.load({ primitives, storage, partitions: identity.partitions }, (...loaded) => done(loaded)),
+  );
+  if (damaged > 0) log("error", "damaged assignments; the other members send them again", { count: damaged });
+  const checkpoints = yield* wait<Checkpoints>((done) => Checkpoints.load(primitives, storage, done));
+  const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
+  // If records were lost, later notes may be among them.
+  const notes = hasLosses
+    ? new Map()
+    : yield* wait<Loaded["notes"]>((done) => loadNotes(primitives, storage, boot, done));
+  return { synced, tags, hints, marks, assignments, checkpoints, promises, notes };
 }

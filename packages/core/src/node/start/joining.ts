@@ -2,17 +2,16 @@
  * Asks to become a member (Dynamo §4.8.1): one seed after the other, until one admits this node or replies that no member would. Nodes that find only
  * each other elect the founder of their cluster (founder-election.ts).
  */
-import { limits } from "../../base/limits.js";
+import { first, Signal, waitFor, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
-import { assignmentProblem } from "../../ring/assignment-check.js";
-import type { PartitionAssignment } from "../../ring/assignment.js";
 import { PROTOCOL_VERSION } from "../../wire/frame.js";
 import { OWN_PROCESS } from "../../wire/handshake.js";
 import type { Message, Waiting, Welcome } from "../../wire/messages.js";
 import type { NodeSettings } from "../api/settings.js";
 import type { Log } from "../environment.js";
-import { FounderElection } from "./founder-election.js";
+import { FounderElection, type Obstacle } from "./founder-election.js";
+import { StartFailure } from "./start-failure.js";
 
 const RETRY_MS = 300;
 /** How often the log says what this node is waiting for. */
@@ -33,30 +32,14 @@ export interface JoiningOptions {
    * Otherwise the cluster would count it as a second node.
    */
   readonly instance: number;
-  readonly onWelcome: (welcome: Welcome) => void;
-  /** Called when this node must found the cluster. */
-  readonly onElected: () => void;
-  /** Called when no member would admit this node. `reason` is text for people. */
-  readonly onRefused: (reason: string) => void;
 }
+
+/** A seed has admitted this node, or it must found the cluster, or no member would admit it. */
+export type JoinOutcome = Welcome | "elected" | StartFailure;
 
 interface Question {
   readonly seed: Address;
   readonly atMs: number;
-}
-
-/** Returns what is wrong with the answer of a seed that admits this node; undefined if it is valid. */
-export function welcomeProblem(
-  { partitions, replicas }: Welcome,
-  placed: readonly PartitionAssignment[],
-): string | undefined {
-  if (partitions < 1 || partitions > limits.partitionsMax) return `a ring of ${partitions} partitions`;
-  if (replicas < 1 || replicas > limits.ownersMax) return `${replicas} replicas of each key`;
-  for (const each of placed) {
-    const problem = assignmentProblem(each, partitions);
-    if (problem !== undefined) return problem;
-  }
-  return undefined;
 }
 
 export class Joining {
@@ -66,13 +49,13 @@ export class Joining {
   readonly #questions = new Map<number, Question>();
   /** The number of questions so far. The number of a question is its request id. */
   #asked = 0;
-  #turns = 0;
   #toldAtMs = Number.NEGATIVE_INFINITY;
   /** When a seed first did not know this node's token. */
   #unknownSinceMs: number | undefined;
   /** What a seed has told this node to wait for. */
-  #obstacle: ReturnType<FounderElection["obstacle"]> | undefined;
-  #ended = false;
+  #obstacle: Obstacle | undefined;
+  #outcome: JoinOutcome | undefined;
+  readonly #decided = new Signal();
 
   constructor(options: JoiningOptions) {
     this.#options = options;
@@ -83,17 +66,24 @@ export class Joining {
 
   /** The answer to another node that asks this one to let it join. Undefined if this node is not waiting any more. */
   get answer(): Waiting | undefined {
-    return this.#ended ? undefined : this.#election.answer;
+    return this.#outcome === undefined ? this.#election.answer : undefined;
   }
 
-  ask(): void {
-    if (this.#ended) return;
+  /** Asks the seeds in turn, without waiting for each one's answer, until an answer decides. */
+  *run(): Task<JoinOutcome> {
     const { settings, clock } = this.#options;
     const { seeds } = settings;
-    if (this.#turns >= seeds.length) this.#tell();
-    const next = seeds[this.#turns++ % seeds.length] as Address;
-    for (const seed of new Set([next, ...this.#election.others])) this.#askOne(seed);
-    clock.after(RETRY_MS, () => this.ask());
+    for (let turn = 0; this.#outcome === undefined; turn++) {
+      if (turn >= seeds.length) this.#tell();
+      const next = seeds[turn % seeds.length] as Address;
+      for (const seed of new Set([next, ...this.#election.others])) this.#askOne(seed);
+      const decision = this.#decided.until("a seed's welcome", () => this.#outcome !== undefined);
+      yield* first(
+        decision,
+        waitFor("the next seed's turn", (done) => void clock.after(RETRY_MS, done)),
+      );
+    }
+    return this.#outcome;
   }
 
   #askOne(seed: Address): void {
@@ -113,40 +103,47 @@ export class Joining {
 
   /** Takes an answer. It may be that to an earlier question, because a seed may answer after the next one was asked. */
   take(requestId: number, message: Message): void {
-    if (this.#ended || requestId < 1 || requestId > this.#asked) return;
-    const { log, onWelcome, onRefused } = this.#options;
+    if (this.#outcome !== undefined || requestId < 1 || requestId > this.#asked) return;
+    const { clock, log } = this.#options;
     if (message.kind === "welcome") {
-      this.#ended = true;
-      onWelcome(message);
+      // The message's bytes are borrowed from the connection.
+      const [secret, gossip, owners] = [message.secret.slice(), message.gossip.slice(), message.owners.slice()];
+      this.#decide({
+        ...message,
+        secret,
+        gossip,
+        owners,
+        ...(message.memberKey && { memberKey: message.memberKey.slice() }),
+      });
     } else if (message.kind === "waiting") {
       const question = this.#questions.get(requestId);
       if (question !== undefined) this.#found(question.seed, message, question.atMs);
-    } else if (message.kind === "failed" && message.failure.code === "join-refused") {
-      this.#ended = true;
-      onRefused(`joining was refused: ${message.failure.detail}`);
     } else if (message.kind === "failed") {
       const { code, detail } = message.failure;
-      const nowMs = this.#options.clock.monotonicMs();
-      if (code === "unauthorized") this.#unknownSinceMs ??= nowMs;
-      if (code === "unauthorized" && nowMs - (this.#unknownSinceMs ?? nowMs) >= TOKEN_SPREADS_MS) {
-        this.#ended = true;
-        return onRefused(`joining was refused: ${detail}`);
-      }
-      if (code === "member-alive") return this.#tell({ text: detail, about: {} });
-      log("warn", "a seed can't take this node in now; asking on", { code, detail });
+      const nowMs = clock.monotonicMs();
+      const isTokenWrong = code === "unauthorized" && nowMs - (this.#unknownSinceMs ??= nowMs) >= TOKEN_SPREADS_MS;
+      if (code === "join-refused" || isTokenWrong)
+        this.#decide(new StartFailure("config", `joining was refused: ${detail}`));
+      else if (code === "member-alive") this.#tell({ text: detail, about: {} });
+      else log("warn", "a seed can't take this node in now; asking on", { code, detail });
     }
   }
 
   #found(address: Address, waiting: Waiting | "this node", askedAtMs: number): void {
-    if (this.#ended) return;
+    if (this.#outcome !== undefined) return;
     this.#election.found(address, waiting, askedAtMs);
     if (!this.#election.isFounder(this.#options.clock.monotonicMs())) return;
-    this.#ended = true;
     this.#options.log("info", "all seeds wait for a cluster, and this node is the first of them: founding it", {});
-    this.#options.onElected();
+    this.#decide("elected");
   }
 
-  #tell(obstacle?: ReturnType<FounderElection["obstacle"]>): void {
+  #decide(outcome: JoinOutcome): void {
+    this.#outcome = outcome;
+    this.#decided.wake();
+  }
+
+  /** Logs what this node waits for: a seed's first reason at once, and otherwise at intervals. */
+  #tell(obstacle?: Obstacle): void {
     const nowMs = this.#options.clock.monotonicMs();
     const isNews = obstacle !== undefined && this.#obstacle === undefined;
     this.#obstacle = obstacle ?? this.#obstacle;

@@ -1,6 +1,7 @@
 /** What this node keeps to prove who it is: as a joiner its token, as a member the key that all members have. */
 import { derivedKey, MEMBER_KEY_BYTES } from "../../access/member-proof.js";
 import type { Primitives } from "../../base/primitives.js";
+import { wait, type Task } from "../../base/task.js";
 import type { Identity } from "../api/identity.js";
 import type { AccessOptions } from "./start-options.js";
 
@@ -29,10 +30,11 @@ export class OwnCredentials {
     return this.#options && entropy(MEMBER_KEY_BYTES);
   }
 
-  /** Writes the key to disk, before this node takes part in the cluster. */
-  keep(key: Uint8Array | undefined, done: (isKept: boolean) => void): void {
-    if (this.#options === undefined || key === undefined) return done(true);
+  /** Writes the key to disk, before this node takes part in the cluster. Gives false if that fails. */
+  *keep(key: Uint8Array | undefined): Task<boolean> {
+    const options = this.#options;
+    if (options === undefined || key === undefined) return true;
     this.#memberKey = key;
-    this.#options.keepMemberKey(key, done);
+    return yield* wait<boolean>((done) => options.keepMemberKey(key, done));
   }
 }

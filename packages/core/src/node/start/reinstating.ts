@@ -4,19 +4,22 @@
  * before it has merged every partition from the other owners.
  */
 import type { Primitives } from "../../base/primitives.js";
+import { run, type Task } from "../../base/task.js";
 import type { Storage, StorageError } from "../../ports/storage.js";
 import { decodeDisowned, decodeIdentity, disownedMetaName, identityMetaName } from "../api/identity.js";
 import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
 import { UNCOUNTED_LOSS } from "../links/link-losses.js";
-import { Checkpoints } from "../rebalancing/checkpoints.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
+import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
 
 export interface Reinstated {
   readonly name: string;
   /** Why the folder was refused. */
   readonly reason: string;
 }
+
+type Result = Reinstated | StorageError | "fine" | "unreadable";
 
 /**
  * `wallMs` is the current time. The number of starts continues from its seconds. So if several copies of a folder are
@@ -26,30 +29,26 @@ export function reinstate(
   primitives: Primitives,
   storage: Storage,
   wallMs: number,
-  done: (result: Reinstated | StorageError | "fine" | "unreadable") => void,
+  done: (result: Result) => void,
 ): void {
-  storage.getMeta(disownedMetaName, (disowned) => {
-    const reason = decodeDisowned(primitives, disowned);
-    if (reason === undefined) return done("fine");
-    storage.getMeta(identityMetaName, (identityOutcome) => {
-      const identity = decodeIdentity(primitives, identityOutcome);
-      storage.getMeta(bootMetaName, (bootOutcome) => {
-        const boot = decodeBoot(primitives, bootOutcome);
-        if (identity === undefined || identity === "damaged" || boot === undefined || boot === "damaged")
-          return done("unreadable");
-        Checkpoints.removals(storage, (removals) => {
-          const counted = Math.max(boot.boot + 1, Math.floor(wallMs / 1_000));
-          const meta = [
-            { name: disownedMetaName, value: undefined },
-            encodeBoot(primitives, { ...boot, boot: counted, clean: false, unproven: [] }),
-            new SyncedPartitions().encode(primitives, identity.partitions),
-            ...removals,
-            FORGET_FEED_HISTORY,
-            UNCOUNTED_LOSS,
-          ];
-          storage.apply({ meta }, (error) => done(error ?? { name: identity.name, reason }));
-        });
-      });
-    });
-  });
+  run(allowAgain({ primitives, storage }, wallMs), done);
+}
+
+function* allowAgain(folder: Folder, wallMs: number): Task<Result> {
+  const { primitives } = folder;
+  const reason = yield* readMeta(folder, disownedMetaName, decodeDisowned);
+  if (reason === undefined) return "fine";
+  const identity = yield* readMeta(folder, identityMetaName, decodeIdentity);
+  const boot = yield* readMeta(folder, bootMetaName, decodeBoot);
+  if (typeof identity !== "object" || typeof boot !== "object") return "unreadable";
+  const counted = Math.max(boot.boot + 1, Math.floor(wallMs / 1_000));
+  const meta = [
+    { name: disownedMetaName, value: undefined },
+    encodeBoot(primitives, { ...boot, boot: counted, clean: false, unproven: [] }),
+    new SyncedPartitions().encode(primitives, identity.partitions),
+    ...(yield* checkpointRemovals(folder)),
+    FORGET_FEED_HISTORY,
+    UNCOUNTED_LOSS,
+  ];
+  return (yield* write(folder, { meta })) ?? { name: identity.name, reason };
 }

@@ -4,14 +4,22 @@
  * joins as a new instance and receives its data from the others.
  */
 import type { Primitives } from "../../base/primitives.js";
+import { run, wait, type Task } from "../../base/task.js";
 import { termAfter } from "../../consensus/ballot.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
-import { clusterIdText, decodeIdentity, encodeIdentity, encodeJoining, type Identity } from "../api/identity.js";
+import {
+  clusterIdText,
+  decodeIdentity,
+  encodeIdentity,
+  encodeJoining,
+  identityMetaName,
+  type Identity,
+} from "../api/identity.js";
 import { roundAt } from "../consensus/outbidding.js";
 import { Promises } from "../consensus/promises.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
-import { Checkpoints } from "../rebalancing/checkpoints.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
+import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
 
 /** A restore adds this many starts: more than a member can have between its own backup and the last backup of the others. */
 const BOOTS_BETWEEN = 1_000_000;
@@ -43,51 +51,41 @@ export function beginNewCluster(
   wallMs: number,
   done: (result: CopyOf | StorageError | "unreadable") => void,
 ): void {
-  storage.getMeta("identity", (outcome) => {
-    const identity = decodeIdentity(primitives, outcome);
-    storage.getMeta(bootMetaName, (bootOutcome) => {
-      const boot = decodeBoot(primitives, bootOutcome);
-      if (identity === undefined || identity === "damaged" || boot === undefined || boot === "damaged") {
-        return done("unreadable");
-      }
-      const renamed = renamedIdentity(primitives, identity, label);
-      doubtsAbout(primitives, storage, identity, wallMs, (doubts) => {
-        // After the copy was made, the member may have created further dots, which copies of other members contain. The
-        // new dots differ from those because the boot number is much higher. It also exceeds the numbers that the other
-        // copies know.
-        const later = { ...boot, boot: boot.boot + BOOTS_BETWEEN, clean: false, unproven: [] };
-        const meta = [encodeIdentity(primitives, renamed), encodeBoot(primitives, later)];
-        storage.apply({ meta: [...meta, ...doubts] }, (error) =>
-          done(error ?? { name: renamed.name, cluster: clusterIdText(renamed.clusterId) }),
-        );
-      });
-    });
-  });
+  run(moveToNewCluster({ primitives, storage }, label, wallMs), done);
+}
+
+function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<CopyOf | StorageError | "unreadable"> {
+  const { primitives } = folder;
+  const identity = yield* readMeta(folder, identityMetaName, decodeIdentity);
+  const boot = yield* readMeta(folder, bootMetaName, decodeBoot);
+  if (typeof identity !== "object" || typeof boot !== "object") return "unreadable";
+  const renamed = renamedIdentity(primitives, identity, label);
+  // After the copy was made, the member may have created further dots, which copies of other members contain. The new
+  // dots differ from those because the boot number is much higher. It also exceeds the numbers that the other copies know.
+  const later = { ...boot, boot: boot.boot + BOOTS_BETWEEN, clean: false, unproven: [] };
+  const meta = [
+    encodeIdentity(primitives, renamed),
+    encodeBoot(primitives, later),
+    ...(yield* higherPromises(folder, identity, wallMs)),
+    ...(yield* checkpointRemovals(folder)),
+  ];
+  return (yield* write(folder, { meta })) ?? { name: renamed.name, cluster: clusterIdText(renamed.clusterId) };
 }
 
 /**
  * Copies that were made one by one may hold votes of terms that this copy has not seen. It promises a higher term, so that
- * no such vote outranks a write of the new cluster when its member is started late. Unfinished transfers begin again.
+ * no such vote outranks a write of the new cluster when its member is started late.
  */
-function doubtsAbout(
-  primitives: Primitives,
-  storage: Storage,
-  { partitions }: Identity,
-  wallMs: number,
-  done: (meta: readonly MetaWrite[]) => void,
-): void {
-  AssignmentTable.load({ primitives, storage, partitions }, (table) =>
-    Promises.load(primitives, storage, (promises) => {
-      // A damaged promise stays so: it makes the member merge the partition again.
-      const intact = table.all().filter(({ partition }) => !promises.unreadable.includes(partition));
-      const raised = intact.flatMap(({ partition, assignment }) => {
-        const promise = promises.of(partition);
-        const { epoch, round } = termAfter(promise, Math.max(promise.epoch, assignment.epoch));
-        return promises.raiseWith(partition, { epoch, round: Math.max(round, roundAt(wallMs)) + TERMS_BETWEEN });
-      });
-      Checkpoints.removals(storage, (removals) => done([...raised, ...removals]));
-    }),
-  );
+function* higherPromises({ primitives, storage }: Folder, { partitions }: Identity, wallMs: number): Task<MetaWrite[]> {
+  const table = yield* wait<AssignmentTable>((done) => AssignmentTable.load({ primitives, storage, partitions }, done));
+  const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
+  // A damaged promise stays so: it makes the member merge the partition again.
+  const intact = table.all().filter(({ partition }) => !promises.unreadable.includes(partition));
+  return intact.flatMap(({ partition, assignment }) => {
+    const promise = promises.of(partition);
+    const { epoch, round } = termAfter(promise, Math.max(promise.epoch, assignment.epoch));
+    return promises.raiseWith(partition, { epoch, round: Math.max(round, roundAt(wallMs)) + TERMS_BETWEEN });
+  });
 }
 
 /**

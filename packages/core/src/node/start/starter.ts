@@ -2,24 +2,19 @@
  * Starts a node from its data folder. A folder that was used before goes on where it stopped; an empty one founds a cluster or, with seeds,
  * joins one. The node's identity is on disk before it talks to any other node.
  */
-import { MalformedError } from "../../base/bytes.js";
-import { stampAt } from "../../base/hlc.js";
+import { Scope } from "../../base/scope.js";
+import { wait, type Task } from "../../base/task.js";
 import { Faults } from "../../ports/faults.js";
 import type { Address, Link, NetworkHandler } from "../../ports/network.js";
-import type { MetaWrite, StorageError } from "../../ports/storage.js";
-import { decodeAssignments } from "../../ring/assignment-codec.js";
-import type { Assignment } from "../../ring/assignment.js";
-import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
-import { isRingConfig, PARTITIONS_DEFAULT, REPLICAS_DEFAULT } from "../../ring/ring.js";
+import type { Losses } from "../../ports/storage.js";
 import { NO_CLUSTER, PROTOCOL_VERSION } from "../../wire/frame.js";
 import type { Certified } from "../../wire/handshake.js";
-import type { Envelope, Hello, Proof, Welcome, Message } from "../../wire/messages.js";
+import type { Envelope, Hello, Proof, Message } from "../../wire/messages.js";
 import { Access } from "../access/access.js";
 import {
   decodeDisowned,
   decodeIdentity,
   decodeJoining,
-  encodeIdentity,
   disownedMetaName,
   drawInstance,
   encodeJoining,
@@ -28,20 +23,15 @@ import {
   type Identity,
 } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
-import { AssignmentTable } from "../membership/assignment-table.js";
-import { wallMsOf } from "../membership/cluster-clock.js";
-import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
-import { allProtocol3Key, encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
-import { oldClusterRefusal } from "../membership/old-members.js";
 import { Node } from "../node.js";
-import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
-import { FolderBoot, type Known } from "./folder-boot.js";
-import { Joining, welcomeProblem } from "./joining.js";
+import { asFounder, asJoiner, type Identified } from "./first-records.js";
+import { bootFolder, type Known } from "./folder-boot.js";
+import { readMeta, write } from "./folder.js";
+import { Joining } from "./joining.js";
 import { OwnCredentials } from "./own-credentials.js";
+import { diskFailed, StartFailure, unusable } from "./start-failure.js";
 import type { StartOptions } from "./start-options.js";
-
-const SECRET_BYTES = 32;
 
 /** The network's handler for the life of the process: first for joining, then for the node. */
 export class Starter implements NetworkHandler {
@@ -53,15 +43,13 @@ export class Starter implements NetworkHandler {
   #node: Node | undefined;
   #access: Access | undefined;
   readonly #credentials: OwnCredentials;
-  /**
-   * Whether the store has lost records whose keys are unknown. Then this node proves no key absent until it has merged
-   * all partitions again (I63).
-   */
-  #hasLosses = false;
+  /** Owns the start, which runs before the node and its jobs exist. */
+  readonly #scope: Scope;
 
   constructor(options: StartOptions) {
     const { log, clock, name } = options;
     const faults = options.faults ?? new Faults(log, clock, name);
+    this.#scope = new Scope(clock);
     this.#credentials = new OwnCredentials(options.primitives, options.access);
     this.#options = {
       ...options,
@@ -103,42 +91,7 @@ export class Starter implements NetworkHandler {
   }
 
   start(): void {
-    const { storage, log } = this.#options;
-    storage.losses(({ records, facts }) => {
-      if (facts)
-        return this.#unusable("what it knew", "a part of the store that may have held facts about this member");
-      if (records) log("error", "records were lost; every partition is filled from the other members again", {});
-      this.#hasLosses = records;
-      this.#find();
-    });
-  }
-
-  #find(): void {
-    const { storage, primitives } = this.#options;
-    storage.getMeta(identityMetaName, (outcome) => {
-      const identity = decodeIdentity(primitives, outcome);
-      if (identity === "damaged") {
-        this.#unusable("whose it is", "its identity record");
-      } else if (identity !== undefined) {
-        this.#resumeUnlessDisowned(identity);
-      } else if (this.#options.settings.seeds.length > 0) {
-        this.#join();
-      } else {
-        this.#foundUnlessJoining();
-      }
-    });
-  }
-
-  /** Founds a cluster, unless the folder was restored or has begun to join: then it belongs to an existing cluster. */
-  #foundUnlessJoining(): void {
-    const { storage, onFatal } = this.#options;
-    storage.getMeta(joiningMetaName, (outcome) => {
-      if (outcome.kind === "absent") return this.#found(drawInstance(this.#options.entropy));
-      onFatal(
-        "config",
-        "this data folder was restored or has begun to join a cluster: start it with --seeds, the peer address of a member; only an empty folder founds a new cluster",
-      );
-    });
+    this.#scope.start(this.#run(), (failure) => failure && this.#options.onFatal(failure.kind, failure.reason));
   }
 
   // ── NetworkHandler ──
@@ -177,150 +130,76 @@ export class Starter implements NetworkHandler {
     this.#node?.lost(address, sent, lastRead);
   }
 
-  // ── The three ways to begin ──
+  // ── The start ──
 
-  #resumeUnlessDisowned(identity: Identity): void {
-    const { storage, primitives, onFatal } = this.#options;
-    storage.getMeta(disownedMetaName, (outcome) => {
-      const reason = decodeDisowned(primitives, outcome);
-      if (reason === undefined) return this.#resume(identity);
-      onFatal("copy", `this data folder was refused before (${reason})`);
-    });
-  }
+  *#run(): Task<StartFailure | undefined> {
+    const options = this.#options;
+    const losses = yield* wait<Losses>((done) => options.storage.losses(done));
+    if (losses.facts) return unusable("what it knew", "a part of the store that may have held facts about this member");
+    if (losses.records)
+      options.log("error", "records were lost; every partition is filled from the other members again", {});
 
-  #resume(identity: Identity): void {
-    const { name, partitions, replicas, onFatal } = this.#options;
-    if (identity.name !== name) {
-      onFatal("config", `the data folder is of member ${identity.name}, not ${name}; use its name, or another folder`);
-    } else if (partitions !== undefined && partitions !== identity.partitions) {
-      onFatal(
-        "config",
-        `the cluster was founded with ${identity.partitions} partitions, which can't be changed to ${partitions}`,
-      );
-    } else if (replicas !== undefined && replicas !== identity.replicas) {
-      onFatal(
-        "config",
-        `the cluster was founded with ${identity.replicas} replicas, which can't be changed to ${replicas}`,
-      );
-    } else {
-      this.#boot(identity, []);
-    }
-  }
+    const identified = yield* this.#identify();
+    if (identified instanceof StartFailure) return identified;
+    const { identity, firstRecords, memberKey } = identified;
+    if (!(yield* this.#credentials.keep(memberKey))) return diskFailed("failed");
 
-  #found(instance: number): void {
-    const { primitives, entropy, name, settings, clock } = this.#options;
-    const partitions = this.#options.partitions ?? PARTITIONS_DEFAULT;
-    const identity: Identity = {
-      clusterId: new DataView(entropy(8).buffer).getBigUint64(0) | 1n,
-      secret: entropy(SECRET_BYTES),
-      name,
-      instance,
-      partitions,
-      replicas: this.#options.replicas ?? REPLICAS_DEFAULT,
-    };
-    const stamp = stampAt(wallMsOf(clock));
-    const { zone, weight } = settings;
-    const event: MembershipEvent = { kind: "joined", stamp, by: instance, name, instance, zone, weight };
-    const [key, value] = [memberPrefix + membershipEventId(event), encodeMemberFact(primitives, event)];
-    const problem = factProblem(primitives, key, value);
-    if (problem !== undefined) return this.#options.onFatal("config", problem);
-    const facts = [
-      FactStore.ownMeta(primitives, key, value),
-      ...[upgradedKey, allProtocol3Key].map((name) => FactStore.ownMeta(primitives, name, YES)),
-    ];
-    const all = new Set(Array.from({ length: partitions }, (_, partition) => partition));
-    const assignment: Assignment = { epoch: 1, from: [], to: [name], phase: 3 };
-    const owners = AssignmentTable.firstMeta(
-      primitives,
-      [...all].map((partition) => ({ partition, assignment })),
+    const known = yield* bootFolder(
+      { ...options, identity, process: this.#process, hasLosses: losses.records },
+      firstRecords,
     );
-    const whole = new SyncedPartitions(all).encode(primitives, partitions);
-    const joined = { name: joiningMetaName, value: undefined };
-    this.#options.log("info", "founding a cluster", { partitions, replicas: identity.replicas });
-    const first = [encodeIdentity(primitives, identity), joined, ...facts, whole, ...owners];
-    this.#enter(identity, first, this.#credentials.draw(entropy));
+    if (known instanceof StartFailure) return known;
+    this.#begin(identity, known);
+    return undefined;
   }
 
-  #join(): void {
-    const { storage, primitives, entropy, clock, network, log, name, settings, onFatal } = this.#options;
-    storage.getMeta(joiningMetaName, (outcome) => {
-      const instance = decodeJoining(primitives, outcome) ?? drawInstance(entropy);
-      storage.apply({ meta: [encodeJoining(primitives, instance)] }, (error) => {
-        if (error !== undefined) return this.#diskFailed(error);
-        this.#joining = new Joining({
-          ...{ clock, network, log, name, settings, instance },
-          onWelcome: (welcome) => this.#welcomed(instance, welcome),
-          onElected: () => this.#found(instance),
-          onRefused: (reason) => onFatal("config", reason),
-        });
-        this.#joining.ask();
-      });
-    });
+  *#identify(): Task<Identified | StartFailure> {
+    const identity = yield* readMeta(this.#options, identityMetaName, decodeIdentity);
+    if (identity === "damaged") return unusable("whose it is", "its identity record");
+    if (identity !== undefined) return yield* this.#resume(identity);
+    return yield* this.#options.settings.seeds.length > 0 ? this.#join() : this.#found();
   }
 
-  #unusable(untold: string, damaged: string): void {
-    this.#options.onFatal(
-      "folder",
-      `the data folder can't tell ${untold}: ${damaged} is damaged; start with an empty folder under the same name to refill it from the other members`,
-    );
-  }
-
-  #diskFailed(error: StorageError): void {
-    const what = error === "full" ? "has no space" : "failed";
-    this.#options.onFatal("storage", `the disk under the data folder ${what}; nothing was started`);
-  }
-
-  #welcomed(instance: number, welcome: Welcome): void {
-    const { primitives, name } = this.#options;
-    const { clusterId, partitions, replicas } = welcome;
-    const identity: Identity = { clusterId, secret: welcome.secret.slice(), name, instance, partitions, replicas };
-    try {
-      if (!isRingConfig(identity)) throw new MalformedError(`${partitions} partitions with ${replicas} replicas`);
-      const known = decodeSnapshots(primitives, welcome.gossip.slice());
-      const origins = known.map((snapshot) => FactStore.originMeta(primitives, snapshot));
-      const joined = { name: joiningMetaName, value: undefined };
-      const records = decodeAssignments(primitives.text, welcome.owners.slice());
-      const problem = welcomeProblem(welcome, records);
-      if (problem !== undefined) throw new MalformedError(problem);
-      const refusal = oldClusterRefusal(primitives, known, records);
-      if (refusal !== undefined) return this.#options.onFatal("config", refusal);
-      const owners = AssignmentTable.firstMeta(primitives, records);
-      this.#warnOfFoundingSettings(identity);
-      const first = [encodeIdentity(primitives, identity), joined, ...origins, ...owners];
-      this.#enter(identity, first, welcome.memberKey?.slice());
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      this.#options.onFatal("config", `the seed's welcome can't be read: ${error.message}; is it of another version?`);
+  /** Continues as the member whose folder this is, unless the folder is a known copy or the settings contradict it. */
+  *#resume(identity: Identity): Task<Identified | StartFailure> {
+    const options = this.#options;
+    const disowned = yield* readMeta(options, disownedMetaName, decodeDisowned);
+    if (disowned !== undefined) return new StartFailure("copy", `this data folder was refused before (${disowned})`);
+    if (identity.name !== options.name) {
+      const reason = `the data folder is of member ${identity.name}, not ${options.name}; use its name, or another folder`;
+      return new StartFailure("config", reason);
     }
-  }
-
-  #warnOfFoundingSettings(identity: Identity): void {
     for (const setting of ["partitions", "replicas"] as const) {
-      const given = this.#options[setting];
-      if (given === undefined || given === identity[setting]) continue;
-      const event = `--${setting} is ignored: it counts only when a cluster is founded; leave it out, or the next start is refused`;
-      this.#options.log("warn", event, { [setting]: identity[setting], given });
+      const [founded, given = founded] = [identity[setting], options[setting]];
+      const reason = `the cluster was founded with ${founded} ${setting}, which can't be changed to ${given}`;
+      if (given !== founded) return new StartFailure("config", reason);
     }
+    return { identity, firstRecords: [] };
   }
 
-  #enter(identity: Identity, first: readonly MetaWrite[], memberKey: Uint8Array | undefined): void {
-    this.#credentials.keep(memberKey, (isKept) => {
-      if (isKept) this.#boot(identity, first);
-      else this.#diskFailed("failed");
-    });
+  /** Founds a cluster, unless the folder was restored or has begun to join: then it belongs to an existing cluster. */
+  *#found(): Task<Identified | StartFailure> {
+    const options = this.#options;
+    const isEmpty = yield* readMeta(options, joiningMetaName, (_, { kind }) => kind === "absent");
+    if (isEmpty) return asFounder(options, drawInstance(options.entropy), this.#credentials);
+    return new StartFailure(
+      "config",
+      "this data folder was restored or has begun to join a cluster: start it with --seeds, the peer address of a member; only an empty folder founds a new cluster",
+    );
   }
 
-  #boot(identity: Identity, news: readonly MetaWrite[]): void {
-    new FolderBoot({
-      ...this.#options,
-      identity,
-      process: this.#process,
-      hasLosses: this.#hasLosses,
-      onUnusable: (untold, damaged) => this.#unusable(untold, damaged),
-      onDiskFailed: (error) => this.#diskFailed(error),
-    }).run(news, (known) => this.#begin(identity, known));
+  *#join(): Task<Identified | StartFailure> {
+    const options = this.#options;
+    const instance = (yield* readMeta(options, joiningMetaName, decodeJoining)) ?? drawInstance(options.entropy);
+    const error = yield* write(options, { meta: [encodeJoining(options.primitives, instance)] });
+    if (error !== undefined) return diskFailed(error);
+    this.#joining = new Joining({ ...options, instance });
+    const outcome = yield* this.#joining.run();
+    if (outcome === "elected") return asFounder(options, instance, this.#credentials);
+    return outcome instanceof StartFailure ? outcome : asJoiner(options, instance, outcome);
   }
 
+  /** Creates the node, which takes over the connections when the caller has opened its addresses. */
   #begin(identity: Identity, known: Known): void {
     const { primitives, clock, rng, entropy, storage, network, log, faults, settings } = this.#options;
     const { injectedBugs = NO_INJECTED_BUGS } = this.#options;

@@ -1,6 +1,8 @@
 /** A joining node asks its seeds until one answers, and accepts late answers. */
 import { describe, expect, it } from "vitest";
 import { fail } from "../../../src/base/failure.js";
+import { run } from "../../../src/base/task.js";
+import { StartFailure } from "../../../src/node/start/start-failure.js";
 import { Joining } from "../../../src/node/start/joining.js";
 import { defaultSettings } from "../../../src/node/api/settings.js";
 import type { Envelope, Welcome } from "../../../src/wire/messages.js";
@@ -27,11 +29,11 @@ function joining() {
     name: "n9",
     settings: { ...defaultSettings, seeds: ["a:1", "b:1"] },
     instance: 9,
-    onWelcome: () => void heard.push("welcome"),
-    onElected: () => void heard.push("elected"),
-    onRefused: (reason) => void heard.push(reason),
   });
-  asked.ask();
+  run(asked.run(), (outcome) => {
+    if (outcome instanceof StartFailure) heard.push(outcome.reason);
+    else heard.push(outcome === "elected" ? outcome : outcome.kind);
+  });
   return { timeline, sent, heard, asked };
 }
 

@@ -1,0 +1,24 @@
+/** Why a node does not start. A step of the start returns it in place of its result. */
+import type { StorageError } from "../../ports/storage.js";
+import type { StartOptions } from "./start-options.js";
+
+export class StartFailure {
+  constructor(
+    readonly kind: Parameters<StartOptions["onFatal"]>[0],
+    /** For the operator: what is wrong, and what to do. */
+    readonly reason: string,
+  ) {}
+}
+
+/** The folder cannot tell `untold`, because the record `damaged` is. */
+export function unusable(untold: string, damaged: string): StartFailure {
+  return new StartFailure(
+    "folder",
+    `the data folder can't tell ${untold}: ${damaged} is damaged; start with an empty folder under the same name to refill it from the other members`,
+  );
+}
+
+export function diskFailed(error: StorageError): StartFailure {
+  const what = error === "full" ? "has no space" : "failed";
+  return new StartFailure("storage", `the disk under the data folder ${what}; nothing was started`);
+}
