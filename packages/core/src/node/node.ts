@@ -7,6 +7,7 @@ import type { Sibling } from "../versions/sibling.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
+import { run } from "../base/task.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
 import type { Ring } from "../ring/ring.js";
@@ -152,7 +153,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.buckets.start();
     this.#parts.bucketSweeper.start();
     this.#admin.bucketAdmin.start();
-    this.#parts.handoff.begin();
+    this.#parts.handoff.start();
     antiEntropy.start();
     scrub.start();
     this.#linking.start();
@@ -175,7 +176,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       // Without a majority, finishing takes whole timeouts and fails. Other members finish what is left (I374).
       const mayFinish = this.#transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
       if ((isBusy || mayFinish) && !this.#parts.failed) clock.after(STOP_LOOK_MS, look);
-      else this.#parts.handoff.finish(limits.handoffStopMs, () => this.#end(done));
+      else run(this.#parts.handoff.finish(limits.handoffStopMs), () => this.#end(done));
     };
     look();
   }

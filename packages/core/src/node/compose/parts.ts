@@ -24,8 +24,8 @@ import { FeedNumbers } from "../replica/feed-numbers.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
 import type { Environment } from "../environment.js";
-import { Handoff } from "../handoff/handoff.js";
-import { Hints } from "../handoff/hints.js";
+import { composeHandoff, type HandoffParts } from "../handoff/compose.js";
+import type { Hints } from "../handoff/hints.js";
 import { Jobs } from "../jobs.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { Buckets } from "../membership/buckets.js";
@@ -118,7 +118,7 @@ export class NodeParts {
   readonly entryCheck: EntryCheck;
   readonly boot: Boot;
   readonly hints: Hints;
-  readonly handoff: Handoff;
+  readonly handoff: HandoffParts;
   readonly notes: Notes;
   readonly reapService: ReapService;
   readonly reaper: Reaper;
@@ -309,12 +309,13 @@ export class NodeParts {
       hasEnded: () => this.ended,
       onDisowned: (reason) => this.end("copy", reason),
     });
-    this.hints = new Hints({ environment, memberTable, replica, epochs, found: options.hints });
-    const { hints } = this;
-    this.handoff = new Handoff({
-      ...{ environment, peers, membership, placements, replica, budget, hints, journalCopies },
+    this.handoff = composeHandoff({
+      ...{ environment, peers, membership, memberTable, placements, replica, budget, epochs, journalCopies },
+      jobs: this.jobs,
+      found: options.hints,
       onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
     });
+    const hints = (this.hints = this.handoff.hints);
     this.linkLosses = new LinkLosses(environment, storage, this.linkFacts, memberTable);
     this.linkHolds = new LinkHolds(environment, storage, this.linkFacts);
     const reaping = composeReaping({
@@ -434,7 +435,6 @@ export class NodeParts {
   quiet(): void {
     this.jobs.stop();
     this.cuts.stop();
-    this.handoff.stop();
     this.registers.stop();
     this.upkeep.stop();
     this.changes.stop();

@@ -4,9 +4,10 @@
  * state. A hint ends only when an owner has confirmed that the state is on its disk (I34). The copy stays:
  * rebalancing/sweeper.ts decides when a fallback may delete it.
  */
-import { assert } from "../../base/assert.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
 import { Backoff } from "../../replication/backoff.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import type { HintTarget } from "../../replication/hint.js";
@@ -17,24 +18,15 @@ import type { Membership } from "../membership/membership.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
-import { handOver, type HandOverParts } from "./hand-over.js";
+import { spend } from "../rpc/waits.js";
+import { sendToOwner, type HandOverParts } from "./hand-over.js";
 import type { Hints } from "./hints.js";
-import { OutageLog } from "./outage-log.js";
+import type { OutageLog } from "./outage-log.js";
 
 /** How often `finish` checks whether all deliveries have ended. */
 const LOOK_MS = 5;
-
-const LOOKED_AT_ONCE = 1_000;
-
-/** One pass over the hints for a target. */
-interface Walk {
-  readonly target: HintTarget;
-  readonly rest: Iterator<QueuedHint>;
-  /** The number of running deliveries. */
-  inFlight: number;
-  /** A delivery failed. The remaining hints wait for the next pass. */
-  broken: boolean;
-}
+/** There may be a million hints that cannot be delivered now, so a pass lets other work run after this many. */
+const SKIPPED_AT_ONCE = 1_000;
 
 export interface HandoffOptions extends HandOverParts {
   readonly environment: Environment;
@@ -42,29 +34,28 @@ export interface HandoffOptions extends HandOverParts {
   readonly membership: Membership;
   readonly budget: Budget;
   readonly hints: Hints;
+  readonly outages: OutageLog;
+  /** Owns the passes over the hints, and their deliveries. */
+  readonly scope: Scope;
   /** Called when a hint no longer needs this record. */
   readonly onEnded: (key: KeyId, record: LocalRecord) => void;
 }
 
 export class Handoff {
-  /** The number of hints that an owner has confirmed. */
-  replayed = 0;
-  /** The number of hints whose state was damaged on this node before it could be delivered. */
-  lost = 0;
   /** Set when this node leaves the cluster: every hint goes to any owner immediately. */
   isUrgent = false;
   readonly #options: HandoffOptions;
-  /** By the target's instance. */
-  readonly #walks = new Map<number, Walk>();
+  /** The instances of the members for which a pass is running. */
+  readonly #passes = new Set<number>();
   readonly #backoff: Backoff;
-  readonly #outages: OutageLog;
-  #cancel: (() => void) | undefined;
-  #stopped = false;
+  /** The number of hints that an owner has confirmed. */
+  #replayed = 0;
+  /** The number of hints whose state was damaged on this node before it could be delivered. */
+  #lost = 0;
 
   constructor(options: HandoffOptions) {
     this.#options = options;
     this.#backoff = new Backoff(options.environment.settings.handoffIntervalMs);
-    this.#outages = new OutageLog(options);
   }
 
   stats(): Pick<
@@ -77,103 +68,92 @@ export class Handoff {
       hintsPending: count,
       hintBytes: bytes,
       oldestHintAgeMs: oldestSinceMs === undefined ? 0 : Math.max(0, environment.clock.wallMs() - oldestSinceMs),
-      hintsReplayed: this.replayed,
+      hintsReplayed: this.#replayed,
       hintsRefused: hints.refused,
-      hintsLost: this.lost,
+      hintsLost: this.#lost,
     };
   }
 
   /**
-   * Starts to deliver. This is also necessary if hints are switched off: there may be some from an earlier start, or
-   * from a coordinator that stopped being an owner during a write.
+   * This job also runs if hints are switched off: there may be some from an earlier start, or from a coordinator that
+   * stopped being an owner during a write.
    */
-  begin(): void {
-    this.#outages.begin();
-    this.#round();
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#outages.stop();
-    this.#cancel?.();
-  }
-
-  /**
-   * Tries to deliver all hints once more, before the process ends. Calls `done` when all deliveries have ended, or
-   * after `withinMs`.
-   */
-  finish(withinMs: number, done: () => void): void {
-    const { clock } = this.#options.environment;
-    const until = clock.monotonicMs() + withinMs;
-    const look = (): void => {
-      if (this.#walks.size === 0 || clock.monotonicMs() >= until) return done();
-      clock.after(LOOK_MS, look);
-    };
-    if (!this.#stopped) this.#walkAll();
-    look();
-  }
-
-  #round(): void {
-    if (this.#stopped) return;
+  *run(): Task {
     const { clock, settings } = this.#options.environment;
-    this.#walkAll();
-    this.#cancel = clock.after(settings.handoffIntervalMs, () => this.#round());
-  }
-
-  #walkAll(): void {
-    const { environment, hints } = this.#options;
-    const now = environment.clock.monotonicMs();
-    for (const target of hints.queue.targets) {
-      if (this.#walks.has(target.instance) || !this.#backoff.isDue(target.instance, now)) continue;
-      const rest = hints.queue.for(target.instance)[Symbol.iterator]();
-      const walk: Walk = { target, rest, inFlight: 0, broken: false };
-      this.#walks.set(target.instance, walk);
-      this.#advance(walk);
+    for (;;) {
+      this.#startPasses();
+      yield* sleep(clock, settings.handoffIntervalMs, "the next round");
     }
   }
 
   /**
-   * Starts deliveries until the maximum number is running. Ends the pass when no hint is left or a delivery has failed.
+   * Tries to deliver all hints once more, and ends when all deliveries have, or after `withinMs`. It is a stage of the
+   * node's stop, so run it outside the jobs: a fatal error may end those meanwhile.
    */
-  #advance(walk: Walk): void {
-    for (let looked = 1; !walk.broken && !this.#stopped && walk.inFlight < limits.handoffsAtOnce; looked++) {
-      const next = walk.rest.next();
-      if (next.done === true) break;
-      this.#begin(walk, next.value);
-      if (looked % LOOKED_AT_ONCE === 0) return this.#pause(walk);
-    }
-    if (walk.inFlight > 0) return;
-    this.#walks.delete(walk.target.instance);
-    this.#backoff.ended(walk.target.instance, !walk.broken, this.#options.environment.clock.monotonicMs());
+  *finish(withinMs: number): Task {
+    const { clock } = this.#options.environment;
+    const untilMs = clock.monotonicMs() + withinMs;
+    this.#startPasses();
+    while (this.#passes.size > 0 && clock.monotonicMs() < untilMs) yield* sleep(clock, LOOK_MS, "the last hints");
   }
 
-  /** Lets other work run. There may be a million hints in a row that cannot be delivered now. */
-  #pause(walk: Walk): void {
-    walk.inFlight++;
-    this.#options.environment.clock.after(1, () => {
-      walk.inFlight--;
-      this.#advance(walk);
-    });
+  /** Each member has its own pass, so that a slow member does not delay the hints for the others. */
+  #startPasses(): void {
+    const { environment, hints, scope } = this.#options;
+    const nowMs = environment.clock.monotonicMs();
+    for (const target of hints.queue.targets)
+      if (!this.#passes.has(target.instance) && this.#backoff.isDue(target.instance, nowMs))
+        scope.start(this.#pass(target));
   }
 
-  #begin(walk: Walk, hint: QueuedHint): void {
-    const { environment, placements, replica, budget, hints } = this.#options;
-    const { self, injectedBugs } = environment;
-    const key = placements.keyOf(hint.id);
-    const isDropped = injectedBugs.has("hint-dropped-for-age") && this.#isOld(hint);
-    const to = isDropped ? self : this.#destination(hint);
-    if (to === undefined) return;
-    walk.inFlight++;
-    const end = (ok: boolean): void => {
-      assert(walk.inFlight > 0, "the delivery of a hint ends once");
-      walk.inFlight--;
-      if (!ok) walk.broken = true;
-      this.#advance(walk);
+  /** Delivers one member's hints, oldest first and several at a time. After a failure, the rest waits for a later pass. */
+  *#pass({ instance }: HintTarget): Task {
+    const { environment, hints, scope } = this.#options;
+    const { clock } = environment;
+    const ended = new Signal();
+    let [running, skipped, hasFailed] = [0, 0, false];
+    const onEnd = (isSettled: boolean): void => {
+      running--;
+      hasFailed ||= !isSettled;
+      ended.wake();
     };
-    budget.spend("hints", hint.bytes, () => {
-      if (!hints.queue.isCurrent(hint)) return end(true);
-      replica.read(key, (held) => this.#deliver(key, hint, held, to, end));
-    });
+    this.#passes.add(instance);
+    try {
+      for (const hint of hints.queue.for(instance)) {
+        const to = this.#destination(hint);
+        if (to !== undefined) {
+          running++;
+          scope.start(this.#deliver(hint, to), onEnd);
+        } else if (++skipped % SKIPPED_AT_ONCE === 0) yield* sleep(clock, 1, "the next step of its pass");
+        yield* ended.until("its deliveries", () => running < limits.handoffsAtOnce);
+        if (hasFailed) break;
+      }
+      yield* ended.until("its deliveries", () => running === 0);
+      this.#backoff.ended(instance, !hasFailed, clock.monotonicMs());
+    } finally {
+      this.#passes.delete(instance);
+    }
+  }
+
+  /** Gives false if the owner or this node's disk has failed, so that the pass should end. */
+  *#deliver(hint: QueuedHint, to: string): Task<boolean> {
+    const { environment, placements, replica, budget, hints } = this.#options;
+    const key = placements.keyOf(hint.id);
+    yield* spend(budget, "hints", hint.bytes);
+    if (!hints.queue.isCurrent(hint)) return true;
+    const record = recordOf(yield* wait<Held>((done) => replica.read(key, done)));
+    if (record === undefined) return yield* this.#removeHint(key, hint, (held) => this.#withoutState(key, hint, held));
+    // If this node is the destination, it is an owner, and its own copy is the one that the hint needs.
+    const isKept = to === environment.self || (yield* sendToOwner(this.#options, to, key, record.body));
+    if (!isKept && !environment.injectedBugs.has("hint-dropped-early")) {
+      yield* noteFailure(`${to} has not confirmed that it stored a hinted write`);
+      return false;
+    }
+    const count = (): void => {
+      this.#replayed++;
+      this.#options.outages.handedOver(hint.target.name, hint.bytes);
+    };
+    return yield* this.#removeHint(key, hint, (held) => this.#afterDelivery(key, hint, held), count);
   }
 
   /**
@@ -183,6 +163,7 @@ export class Handoff {
   #destination(hint: QueuedHint): string | undefined {
     const { target, partition } = hint;
     const { environment, membership, placements, hints } = this.#options;
+    if (environment.injectedBugs.has("hint-dropped-for-age") && this.#isOld(hint)) return environment.self;
     const { all, reads, phase } = placements.of(partition);
     // The partition is changing owners. An old owner may receive the state too late to pass it on to the new ones, so
     // the hint waits for the end of the change.
@@ -208,73 +189,59 @@ export class Handoff {
     return ageMs > settings.hintRedirectAfterMs || ageMs < -limits.clockSkewMaxMs;
   }
 
-  #deliver(key: KeyId, hint: QueuedHint, held: Held, to: string, end: (ok: boolean) => void): void {
-    const { environment } = this.#options;
-    const record = recordOf(held);
-    if (record === undefined) return this.#nothingLeft(key, hint, end);
-    // This node is an owner, and its own copy is the one that the hint needs.
-    if (to === environment.self) return this.#fulfilled(key, hint, end);
-    handOver(this.#options, to, key, record.body, (isKept) => {
-      if (isKept || environment.injectedBugs.has("hint-dropped-early")) this.#fulfilled(key, hint, end);
-      else end(false);
+  /**
+   * Removes the hint from the disk, in one write with what `decide` makes of the key's record. `decide` drops it from the
+   * queue, or keeps it by giving undefined. A hint that a later write has renewed stays. Gives false if the write fails.
+   */
+  *#removeHint(key: KeyId, hint: QueuedHint, decide: (held: Held) => Decided, onRemoved?: () => void): Task<boolean> {
+    const { replica, hints } = this.#options;
+    const { queue } = hints;
+    const isSettled = yield* wait<boolean>((done) => {
+      const change = (held: Held): Decided => {
+        const decided = queue.isCurrent(hint) ? decide(held) : undefined;
+        if (decided === undefined) done(true);
+        return decided && { ...decided, meta: [{ name: hint.name, value: undefined }] };
+      };
+      // A stop does not recall the write, so the callback tells the queue: the hint counts as in flight until then (I50).
+      replica.modify(key, change, (status) => {
+        if (status === "durable") {
+          onRemoved?.();
+          queue.dropStored(hint);
+        } else queue.dropFailed(hint);
+        done(status === "durable");
+      });
     });
+    if (!isSettled) yield* noteFailure("the disk has refused the removal of a hint");
+    return isSettled;
   }
 
-  /** An owner has the state on its disk. Removes the hint, unless a later write has renewed it. */
-  #fulfilled(key: KeyId, hint: QueuedHint, end: (ok: boolean) => void): void {
-    const { environment, placements, replica, hints, onEnded } = this.#options;
-    const { queue } = hints;
-    const decide = (held: Held): Decided => {
-      const record = recordOf(held);
-      const meta = [{ name: hint.name, value: undefined }];
-      if (!queue.isCurrent(hint) || record === undefined) {
-        end(true);
-        return undefined;
-      }
-      queue.drop(hint);
-      // The sweeper would make up for these bugs, if they left the copy.
-      const { injectedBugs } = environment;
-      const isDropped = injectedBugs.has("hint-dropped-early") || injectedBugs.has("hint-dropped-for-age");
-      if (isDropped && !placements.isOwner(key.partition)) return { remove: true, meta };
-      onEnded(key, record);
-      return { ...record, meta };
-    };
-    replica.modify(key, decide, (status) => {
-      if (status === "durable") {
-        this.replayed++;
-        this.#outages.handedOver(hint.target.name, hint.bytes);
-        queue.dropStored(hint);
-      } else queue.dropFailed(hint);
-      end(status === "durable");
-    });
+  /** An owner has the state on its disk. The record stays, and the sweeper hears of it once the hint has left the queue. */
+  #afterDelivery(key: KeyId, hint: QueuedHint, held: Held): Decided {
+    const { environment, placements, hints, onEnded } = this.#options;
+    const record = recordOf(held);
+    if (record === undefined) return undefined;
+    hints.queue.drop(hint);
+    // The sweeper would make up for these bugs, if they left the copy.
+    const { injectedBugs } = environment;
+    const isDropped = injectedBugs.has("hint-dropped-early") || injectedBugs.has("hint-dropped-for-age");
+    if (isDropped && !placements.isOwner(key.partition)) return { remove: true };
+    onEnded(key, record);
+    return record;
   }
 
   /**
-   * The state is missing or damaged. If this node is an owner, the other owners repair the record, and the hint is
+   * The state was missing or damaged. If this node is an owner, the other owners repair the record, and the hint is
    * delivered then. A fallback's copy is lost.
    */
-  #nothingLeft(key: KeyId, hint: QueuedHint, end: (ok: boolean) => void): void {
-    const { environment, placements, replica, hints } = this.#options;
-    const { queue } = hints;
-    const decide = (held: Held): Decided => {
-      const mayBeRepaired = held.kind === "unknown" && placements.isOwner(key.partition);
-      if (recordOf(held) !== undefined || mayBeRepaired || !queue.isCurrent(hint)) {
-        end(true);
-        return undefined;
-      }
-      if (held.kind === "unknown") {
-        this.lost++;
-        environment.log("error", "a state that was kept for another member is damaged and lost", {
-          target: hint.target,
-        });
-      }
-      queue.drop(hint);
-      return { remove: true, meta: [{ name: hint.name, value: undefined }] };
-    };
-    replica.modify(key, decide, (status) => {
-      if (status === "durable") queue.dropStored(hint);
-      else queue.dropFailed(hint);
-      end(status === "durable");
-    });
+  #withoutState(key: KeyId, hint: QueuedHint, held: Held): Decided {
+    const { environment, placements, hints } = this.#options;
+    const isDamaged = held.kind === "unknown";
+    if (recordOf(held) !== undefined || (isDamaged && placements.isOwner(key.partition))) return undefined;
+    hints.queue.drop(hint);
+    if (isDamaged) {
+      this.#lost++;
+      environment.log("error", "a state that was kept for another member is damaged and lost", { target: hint.target });
+    }
+    return { remove: true };
   }
 }

@@ -1,22 +1,19 @@
 /** Reads the hints on disk, at a node's start. */
 import type { Primitives } from "../../base/primitives.js";
-import type { Storage } from "../../ports/storage.js";
+import { all, wait, type Task } from "../../base/task.js";
+import type { Storage, StoredRecord } from "../../ports/storage.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import { decodeHint, hintPrefix, parseHintName } from "../../replication/hint.js";
+import type { Log } from "../environment.js";
 
 export interface LoadOptions {
   readonly primitives: Primitives;
   readonly storage: Storage;
+  readonly log: Log;
 }
 
-/**
- * Reads all hints at a node's start. A damaged hint is restored from its name and from the record that it belongs to.
- * `damaged` is their number, for the log.
- */
-export function loadHints(
-  { primitives, storage }: LoadOptions,
-  done: (found: readonly QueuedHint[], damaged: number) => void,
-): void {
+/** A damaged hint is restored from its name and from the record that it belongs to. */
+export function* loadHints({ primitives, storage, log }: LoadOptions): Task<readonly QueuedHint[]> {
   const found: QueuedHint[] = [];
   const damaged: string[] = [];
   const read = (name: string, value: Uint8Array): void => {
@@ -27,34 +24,20 @@ export function loadHints(
       found.push({ name, target, partition, id, bytes, sinceMs });
     }
   };
-  storage.scanMeta(hintPrefix, read, () => {
-    let waiting = damaged.length;
-    if (waiting === 0) return done(found, 0);
-    for (const name of damaged) {
-      recover(storage, name, (hint) => {
-        if (hint !== undefined) found.push(hint);
-        if (--waiting === 0) done(found, damaged.length);
-      });
-    }
-  });
+  yield* wait<void>((done) => storage.scanMeta(hintPrefix, read, done));
+  yield* all(damaged.map((name) => recover(storage, name, found)));
+  if (damaged.length > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged.length });
+  return found;
 }
 
 /** The name of a hint contains the partition, the hash and the instance. The record at that place contains the key. */
-function recover(storage: Storage, name: string, done: (hint: QueuedHint | undefined) => void): void {
+function* recover(storage: Storage, name: string, found: QueuedHint[]): Task {
   const place = parseHintName(name);
-  if (place === undefined) return done(undefined);
+  if (place === undefined) return;
   const { partition, hash, instance } = place;
-  let hint: QueuedHint | undefined;
-  storage.scan(
-    partition,
-    hash,
-    hash,
-    (record) => {
-      const bytes = record.value.length;
-      const target = { name: "", instance };
-      hint = { target, partition, id: record.key.slice(), bytes, sinceMs: 0, name };
-      return false;
-    },
-    () => done(hint),
-  );
+  const take = ({ key, value }: StoredRecord): boolean => {
+    found.push({ target: { name: "", instance }, partition, id: key.slice(), bytes: value.length, sinceMs: 0, name });
+    return false;
+  };
+  yield* wait((done) => storage.scan(partition, hash, hash, take, done));
 }

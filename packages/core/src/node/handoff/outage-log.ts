@@ -3,6 +3,7 @@
  * the log of any other member tells afterwards when an outage was, how long it lasted, and how many hints were kept
  * (I190).
  */
+import { sleep, type Task } from "../../base/task.js";
 import type { Member } from "../../ring/members.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -38,7 +39,6 @@ export class OutageLog {
   /** By the member's name, because the outage also ends if a new, empty instance replaces the member. */
   readonly #outages = new Map<string, Outage>();
   readonly #beganAtMs: number;
-  #cancel: (() => void) | undefined;
 
   constructor(options: OutageLogOptions) {
     this.#options = options;
@@ -46,14 +46,12 @@ export class OutageLog {
   }
 
   /** Checks all members now, and then once in each gossip interval. */
-  begin(): void {
+  *run(): Task {
     const { clock, settings } = this.#options.environment;
-    this.#look();
-    this.#cancel = clock.after(settings.gossipIntervalMs, () => this.begin());
-  }
-
-  stop(): void {
-    this.#cancel?.();
+    for (;;) {
+      this.#look();
+      yield* sleep(clock, settings.gossipIntervalMs, "the next check of the members");
+    }
   }
 
   /** Called when an owner has the state of a hint that was kept for `target`. */

@@ -133,12 +133,7 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
   const { storage, primitives, log, identity, hasLosses } = options;
   const synced = yield* readMeta(options, syncedMetaName, (_, outcome) => SyncedPartitions.decode(primitives, outcome));
   const tags = yield* wait<BucketTags>((done) => BucketTags.load(primitives, storage, done));
-  const hints = yield* wait<Loaded["hints"]>((done) =>
-    loadHints(options, (found, damaged) => {
-      if (damaged > 0) log("error", "damaged hints; rebuilt from their records", { count: damaged });
-      done(found);
-    }),
-  );
+  const hints = yield* loadHints(options);
   const marks = yield* wait<Loaded["marks"]>((done) => loadMarks(primitives.text, storage, done));
   const [assignments, damaged] = yield* wait<[AssignmentTable, number]>((done) =>
     AssignmentTable.load({ primitives, storage, partitions: identity.partitions }, (...loaded) => done(loaded)),
