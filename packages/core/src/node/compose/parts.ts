@@ -37,9 +37,8 @@ import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { SiteNames } from "../membership/site-names.js";
 import { refusals } from "../membership/refusals.js";
-import { Builds } from "../order/builds.js";
-import { EntryWriter } from "../order/entry-writer.js";
-import { OwnOrder } from "../order/own-order.js";
+import { composeOrder, type OrderParts } from "../order/compose.js";
+import type { EntryWriter } from "../order/entry-writer.js";
 import { Rebalancing } from "../rebalancing/compose.js";
 import { Actors, type BootRecord } from "../replica/actors.js";
 import { DeletedBuckets } from "../replica/deleted-buckets.js";
@@ -110,7 +109,7 @@ export class NodeParts {
   readonly journal: Journal;
   readonly receipts: ReceiptParts;
   readonly releases: Releases;
-  readonly order: OwnOrder;
+  readonly order: OrderParts;
   readonly changes: OwnChanges;
   readonly keyCount: KeyCount;
   readonly entries: EntryWriter;
@@ -221,8 +220,14 @@ export class NodeParts {
     const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);
     this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
-    const builds = new Builds({ environment, storage, buckets, indexesOf: options.indexesOf, found: options.marks });
-    const entries = new EntryWriter(states, builds, injectedBugs);
+    const order = (this.order = composeOrder({
+      ...{ environment, deadlines, storage, buckets, states, stats, tags },
+      jobs: this.jobs,
+      indexesOf: options.indexesOf,
+      found: options.marks,
+      replica: () => this.replica,
+    }));
+    const entries = (this.entries = order.entries);
     this.feedNumbers = new FeedNumbers(environment, this.linkFacts, boot);
     this.replica = new Replica({
       feedNumbers: this.feedNumbers,
@@ -264,9 +269,6 @@ export class NodeParts {
       ...{ replica, states, journal, suffrage: this.suffrage },
     });
     const { journalCopies } = this.receipts;
-    this.order = new OwnOrder({ environment, deadlines, storage, replica, stats, tags, builds, entries });
-    this.entries = entries;
-    const { order } = this;
     this.entryCount = new EntryCount({
       environment,
       order,
@@ -440,7 +442,6 @@ export class NodeParts {
     this.changes.stop();
     this.budget.stop();
     this.membership.stop();
-    this.order.stop();
     this.keyCount.stop();
     this.entryCount.stop();
     this.entryCheck.stop();

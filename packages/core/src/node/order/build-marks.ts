@@ -3,6 +3,7 @@
  * cannot believe in an index that it no longer has (I557).
  */
 import { Reader, Writer, type TextCodec } from "../../base/bytes.js";
+import { wait, type Task } from "../../base/task.js";
 import { spaces } from "../../ordering/spaces.js";
 import { spanUnder } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
@@ -48,8 +49,8 @@ export function decodeMark(text: TextCodec, entry: Uint8Array): BuildMark {
   return { counted, index, kind: markKinds[reader.u8()] ?? "retired", hash: reader.u64(), tag: reader.u16() };
 }
 
-export function loadMarks(text: TextCodec, storage: Storage, done: (found: FoundMarks) => void): void {
-  storage.range(spanUnder(Uint8Array.of(spaces.build)), Infinity, (entries = []) =>
-    done({ marks: entries.map((entry) => decodeMark(text, entry)), losses: storage.orderLosses }),
-  );
+export function* loadMarks(text: TextCodec, storage: Storage): Task<FoundMarks> {
+  const span = spanUnder(Uint8Array.of(spaces.build));
+  const entries = yield* wait<readonly Uint8Array[] | undefined>((done) => storage.range(span, Infinity, done));
+  return { marks: entries?.map((entry) => decodeMark(text, entry)) ?? [], losses: storage.orderLosses };
 }

@@ -2,6 +2,7 @@
 import { Writer } from "../../base/bytes.js";
 import { countedAs } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
+import { Signal } from "../../base/task.js";
 import { spaces } from "../../ordering/spaces.js";
 import type { Storage } from "../../ports/storage.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
@@ -80,8 +81,8 @@ export class Builds {
   readonly #buckets = new Map<string, BucketIndexes>();
   #base: Build;
   #losses: number;
-  /** Called when there is something to build or to remove. */
-  onWork: () => void = () => {};
+  /** Wakes the builder when there is something to build or to remove. */
+  readonly work = new Signal();
 
   constructor(options: BuildsOptions) {
     this.#options = options;
@@ -126,7 +127,7 @@ export class Builds {
     const kept = wanted.filter(({ build }) => build.retired === "no");
     const indexes = { counted, definitions, kept, builds: [...builds, ...unwanted] };
     this.#buckets.set(bucket, indexes);
-    this.onWork();
+    this.work.wake();
     return indexes;
   }
 
@@ -157,6 +158,6 @@ export class Builds {
     this.#losses = storage.orderLosses;
     this.#base = new Build(environment.primitives, "", "");
     this.#buckets.clear();
-    this.onWork();
+    this.work.wake();
   }
 }

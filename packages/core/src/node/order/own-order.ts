@@ -2,44 +2,43 @@
 import type { KeyId } from "../../base/key-id.js";
 import { without } from "../../ordering/spaces.js";
 import type { Span } from "../../ordering/span.js";
+import type { Storage } from "../../ports/storage.js";
 import { decodeRecord } from "../../replication/record.js";
 import type { OrderProgress } from "../api/ranges.js";
+import type { Environment } from "../environment.js";
+import type { BucketTags } from "../replica/bucket-tags.js";
 import type { Replica } from "../replica/replica.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import { BuildProgress } from "./build-progress.js";
-import { Builder, type BuilderOptions } from "./builder.js";
-import type { Build } from "./builds.js";
+import type { Build, Builds } from "./builds.js";
+import type { EntryWriter } from "./entry-writer.js";
 import { Waiters } from "./waiters.js";
 
-export interface OwnOrderOptions extends Omit<BuilderOptions, "onBuilt"> {
+export interface OwnOrderOptions {
+  readonly environment: Environment;
   readonly deadlines: Deadlines;
-  readonly storage: BuilderOptions["storage"] & BuildProgress["storage"];
-  readonly replica: BuilderOptions["replica"] & Pick<Replica, "hold">;
+  readonly storage: Storage & BuildProgress["storage"];
+  /** The replica is created later, because its writes need `entries`. */
+  readonly replica: () => Replica;
+  readonly tags: BucketTags;
+  readonly builds: Builds;
+  readonly entries: EntryWriter;
 }
 
 export class OwnOrder {
   readonly #options: OwnOrderOptions;
-  readonly #builder: Builder;
   readonly #progress: BuildProgress;
   readonly #waiters = new Waiters();
 
   constructor(options: OwnOrderOptions) {
     this.#options = options;
     this.#progress = new BuildProgress(options.builds, options.storage);
-    const onBuilt = (): void => {
-      this.progress();
-      this.#waiters.wake();
-    };
-    this.#builder = new Builder({ ...options, onBuilt });
   }
 
-  start(): void {
+  /** Called at the start, and when a build has ended. */
+  buildsChanged(): void {
     this.progress();
-    this.#builder.start();
-  }
-
-  stop(): void {
-    this.#builder.stop();
+    this.#waiters.wake();
   }
 
   /** Of the spaces that all records have. After the order was lost, this is a new object. */
@@ -90,7 +89,7 @@ export class OwnOrder {
    */
   mend(key: KeyId, suspects: readonly Uint8Array[], done: () => void = () => {}): void {
     const { environment, storage, replica, entries } = this.#options;
-    replica.hold(key, (_, release) =>
+    replica().hold(key, (_, release) =>
       // What `hold` shows lacks the versions of a deleted bucket, which keep their entries until they are swept.
       storage.get({ partition: key.partition, hash: key.hash, key: key.id }, (outcome) => {
         const record =

@@ -134,7 +134,7 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
   const synced = yield* readMeta(options, syncedMetaName, (_, outcome) => SyncedPartitions.decode(primitives, outcome));
   const tags = yield* wait<BucketTags>((done) => BucketTags.load(primitives, storage, done));
   const hints = yield* loadHints(options);
-  const marks = yield* wait<Loaded["marks"]>((done) => loadMarks(primitives.text, storage, done));
+  const marks = yield* loadMarks(primitives.text, storage);
   const [assignments, damaged] = yield* wait<[AssignmentTable, number]>((done) =>
     AssignmentTable.load({ primitives, storage, partitions: identity.partitions }, (...loaded) => done(loaded)),
   );
