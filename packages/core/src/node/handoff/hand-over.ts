@@ -1,7 +1,7 @@
 /** Sends this node's state of a key to an owner. A node that is no owner sends its receipts first (I590). */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { run, waitFor, type Task } from "../../base/task.js";
+import { run, waitFor, type Cancel, type Task } from "../../base/task.js";
 import type { Message } from "../../wire/messages.js";
 import type { Placements } from "../membership/placements.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
@@ -41,6 +41,6 @@ export function handOver(
   key: KeyId,
   body: Uint8Array,
   done: (isKept: boolean) => void,
-): void {
-  run(sendToOwner(parts, to, key, body), done);
+): Cancel {
+  return run(sendToOwner(parts, to, key, body), done);
 }
