@@ -269,6 +269,7 @@ async function startOn(
   let isStarted = false;
   let httpAddress = "";
   const close = async (): Promise<void> => {
+    starter.abandon();
     for (const end of watches) end();
     if (isStarted) log("info", "stopping");
     rest?.close();

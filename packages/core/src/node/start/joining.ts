@@ -2,7 +2,7 @@
  * Asks to become a member (Dynamo §4.8.1): one seed after the other, until one admits this node or replies that no member would. Nodes that find only
  * each other elect the founder of their cluster (founder-election.ts).
  */
-import { first, Signal, waitFor, type Task } from "../../base/task.js";
+import { first, Signal, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import { PROTOCOL_VERSION } from "../../wire/frame.js";
@@ -78,10 +78,7 @@ export class Joining {
       const next = seeds[turn % seeds.length] as Address;
       for (const seed of new Set([next, ...this.#election.others])) this.#askOne(seed);
       const decision = this.#decided.until("a seed's welcome", () => this.#outcome !== undefined);
-      yield* first(
-        decision,
-        waitFor("the next seed's turn", (done) => void clock.after(RETRY_MS, done)),
-      );
+      yield* first(decision, sleep(clock, RETRY_MS, "the next seed's turn"));
     }
     return this.#outcome;
   }

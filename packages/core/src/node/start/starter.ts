@@ -94,6 +94,11 @@ export class Starter implements NetworkHandler {
     this.#scope.start(this.#run(), (failure) => failure && this.#options.onFatal(failure.kind, failure.reason));
   }
 
+  /** Gives up a start that has not created its node yet, such as one that waits for seeds. */
+  abandon(): void {
+    this.#scope.stop();
+  }
+
   // ── NetworkHandler ──
 
   admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined {

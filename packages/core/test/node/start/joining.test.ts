@@ -1,11 +1,15 @@
 /** A joining node asks its seeds until one answers, and accepts late answers. */
 import { describe, expect, it } from "vitest";
 import { fail } from "../../../src/base/failure.js";
+import { Rng } from "../../../src/base/rng.js";
 import { run } from "../../../src/base/task.js";
 import { StartFailure } from "../../../src/node/start/start-failure.js";
 import { Joining } from "../../../src/node/start/joining.js";
+import { Starter } from "../../../src/node/start/starter.js";
 import { defaultSettings } from "../../../src/node/api/settings.js";
 import type { Envelope, Welcome } from "../../../src/wire/messages.js";
+import { testPrimitives } from "../../primitives.js";
+import { TestStorage } from "../test-storage.js";
 import { Timeline } from "../timeline.js";
 
 const welcome: Welcome = {
@@ -71,5 +75,30 @@ describe("a joining node", () => {
     asked.take(2, { kind: "failed", failure: fail("join-refused", "the name is taken").failure });
     timeline.run(1_000);
     expect([sent.length, heard]).toEqual([2, ["joining was refused: the name is taken"]]);
+  });
+
+  it("asks no seed after its start was abandoned", () => {
+    const timeline = new Timeline();
+    let sent = 0;
+    const starter = new Starter({
+      primitives: testPrimitives,
+      clock: { monotonicMs: () => timeline.nowMs, wallMs: () => 0, after: timeline.after.bind(timeline) },
+      rng: new Rng(1),
+      entropy: (count) => new Uint8Array(count).fill(1),
+      storage: new TestStorage((delayMs, run) => void timeline.after(delayMs, run)),
+      network: { send: () => (sent++, "taken"), atTurnsEnd: (run) => run(), close: (done) => done() },
+      log: () => {},
+      name: "n9",
+      settings: { ...defaultSettings, seeds: ["a:1"] },
+      partitions: undefined,
+      replicas: undefined,
+      onNode: () => expect.unreachable(),
+      onFatal: (_, reason) => expect.unreachable(reason),
+    });
+    starter.start();
+    timeline.until(() => sent === 2, 1_000, "two questions");
+    starter.abandon();
+    timeline.run(1_000);
+    expect(sent).toBe(2);
   });
 });
