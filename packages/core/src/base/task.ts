@@ -37,7 +37,11 @@ export function* wait<T>(begin: (done: (answer: T) => void) => unknown): Task<T>
   return (yield { what: "the disk", begin: (done) => void begin(done) }) as T;
 }
 
-export function sleep(clock: { after(delayMs: number, run: () => void): Cancel }, delayMs: number, what: string): Task {
+export function sleep(
+  clock: { after(delayMs: number, run: () => void): Cancel },
+  delayMs: number,
+  what: string | undefined,
+): Task {
   return waitFor(what, (done) => clock.after(delayMs, done));
 }
 

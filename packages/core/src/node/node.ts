@@ -132,7 +132,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
   start(addresses: AdvertisedAddresses): void {
-    const { environment, membership, keyCount, overwritten, antiEntropy, scrub, reaper } = this.#parts;
+    const { environment, membership, keyCount, overwritten, reaper } = this.#parts;
     const { clock, identity } = environment;
     this.#startedAtMs = clock.monotonicMs();
     this.#parts.rebalancing.start();
@@ -154,8 +154,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.bucketSweeper.start();
     this.#admin.bucketAdmin.start();
     this.#parts.handoff.start();
-    antiEntropy.start();
-    scrub.start();
+    this.#parts.repair.start();
     this.#linking.start();
     reaper.start();
     this.#parts.upkeep.start();
@@ -251,7 +250,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   /** The number of damaged records that are not repaired yet. */
   get healing(): number {
-    return this.#parts.recordRepair.pending;
+    return this.#parts.repair.recordRepair.pending;
   }
 
   keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket), sort?: string): KeyId {

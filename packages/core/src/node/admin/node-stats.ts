@@ -1,8 +1,5 @@
 /** Collects a node's counters and gauges from its parts, for the metrics page. */
-import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
-import type { RecordRepair } from "../anti-entropy/record-repair.js";
-import type { Scrub } from "../anti-entropy/scrub.js";
-import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
+import type { Repair } from "../anti-entropy/compose.js";
 import { memberStatuses, type MemberStatus, type NodeStats } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Registers } from "../consensus/registers.js";
@@ -34,10 +31,7 @@ export interface CountingParts {
   readonly stats: PartitionStats;
   readonly handoff: Handoff;
   readonly reaper: Reaper;
-  readonly antiEntropy: AntiEntropy;
-  readonly recordRepair: RecordRepair;
-  readonly trees: TreeKeeper;
-  readonly scrub: Scrub;
+  readonly repair: Repair;
   readonly rebalancing: Rebalancing;
   readonly readRepair: ReadRepair;
 }
@@ -49,7 +43,7 @@ export type RequestStats = Pick<
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {
-  const { placements, stats, antiEntropy, recordRepair } = parts;
+  const { placements, stats } = parts;
   const tombstones = parts.reaper.overdue();
   const isOwner = (partition: number): boolean => placements.isOwner(partition);
   return {
@@ -63,14 +57,9 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
     uncertainRetries: parts.receipts.dotSearch.uncertainRetries,
     journalBytes: parts.journal.diskBytes,
     readRepairs: parts.readRepair.count,
-    antiEntropyBytesSent: antiEntropy.bytesSent,
-    antiEntropyKeysRepaired: antiEntropy.keysRepaired,
-    healedRecords: recordRepair.healed,
-    lostRecords: recordRepair.lost,
-    treeMismatches: parts.trees.mismatches + parts.scrub.mismatches,
+    ...parts.repair.stats(),
     gossipBytesSent: parts.membership.gossipBytesSent,
     damagedRecords: parts.replica.damagedRecords,
-    scrubbedRecords: parts.scrub.records,
     divergentStates: parts.states.divergent,
     conflicts: stats.conflictCount(isOwner),
     liveKeys: stats.liveKeys(isOwner),

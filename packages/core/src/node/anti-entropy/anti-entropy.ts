@@ -6,108 +6,96 @@
 import { Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Rng } from "../../base/rng.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, Signal, sleep, type Task } from "../../base/task.js";
 import type { RepairStatus } from "../../wire/exchange-messages.js";
 import { FRAME_HEADER_BYTES } from "../../wire/frame.js";
 import { allMessages, type Message } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import { ExchangeService, type ExchangeQuestion } from "./exchange-service.js";
 import { ExchangeStore, type ExchangeStoreOptions } from "./exchange-store.js";
-import { Exchange, type ExchangeParts, type ExchangeResult } from "./exchange.js";
+import { Exchange, type Ending, type ExchangeParts } from "./exchange.js";
 
 /** How often to check whether a member has returned or an exchange is due. */
 const LOOK_MS = 250;
 
 /** A repair that an operator has requested: one exchange with each other owner. */
-interface Run {
+interface RequestedRepair {
   readonly total: number;
   readonly left: Set<string>;
 }
 
-export interface AntiEntropyOptions extends ExchangeStoreOptions, Omit<ExchangeParts, "store"> {
+export interface AntiEntropyOptions
+  extends ExchangeStoreOptions, Omit<ExchangeParts, "store" | "onSend" | "onRepaired"> {
   readonly membership: Membership;
 }
 
 export class AntiEntropy {
   readonly #options: AntiEntropyOptions;
-  readonly #store: ExchangeStore;
+  readonly #scope: Scope;
+  readonly #exchangeParts: ExchangeParts;
   readonly #rng: Rng;
   readonly #writer: Writer;
   readonly #service: ExchangeService;
   /** Members to compare with, and the time from which the exchange is due. */
   readonly #due = new Map<string, number>();
+  /** By member: how many exchanges in a row have failed, or found it busy. */
   readonly #tries = new Map<string, number>();
   /** Members that seemed dead at the last check. */
   readonly #away = new Set<string>();
+  readonly #mayBegin = new Signal();
+  readonly #hasPlans = new Signal();
   #current: Exchange | undefined;
-  #run: Run | undefined;
+  #requested: RequestedRepair | undefined;
   #nextRoundMs: number;
-  #cancel: (() => void) | undefined;
-  #stopped = false;
   /** The number of finished exchanges that this node began. */
-  exchanges = 0;
+  #exchanges = 0;
+  #finishedAt = 0;
   keysRepaired = 0;
   bytesSent = 0;
-  finishedAt = 0;
   /**
    * When this node last had the same data as each member: an exchange found no difference, or repaired all of them. On
    * the monotonic clock.
    */
   readonly comparedAtMs = new Map<string, number>();
 
-  constructor(options: AntiEntropyOptions) {
-    const { environment, placements, trees } = options;
-    const store = new ExchangeStore(options);
+  constructor(options: AntiEntropyOptions, scope: Scope) {
+    const { environment } = options;
+    const parts = { ...options, store: new ExchangeStore(options), onRepaired: () => this.keysRepaired++ };
     this.#options = options;
-    this.#store = store;
+    this.#scope = scope;
     this.#rng = environment.rng.fork("anti-entropy");
     this.#writer = new Writer(environment.primitives.text, 4096);
-    this.#service = new ExchangeService({
-      environment,
-      placements,
-      trees,
-      store,
-      own: () => this.#current && { peer: this.#current.peer, isComparing: this.#current.isComparing },
-      onRepaired: () => this.keysRepaired++,
-    });
+    this.#exchangeParts = { ...parts, onSend: (message) => this.#count(message) };
+    this.#service = new ExchangeService({ ...parts, own: () => this.#current });
     this.#nextRoundMs = this.#laterMs();
   }
 
   start(): void {
-    if (this.#options.environment.settings.antiEntropy) this.#look();
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
-    this.#current?.stop();
+    this.#scope.start(this.#runExchanges());
+    this.#scope.start(this.#plan());
   }
 
   /** Starts an exchange with each reachable other owner, one after the other. */
   repairNow(): void {
     const others = this.#others();
-    if (this.#run === undefined) this.#run = { total: others.length, left: new Set(others) };
+    this.#requested ??= { total: others.length, left: new Set(others) };
     for (const name of others) this.#due.set(name, 0);
-    this.#endRun();
-    this.#proceed();
-    this.#lookAgain();
-  }
-
-  /** Whether a requested repair is still running. */
-  get isRunning(): boolean {
-    return this.#run !== undefined;
+    this.#endRequestIfDone();
+    this.#mayBegin.wake();
+    this.#hasPlans.wake();
   }
 
   get status(): RepairStatus {
-    const { exchanges, keysRepaired, bytesSent, finishedAt } = this;
-    const { total, left } = this.#run ?? { total: 0, left: new Set() };
-    const running = this.isRunning;
+    const { keysRepaired, bytesSent } = this;
+    const { total, left } = this.#requested ?? { total: 0, left: new Set() };
     return {
       kind: "repair-status",
-      running,
-      exchanges,
+      running: this.#requested !== undefined,
+      exchanges: this.#exchanges,
       keysRepaired,
       bytesSent,
-      finishedAt,
+      finishedAt: this.#finishedAt,
       done: total - left.size,
       total,
     };
@@ -115,31 +103,27 @@ export class AntiEntropy {
 
   /** Answers a member that has begun an exchange with this node. */
   handle(request: ExchangeQuestion, from: string, answer: (message: Message) => void): void {
-    if (this.#stopped) return;
-    this.#service.handle(request, from, (reply) => {
+    this.#scope.start(this.#service.answer(request, from), (reply) => {
       this.#count(reply);
       answer(reply);
     });
   }
 
-  /** Begins an exchange if one is due, then schedules the next check. */
-  #look(): void {
+  /** Notes which exchanges become due, also while one runs. If anti-entropy is turned off, only requested ones do. */
+  *#plan(): Task {
     const { settings, clock } = this.#options.environment;
-    this.#cancel = undefined;
-    if (this.#stopped) return;
-    if (settings.antiEntropy) {
-      this.#noteReturned();
-      if (clock.monotonicMs() >= this.#nextRoundMs) {
-        this.#nextRoundMs = this.#laterMs();
-        for (const name of this.#others()) this.#due.set(name, 0);
+    for (;;) {
+      if (settings.antiEntropy) {
+        this.#noteReturned();
+        if (clock.monotonicMs() >= this.#nextRoundMs) {
+          this.#nextRoundMs = this.#laterMs();
+          for (const name of this.#others()) this.#due.set(name, 0);
+        }
       }
+      if (this.#ready().length > 0) this.#mayBegin.wake();
+      if (!settings.antiEntropy && this.#due.size === 0) yield* this.#hasPlans.wait(undefined);
+      yield* sleep(clock, LOOK_MS, undefined);
     }
-    this.#proceed();
-    if (settings.antiEntropy || this.#due.size > 0) this.#lookAgain();
-  }
-
-  #lookAgain(): void {
-    if (!this.#stopped) this.#cancel ??= this.#options.environment.clock.after(LOOK_MS, () => this.#look());
   }
 
   /** A member that has returned has missed writes, so an exchange with it is due soon. */
@@ -153,64 +137,62 @@ export class AntiEntropy {
     }
   }
 
-  #proceed(): void {
+  /** The members with which an exchange may begin now. */
+  #ready(): string[] {
     const { environment, trees } = this.#options;
-    if (this.#stopped || this.#current !== undefined || this.#service.isBusy) return;
-    // Waits until all trees are built. An exchange leaves out partitions without a tree, so a repair that was requested
-    // soon after the start would skip them.
-    if (trees.lacksTrees) return;
+    // An exchange leaves out partitions without a tree, so a repair that was requested soon after the start would skip them.
+    if (this.#current !== undefined || this.#service.isBusy || trees.lacksTrees) return [];
     const now = environment.clock.monotonicMs();
-    const ready = [...this.#due].filter(([, fromMs]) => fromMs <= now).map(([name]) => name);
-    if (ready.length === 0) return;
-    // At random, because otherwise all members would begin with the same one.
-    const peer = this.#rng.pick(ready);
-    this.#due.delete(peer);
-    const { peers, placements, budget, epochs } = this.#options;
-    const exchange = new Exchange(
-      { environment, peers, placements, trees, store: this.#store, budget, epochs },
-      {
-        peer,
-        onSend: (message) => this.#count(message),
-        onRepaired: () => this.keysRepaired++,
-        done: (result) => this.#ended(peer, result),
-      },
-    );
-    this.#current = exchange;
-    exchange.start();
+    return [...this.#due].filter(([, fromMs]) => fromMs <= now).map(([name]) => name);
   }
 
-  #ended(peer: string, result: ExchangeResult): void {
+  *#runExchanges(): Task {
+    const { log } = this.#options.environment;
+    for (;;) {
+      let ready: string[];
+      while ((ready = this.#ready()).length === 0) yield* this.#mayBegin.wait("the next exchange");
+      // At random, because otherwise all members would begin with the same one.
+      const peer = this.#rng.pick(ready);
+      this.#due.delete(peer);
+      const exchange = (this.#current = new Exchange(this.#exchangeParts, peer));
+      const { outcome, why } = yield* exchange.run();
+      this.#current = undefined;
+
+      const { differing, repairedHere } = exchange;
+      if (differing > 0) log("info", "exchange", { with: peer, outcome, differing, repairedHere, ...(why && { why }) });
+      else if (outcome === "failed") log("warn", "exchange failed", { with: peer, why });
+      if (outcome === "failed") yield* noteFailure(`the exchange with ${peer} failed: ${why}`);
+      this.#finishOrRetry(peer, outcome);
+      this.#endRequestIfDone();
+    }
+  }
+
+  #finishOrRetry(peer: string, outcome: Ending["outcome"]): void {
     const { environment, membership } = this.#options;
-    const { log, clock } = environment;
-    this.#current = undefined;
+    const now = environment.clock.monotonicMs();
     const tries = (this.#tries.get(peer) ?? 0) + 1;
-    const isOver = result.outcome === "same" || result.outcome === "repaired";
-    if (isOver) this.comparedAtMs.set(peer, clock.monotonicMs());
+    const isOver = outcome === "same" || outcome === "repaired";
+    if (isOver) this.comparedAtMs.set(peer, now);
     if (!isOver && tries < limits.exchangeTriesMax && membership.seemsAlive(peer)) {
       this.#tries.set(peer, tries);
-      this.#due.set(peer, clock.monotonicMs() + this.#rng.below(limits.exchangeRetryMs) + 1);
+      this.#due.set(peer, now + this.#rng.below(limits.exchangeRetryMs) + 1);
+      this.#hasPlans.wake();
     } else {
       this.#tries.delete(peer);
-      this.#run?.left.delete(peer);
-      if (result.outcome !== "busy") this.exchanges++;
+      this.#requested?.left.delete(peer);
+      if (outcome !== "busy") this.#exchanges++;
     }
-    const { differing, repairedHere, outcome, why } = result;
-    if (differing > 0) log("info", "exchange", { with: peer, outcome, differing, repairedHere, ...(why && { why }) });
-    else if (outcome === "failed") log("warn", "exchange failed", { with: peer, why });
-    this.#endRun();
-    this.#proceed();
-    if (this.#due.size > 0) this.#lookAgain();
   }
 
   /** Ends a requested repair when it has compared with every member that can be reached. */
-  #endRun(): void {
+  #endRequestIfDone(): void {
     const { environment, membership } = this.#options;
-    const run = this.#run;
-    if (run === undefined) return;
-    for (const name of run.left) if (!membership.seemsAlive(name)) run.left.delete(name);
-    if (run.left.size > 0) return;
-    this.#run = undefined;
-    this.finishedAt = Math.max(0, Math.floor(environment.clock.wallMs()));
+    const left = this.#requested?.left;
+    if (left === undefined) return;
+    for (const name of left) if (!membership.seemsAlive(name)) left.delete(name);
+    if (left.size > 0) return;
+    this.#requested = undefined;
+    this.#finishedAt = Math.max(0, Math.floor(environment.clock.wallMs()));
   }
 
   /** The members that own one of this node's partitions and seem alive. */

@@ -4,16 +4,15 @@
  */
 import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
+import { all, type Task } from "../../base/task.js";
 import { answerTo, type NodeAnswer } from "../../merkle/descent.js";
 import { PartitionSet } from "../../merkle/partition-set.js";
-import { isPrefix, ROOT } from "../../merkle/prefix.js";
+import { isPrefix, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { BranchedNode, ExchangeRequest } from "../../wire/exchange-messages.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { ExchangeStore } from "./exchange-store.js";
 import { sharedWith, type SharedPartitionsOptions } from "./shared-partitions.js";
-
-type Answer = (message: Message) => void;
 
 export type ExchangeQuestion = Exclude<ExchangeRequest, { readonly kind: "repair" }>;
 
@@ -53,18 +52,18 @@ export class ExchangeService {
     return this.#foreign !== undefined;
   }
 
-  handle(request: ExchangeQuestion, from: string, answer: Answer): void {
+  *answer(request: ExchangeQuestion, from: string): Task<Message> {
     switch (request.kind) {
       case "compare":
-        return answer(this.#compare(request, from));
+        return this.#compare(request, from);
       case "branch":
-        return this.#branch(request, from, answer);
+        return { kind: "branched", nodes: yield* this.#branch(request, from) };
       case "recheck":
         this.#touch(from);
-        return this.#options.store.digestsOf(request.hashes, (digests) => answer({ kind: "rechecked", digests }));
+        return { kind: "rechecked", digests: yield* this.#options.store.digestsOf(request.hashes) };
       case "merge":
         this.#touch(from);
-        return this.#mend(request, from, answer);
+        return yield* this.#merge(request, from);
     }
   }
 
@@ -100,47 +99,35 @@ export class ExchangeService {
     if (this.#foreign?.peer === from) this.#foreign.untilMs = clock.monotonicMs() + limits.exchangeSilenceMs;
   }
 
-  #branch({ nodes }: MessageOf<"branch">, from: string, answer: Answer): void {
+  /** Answers one step of the descent. A question without nodes ends the exchange, and an answer without nodes gives it up. */
+  *#branch({ nodes }: MessageOf<"branch">, from: string): Task<BranchedNode[]> {
     const { trees, store } = this.#options;
     const exchange = this.isBusy && this.#foreign?.peer === from ? this.#foreign : undefined;
     if (nodes.length === 0 && exchange !== undefined) this.#foreign = undefined;
-    if (nodes.length === 0 || exchange === undefined) return answer({ kind: "branched", nodes: [] });
+    if (nodes.length === 0 || exchange === undefined) return [];
     this.#touch(from);
-    const given: (NodeAnswer | "list" | undefined)[] = nodes.map((asked) =>
+    const given = nodes.map((asked) =>
       isPrefix(asked) ? answerTo(trees.forest, exchange.partitions, asked) : undefined,
     );
-    if (given.includes(undefined)) return answer({ kind: "branched", nodes: [] });
-    const answers: BranchedNode[] = [];
-    let waiting = 1;
-    const one = (): void => {
-      if (--waiting === 0) answer({ kind: "branched", nodes: answers });
-    };
-    for (const [index, asked] of nodes.entries()) {
-      const said = given[index];
-      if (said !== "list") {
-        answers[index] = said as NodeAnswer;
-        continue;
-      }
-      waiting++;
-      store.keysUnder(asked, (keys) => {
-        answers[index] = { kind: "keys", keys };
-        one();
-      });
+    if (given.includes(undefined)) return [];
+    function* withKeys(asked: Prefix, index: number): Task<BranchedNode> {
+      return given[index] === "list"
+        ? { kind: "keys", keys: yield* store.keysUnder(asked) }
+        : (given[index] as NodeAnswer);
     }
-    one();
+    return yield* all(nodes.map(withKeys));
   }
 
-  #mend({ states, wanted }: MessageOf<"merge">, from: string, answer: Answer): void {
+  /** Merges the other side's states. The reply has those to which this node has added something, and the wanted ones. */
+  *#merge({ states, wanted }: MessageOf<"merge">, from: string): Task<Message> {
     const { store, onRepaired } = this.#options;
-    store.merge(from, states, (outcomes) => {
-      for (const { changed } of outcomes) if (changed) onRepaired();
-      const kept = outcomes.filter(({ status }) => status === "durable");
-      const more = kept
-        .filter(({ given, body }) => !equalBytes(body, given.body))
-        .map(({ given: { id }, body }) => ({ id, body }));
-      store.statesAt(wanted, limits.repairBytesAtOnce, (found, complete) => {
-        answer({ kind: "merged", kept: kept.length, states: [...more, ...found], complete });
-      });
-    });
+    const outcomes = yield* store.merge(from, states);
+    for (const { changed } of outcomes) if (changed) onRepaired();
+    const kept = outcomes.filter(({ status }) => status === "durable");
+    const newer = kept
+      .filter(({ given, body }) => !equalBytes(body, given.body))
+      .map(({ given: { id }, body }) => ({ id, body }));
+    const found = yield* store.statesAt(wanted);
+    return { kind: "merged", kept: kept.length, states: [...newer, ...found.states], complete: found.complete };
   }
 }

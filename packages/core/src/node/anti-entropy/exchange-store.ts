@@ -1,7 +1,8 @@
 /** This node's records as an exchange needs them: read by hash, as hash trees name them, and merged with the states that the other side sends. */
 import { partitionOf } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import { wait, type Task } from "../../base/task.js";
 import { LISTED_KEYS_MAX, type KeyDigest } from "../../merkle/descent.js";
-
 import { hashesUnder, partitionsUnder, type Prefix } from "../../merkle/prefix.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
 import type { Storage, StoredRecord } from "../../ports/storage.js";
@@ -41,7 +42,7 @@ export class ExchangeStore {
   }
 
   /** The keys below a prefix that lies within one partition, in the order of their hashes, up to {@link LISTED_KEYS_MAX} of them. */
-  keysUnder(prefix: Prefix, done: (keys: readonly KeyDigest[]) => void): void {
+  keysUnder(prefix: Prefix): Task<readonly KeyDigest[]> {
     const { storage, trees } = this.#options;
     const { from, to } = hashesUnder(prefix);
     const partition = partitionsUnder(prefix, trees.forest.partitionBits).from;
@@ -50,33 +51,24 @@ export class ExchangeStore {
       if (digest !== NO_DIGEST) keys.push({ hash, digest });
       return keys.length < LISTED_KEYS_MAX;
     };
-    storage.scanIndex(partition, from, to, take, () => done(keys));
+    return wait((done) => storage.scanIndex(partition, from, to, take, () => done(keys)));
   }
 
   /** The current digest at each of these hashes; {@link NO_DIGEST} where there is no state. */
-  digestsOf(hashes: readonly bigint[], done: (digests: bigint[]) => void): void {
+  *digestsOf(hashes: readonly bigint[]): Task<bigint[]> {
     const digests = hashes.map(() => NO_DIGEST);
-    let waiting = 1;
-    const one = (): void => {
-      if (--waiting === 0) done(digests);
-    };
-    for (const [index, hash] of hashes.entries()) {
-      waiting++;
+    yield* forAll([...hashes.entries()], ([index, hash], done) => {
       const take = (entry: KeyDigest): boolean => {
         digests[index] = entry.digest;
         return true;
       };
-      this.#options.storage.scanIndex(this.#partitionOf(hash), hash, hash, take, one);
-    }
-    one();
+      this.#options.storage.scanIndex(this.#partitionOf(hash), hash, hash, take, done);
+    });
+    return digests;
   }
 
-  /** The states at these hashes, until they have `bytesMax` bytes. `complete`: every state that is here and can be read is among them. */
-  statesAt(
-    hashes: readonly bigint[],
-    bytesMax: number,
-    done: (states: readonly NamedState[], complete: boolean) => void,
-  ): void {
+  /** The states at these hashes, until they fill a batch. `complete`: every state that is here and can be read is among them. */
+  *statesAt(hashes: readonly bigint[]): Task<{ readonly states: readonly NamedState[]; readonly complete: boolean }> {
     const { replica } = this.#options;
     const states: NamedState[] = [];
     let bytes = 0;
@@ -87,28 +79,22 @@ export class ExchangeStore {
       bytes += record.key.length + local.body.length;
       return true;
     };
-    const next = (from: number): void => {
-      const hash = hashes[from];
-      if (hash === undefined || bytes >= bytesMax) return done(states, hash === undefined);
-      replica.scan(this.#partitionOf(hash), hash, hash, take, () => next(from + 1));
-    };
-    next(0);
+    for (const hash of hashes) {
+      if (bytes >= limits.repairBytesAtOnce) return { states, complete: false };
+      yield* wait((done) => replica.scan(this.#partitionOf(hash), hash, hash, take, done));
+    }
+    return { states, complete: true };
   }
 
-  /**
-   * Merges states that the member `from` has sent into what is here. `done` is called when all of them are on disk, or
-   * known not to be.
-   */
-  merge(from: string, arrived: readonly NamedState[], done: (merged: readonly MergedState[]) => void): void {
+  /** Merges states that the member `from` has sent into this node's records. Ends when all are on disk, or known not to be. */
+  *merge(from: string, arrived: readonly NamedState[]): Task<readonly MergedState[]> {
     const { environment, placements, replica, states } = this.#options;
     const outcomes: MergedState[] = [];
-    let waiting = 1;
-    const one = (outcome?: MergedState): void => {
-      if (outcome !== undefined) outcomes.push(outcome);
-      if (--waiting === 0) done(outcomes);
-    };
-    for (const given of arrived) {
-      waiting++;
+    yield* forAll(arrived, (given, done) => {
+      const one = (outcome: MergedState): void => {
+        outcomes.push(outcome);
+        done();
+      };
       const key = placements.keyOf(given.id);
       // An exchange is about partitions that both own. A member that errs may send others (I165).
       const isShared = placements.isOwner(key.partition) && placements.of(key.partition).all.includes(from);
@@ -127,11 +113,20 @@ export class ExchangeStore {
           one({ given, status, body, changed: changed && status === "durable" });
         });
       }
-    }
-    one();
+    });
+    return outcomes;
   }
 
   #partitionOf(hash: bigint): number {
     return partitionOf(hash, this.#options.environment.identity.partitions);
   }
+}
+
+/** Works on all keys of a batch at once. Unlike `all`, it starts no task for each key. */
+function forAll<T>(items: readonly T[], work: (item: T, done: () => void) => void): Task {
+  return wait((done) => {
+    let left = items.length;
+    if (left === 0) done();
+    for (const item of items) work(item, () => --left === 0 && done());
+  });
 }

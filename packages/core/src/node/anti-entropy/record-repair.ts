@@ -8,10 +8,12 @@
  */
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import type { InFlightEpoch, InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { Message } from "../../wire/messages.js";
-import type { Outbidding } from "../consensus/outbidding.js";
+import type { Outbidden, Outbidding } from "../consensus/outbidding.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
@@ -21,6 +23,7 @@ import type { Parsed, States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
+import { gather, spend } from "../rpc/waits.js";
 
 /**
  * How complete the replies of the other owners are. `all`: each has sent its state or has confirmed that it has none.
@@ -28,11 +31,17 @@ import type { Gathered, Peers } from "../rpc/peers.js";
  */
 type Coverage = "all" | "readable" | "partial";
 
-interface RepairTask {
+interface Damaged {
   /** The id is empty until another owner has told it: a scan finds only the hash of a damaged key. */
   key: KeyId;
   tries: number;
 }
+
+/** Why a record has to be tried again. Undefined if its repair is over. */
+type Setback = string | undefined;
+
+const NO_COPY = "damaged record lost: no other owner has it";
+const NOT_ALL = "not all other owners have sent their states";
 
 export interface RecordRepairOptions {
   readonly environment: Environment;
@@ -56,106 +65,116 @@ export interface RecordRepairOptions {
 
 export class RecordRepair {
   readonly #options: RecordRepairOptions;
-  /** By hash. */
-  readonly #tasks = new Map<bigint, RepairTask>();
-  /** Tasks that are due, in order. One runs at a time. */
-  readonly #queue: RepairTask[] = [];
-  #busy = false;
-  /** While states of other owners are being merged, they count as in flight. */
-  #epoch: InFlightEpoch | undefined;
-  #stopped = false;
-  readonly #cancels = new Set<() => void>();
+  readonly #scope: Scope;
+  /** The hashes of the records whose repair is not over. */
+  readonly #pending = new Set<bigint>();
+  /** Those of them that do not wait for a retry, in order. */
+  readonly #queue: Damaged[] = [];
+  readonly #queued = new Signal();
   /** The number of repaired records, and of those for which no intact copy was left, so that writes may be lost. */
   healed = 0;
   lost = 0;
 
-  constructor(options: RecordRepairOptions) {
+  /** Works from now on, because a read may find damage before the node has started. */
+  constructor(options: RecordRepairOptions, scope: Scope) {
     this.#options = options;
+    this.#scope = scope;
+    scope.start(this.#run());
   }
 
   /** Records that are still to be repaired. */
   get pending(): number {
-    return this.#tasks.size;
+    return this.#pending.size;
   }
 
   /** Adds a record that is damaged or may lack writes. */
   found(key: KeyId): void {
     const { placements, onTooMany } = this.#options;
-    if (this.#stopped || this.#tasks.has(key.hash) || !placements.isOwner(key.partition)) return;
-    if (this.#tasks.size >= limits.damagedKeysMax) return onTooMany(key.partition);
-    const task = { key: { ...key, id: key.id.slice() }, tries: 0 };
-    this.#tasks.set(key.hash, task);
-    this.#queue.push(task);
+    if (this.#scope.isStopped || this.#pending.has(key.hash) || !placements.isOwner(key.partition)) return;
+    if (this.#pending.size >= limits.damagedKeysMax) return onTooMany(key.partition);
+    this.#pending.add(key.hash);
+    this.#queue.push({ key: { ...key, id: key.id.slice() }, tries: 0 });
     // Later, because the caller may be in the middle of a read or a scan.
-    this.#later(0, () => this.#next());
+    this.#scope.after(0, () => this.#queued.wake());
   }
 
-  stop(): void {
-    this.#stopped = true;
-    for (const cancel of this.#cancels) cancel();
-  }
-
-  #next(): void {
+  /** Repairs one record at a time. */
+  *#run(): Task {
     const { budget, epochs } = this.#options;
-    const task = this.#busy || this.#stopped ? undefined : this.#queue.shift();
-    if (task === undefined) return;
-    this.#busy = true;
-    this.#epoch = epochs.enter();
-    budget.spend("repair", limits.recordRepairBytes, () => {
-      if (task.key.id.length > 0) this.#examine(task);
-      else this.#identify(task);
+    for (;;) {
+      yield* this.#queued.until("a damaged record", () => this.#queue.length > 0);
+      const damaged = this.#queue.shift() as Damaged;
+      // The other owners' states count as in flight until they are merged, so that no tombstone is removed before (I50).
+      const epoch = epochs.enter();
+      try {
+        yield* spend(budget, "repair", limits.recordRepairBytes);
+        const setback = yield* damaged.key.id.length === 0 ? this.#identifyAndRepair(damaged) : this.#repair(damaged);
+        if (setback === undefined) this.#pending.delete(damaged.key.hash);
+        else yield* this.#retryLater(damaged, setback);
+      } finally {
+        epochs.leave(epoch);
+      }
+    }
+  }
+
+  #retryLater(damaged: Damaged, setback: string): Task {
+    const pauseMs = Math.min(limits.recordRepairRetryMaxMs, limits.recordRepairRetryMinMs * 2 ** damaged.tries++);
+    this.#scope.after(pauseMs, () => {
+      this.#queue.push(damaged);
+      this.#queued.wake();
     });
+    return noteFailure(`a record of partition ${damaged.key.partition} is not repaired yet: ${setback}`);
   }
 
   /** Only the key's hash is known. Another owner's record with this hash contains the key. */
-  #identify(task: RepairTask): void {
-    const { key } = task;
-    this.#askOthers(key, { kind: "merge", states: [], wanted: [key.hash] }, (replies, coverage) => {
-      for (const reply of replies.values()) {
-        const [state] = reply.kind === "merged" ? reply.states : [];
-        if (state === undefined || this.#options.placements.keyOf(state.id).hash !== key.hash) continue;
-        task.key = { ...key, id: state.id.slice() };
-        return this.#examine(task);
-      }
-      if (coverage === "all" && replies.size > 0) this.#giveUp(task);
-      else this.#retry(task);
-    });
+  *#identifyAndRepair(damaged: Damaged): Task<Setback> {
+    const { key } = damaged;
+    const { replies, coverage } = yield* this.#askOthers(key, { kind: "merge", states: [], wanted: [key.hash] });
+    for (const reply of replies.values()) {
+      const [state] = reply.kind === "merged" ? reply.states : [];
+      if (state === undefined || this.#options.placements.keyOf(state.id).hash !== key.hash) continue;
+      damaged.key = { ...key, id: state.id.slice() };
+      return yield* this.#repair(damaged);
+    }
+    return coverage === "all" && replies.size > 0 ? this.#lose(key, NO_COPY) : "no other owner has named its key";
   }
 
-  /**
-   * Checks whether the record still needs a repair: in the meantime read repair may have healed it, or it may be
-   * readable again.
-   */
-  #examine(task: RepairTask): void {
-    this.#options.replica.read(task.key, (held) => {
-      if (!isDamaged(held)) {
-        this.healed++;
-        return this.#over(task);
-      }
-      const { others, alive } = this.#othersOf(task.key);
-      // The record is readable and merged with the owners that are up. It may only lack what the others have, so wait
-      // for them.
-      if (recordOf(held) !== undefined && alive.length < others.length) return this.#retry(task);
-      if (!isRegister(task.key.id)) return this.#fetch(task, true);
-      // The record may have been a vote.
-      if (alive.length < others.length) return this.#fetch(task, false);
-      this.#options.outbidding.run(task.key.partition, others, (result) => this.#fetch(task, result !== "failed"));
-    });
+  *#repair({ key, tries }: Damaged): Task<Setback> {
+    const { environment, placements, replica } = this.#options;
+    // In the meantime read repair may have healed the record, or it may be readable again.
+    const held = yield* wait<Held>((done) => replica.read(key, done));
+    if (!isDamaged(held)) return void this.healed++;
+    const { others, alive } = this.#othersOf(key);
+    const areAllUp = alive.length === others.length;
+    // A readable record was merged with the owners that are up. It can only lack what the others have.
+    if (recordOf(held) !== undefined && !areAllUp) return "another owner is down";
+    const mayEnd = !isRegister(key.id) || (areAllUp && (yield* this.#outbid(key, others)));
+
+    const { epoch, phase } = placements.epochOf(key.partition);
+    const { replies, coverage } = yield* this.#askOthers(key, { kind: "fetch", id: key.id, epoch, phase });
+    const merged = this.#merged(key, replies);
+    const isLast = coverage === "readable" && tries >= limits.recordRepairRoundsMax;
+    const isComplete = mayEnd && (coverage === "all" || isLast);
+    // If this node is the only owner, no reply can prove that the key is absent, so the record stays as it is.
+    if (merged === undefined) return isComplete && replies.size > 0 ? yield* this.#remove(key) : NOT_ALL;
+
+    const status = yield* wait((done) => replica.merge(key, merged, isComplete, done));
+    if (status !== "durable") return "the store did not take the merged state";
+    if (!isComplete) return NOT_ALL;
+    if (coverage !== "all")
+      return this.#lose(key, "damaged record made of what is left: other owners' were damaged too");
+    this.healed++;
+    environment.log("info", "damaged record healed", { partition: key.partition });
+    return undefined;
   }
 
-  /** `mayEnd`: false if the record stays incomplete even after all owners answer. */
-  #fetch(task: RepairTask, mayEnd: boolean): void {
-    const { key } = task;
-    const { epoch, phase } = this.#options.placements.epochOf(key.partition);
-    this.#askOthers(key, { kind: "fetch", id: key.id, epoch, phase }, (replies, coverage) => {
-      const merged = this.#merged(key, replies);
-      const isLast = coverage === "readable" && task.tries >= limits.recordRepairRoundsMax;
-      const isAll = mayEnd && (coverage === "all" || isLast);
-      if (merged !== undefined) return this.#keep(task, merged, isAll, coverage);
-      // If this node is the only owner, no reply can prove that the key is absent, so the record stays as it is.
-      if (isAll && replies.size > 0) this.#remove(task);
-      else this.#retry(task);
-    });
+  /** A register's record may have been a vote. It stays incomplete until no round that counted on that vote can succeed. */
+  *#outbid({ partition }: KeyId, others: readonly string[]): Task<boolean> {
+    const { outbidding } = this.#options;
+    const result = yield* waitFor<Outbidden>("the other owners' promises", (done) =>
+      outbidding.run(partition, others, done),
+    );
+    return result !== "failed";
   }
 
   #merged(key: KeyId, replies: Gathered): Parsed | undefined {
@@ -168,82 +187,31 @@ export class RecordRepair {
     return merged;
   }
 
-  #keep(task: RepairTask, merged: Parsed, isAll: boolean, coverage: Coverage): void {
-    const { environment, replica } = this.#options;
-    const { log } = environment;
-    const about = { partition: task.key.partition };
-    replica.merge(task.key, merged, isAll, (status) => {
-      if (status !== "durable" || !isAll) return this.#retry(task);
-      if (coverage === "all") this.healed++;
-      else this.#lose(task);
-      if (coverage === "all") log("info", "damaged record healed", about);
-      else log("error", "damaged record made of what is left: other owners' were damaged too", about);
-      this.#over(task);
-    });
-  }
-
   /**
    * Removes the damaged record. No other owner has a state of the key that it can read, so this is the same as merging
    * the key from all of them.
    */
-  #remove(task: RepairTask): void {
-    let isRemoved = true;
-    const decide = (held: Held): { remove: true } | undefined => {
-      if (isDamaged(held) && recordOf(held) === undefined) return { remove: true };
-      isRemoved = false;
-      this.#retry(task);
-      return undefined;
-    };
-    this.#options.replica.modify(task.key, decide, (status) => {
-      if (isRemoved && status === "durable") this.#giveUp(task);
-      else this.#retry(task);
+  *#remove(key: KeyId): Task<Setback> {
+    const isRemoved = yield* wait<boolean>((done) => {
+      const decide = (held: Held): { remove: true } | undefined =>
+        isDamaged(held) && recordOf(held) === undefined ? { remove: true } : void done(false);
+      this.#options.replica.modify(key, decide, (status) => done(status === "durable"));
     });
+    return isRemoved ? this.#lose(key, NO_COPY) : "it has changed, or the store did not remove it";
   }
 
-  #giveUp(task: RepairTask): void {
-    const { log } = this.#options.environment;
-    this.#lose(task);
-    log("error", "damaged record lost: no other owner has it", { partition: task.key.partition });
-    this.#over(task);
-  }
-
-  #lose({ key }: RepairTask): void {
+  #lose(key: KeyId, event: string): undefined {
     this.lost++;
     this.#options.onLost(key);
+    this.#options.environment.log("error", event, { partition: key.partition });
   }
 
-  #over(task: RepairTask): void {
-    this.#tasks.delete(task.key.hash);
-    this.#turn();
-  }
-
-  #retry(task: RepairTask): void {
-    const pauseMs = Math.min(limits.recordRepairRetryMaxMs, limits.recordRepairRetryMinMs * 2 ** task.tries++);
-    this.#later(pauseMs, () => {
-      this.#queue.push(task);
-      this.#next();
-    });
-    this.#turn();
-  }
-
-  #turn(): void {
-    this.#busy = false;
-    if (this.#epoch !== undefined) this.#options.epochs.leave(this.#epoch);
-    this.#epoch = undefined;
-    this.#next();
-  }
-
-  #askOthers(key: KeyId, message: Message, done: (replies: Gathered, coverage: Coverage) => void): void {
+  *#askOthers(key: KeyId, message: Message): Task<{ readonly replies: Gathered; readonly coverage: Coverage }> {
     const { environment, peers } = this.#options;
     const { others, alive } = this.#othersOf(key);
     const deadlineAtMs = environment.clock.monotonicMs() + limits.recordRepairAskMs;
-    peers.gather(
-      alive,
-      message,
-      deadlineAtMs,
-      () => {},
-      (replies) => done(replies, alive.length === others.length ? coverageOf([...replies.values()]) : "partial"),
-    );
+    const replies = yield* gather(peers, alive, message, deadlineAtMs, () => {});
+    return { replies, coverage: alive.length === others.length ? coverageOf([...replies.values()]) : "partial" };
   }
 
   /**
@@ -254,14 +222,6 @@ export class RecordRepair {
     const { environment, membership, placements } = this.#options;
     const others = placements.of(key.partition).all.filter((name) => name !== environment.self);
     return { others, alive: others.filter((name) => membership.seemsAlive(name)) };
-  }
-
-  #later(delayMs: number, run: () => void): void {
-    const cancel = this.#options.environment.clock.after(delayMs, () => {
-      this.#cancels.delete(cancel);
-      if (!this.#stopped) run();
-    });
-    this.#cancels.add(cancel);
   }
 }
 

@@ -5,8 +5,9 @@
 import { u64At, Writer } from "../../base/bytes.js";
 import { keyIdOfBytes, partitionOf, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { inSeries } from "../../base/repeat.js";
+import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
+import { wait, type Task } from "../../base/task.js";
 import type { KeyDigest } from "../../merkle/descent.js";
 import { cutInLane, dueIn, lanes } from "../../ordering/due-entries.js";
 import { ALL_PENDING, idInPending } from "../../ordering/open-entries.js";
@@ -14,7 +15,7 @@ import { spaces } from "../../ordering/spaces.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { EntryCheck } from "../due/entry-check.js";
 import { treeDigest } from "../replica/index-entry.js";
-import { PacedScan, type EntryWalk, type HashWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import { IndexCheck, type IndexCheckOptions } from "./index-check.js";
 
 export interface ScrubOptions extends IndexCheckOptions {
@@ -29,19 +30,21 @@ const SAVE_INTERVAL_MS = 10_000;
 export class Scrub {
   readonly #options: ScrubOptions;
   readonly #indexCheck: IndexCheck;
-  readonly #paced: PacedScan;
+  readonly #scope: Scope;
+  readonly #pacing: Pacing;
   #savedAtMs = 0;
   #hasPosition = false;
-  /** Whether a record of the last step lacked an entry. */
+  /** Whether a record that was checked in the last step lacked an entry. */
   #wasLacking = false;
   /** The number of records read. */
   records = 0;
 
-  constructor(options: ScrubOptions) {
+  constructor(options: ScrubOptions, scope: Scope) {
+    this.#scope = scope;
     this.#options = options;
     this.#indexCheck = new IndexCheck(options);
     const pace = { records: limits.scrubRecordsAtOnce, bytes: limits.scrubBytesAtOnce, pauseMs: limits.scrubPauseMs };
-    this.#paced = new PacedScan(options.environment.clock, pace);
+    this.#pacing = new Pacing(options.environment.clock, pace);
   }
 
   /** The number of records whose digest in the index was wrong. */
@@ -50,73 +53,65 @@ export class Scrub {
   }
 
   start(): void {
-    const { environment, storage } = this.#options;
-    storage.getMeta(META_NAME, (outcome) => {
-      const saved = outcome.kind === "found" ? unseal(environment.primitives, META_NAME, outcome.value) : undefined;
-      this.#hasPosition = outcome.kind !== "absent";
-      this.#roundAfter(limits.scrubDelayMs, saved === undefined ? 0n : u64At(saved, 0));
-    });
+    this.#scope.start(this.#run());
   }
 
-  stop(): void {
-    this.#paced.stop();
-    this.#indexCheck.stop();
-  }
-
-  #roundAfter(delayMs: number, from: bigint): void {
+  *#run(): Task {
     const { clock, identity } = this.#options.environment;
-    this.#paced.after(delayMs, () => {
+    let from = yield* this.#savedPosition();
+    yield* this.#pacing.rest(limits.scrubDelayMs, "its first round");
+    for (;;) {
       this.#savedAtMs = clock.monotonicMs();
-      this.#scrub(partitionOf(from, identity.partitions), from);
-    });
+      for (let partition = partitionOf(from, identity.partitions); partition < identity.partitions; partition++) {
+        yield* this.#readRecords(partition, from);
+        from = 0n;
+      }
+      if (this.#hasPosition) this.#save(undefined);
+      yield* this.#removeStaleEntries();
+      yield* this.#pacing.rest(limits.scrubIntervalMs, "the next round");
+    }
   }
 
-  #scrub(partition: number, first: bigint): void {
+  /** The replica reports each damaged record that it reads or decodes, so reading is all that its repair needs. */
+  *#readRecords(partition: number, first: bigint): Task {
     const { environment, replica, onUnreadable } = this.#options;
-    if (partition === environment.identity.partitions) return this.#endRound();
     const found: (KeyId & KeyDigest)[] = [];
-    const walk: HashWalk<StoredRecord> = {
-      from: first,
-      scan: (from, visit, done) => replica.scan(partition, from, HASH_MAX, visit, done),
-      visit: (stored) => {
+    const walk = this.#pacing.byHash<StoredRecord>(
+      (from, visit, done) => replica.scan(partition, from, HASH_MAX, visit, done),
+      (stored) => {
         const record = replica.decode(stored);
         if (record) found.push({ partition, hash: stored.hash, id: stored.key.slice(), digest: treeDigest(record) });
         this.records++;
       },
-      onStep: (goOn, { from, next, damage }) => {
-        if (damage.damaged > (damage.hashes?.length ?? 0)) onUnreadable(partition);
-        const read = found.splice(0);
-        const last = read.at(-1);
-        if (last === undefined) return goOn();
-        this.#indexCheck.look(partition, from, next ?? HASH_MAX, read);
-        if (environment.clock.monotonicMs() - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save(last.hash);
-        this.#checkEntries(read, goOn);
-      },
-    };
-    this.#paced.byHash(walk, () => this.#scrub(partition + 1, 0n));
+      first,
+    );
+    for (let step; (step = yield* walk.next());) {
+      if (step.damage.damaged > (step.damage.hashes?.length ?? 0)) onUnreadable(partition);
+      const read = found.splice(0);
+      const last = read.at(-1);
+      if (last === undefined) continue;
+      // In a task of its own, so that the scrub does not wait for the second comparison.
+      this.#scope.start(this.#indexCheck.compare(partition, step.from, step.next ?? HASH_MAX, read));
+      if (environment.clock.monotonicMs() - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save(last.hash);
+      yield* this.#addMissingEntries(read);
+    }
   }
 
   /** Each entry costs a seek. So this checks one record of a step, and all of them for as long as it finds some lacking. */
-  #checkEntries(keys: readonly KeyId[], done: () => void): void {
+  *#addMissingEntries(keys: readonly KeyId[]): Task {
     const { environment, entryCheck } = this.#options;
-    const sample = Math.floor(environment.clock.monotonicMs()) % keys.length;
-    const check = (key: KeyId, next: () => void): void =>
-      entryCheck.complete(key, (wasLacking) => {
-        this.#wasLacking ||= wasLacking;
-        next();
-      });
-    check(keys[sample] as KeyId, () => {
-      if (!this.#wasLacking) return done();
-      this.#wasLacking = false;
-      inSeries(keys, check, done);
-    });
+    const complete = (key: KeyId): Task<boolean> => wait((done) => entryCheck.complete(key, done));
+    const sample = keys[Math.floor(environment.clock.monotonicMs()) % keys.length] as KeyId;
+    if (!(yield* complete(sample)) && !this.#wasLacking) return;
+    this.#wasLacking = false;
+    for (const key of keys) if (yield* complete(key)) this.#wasLacking = true;
   }
 
   /**
    * A round ends with the entries that are counted, but that the reaper meets never, or only after the time for retries. A stale one
    * would falsify the counts for so long.
    */
-  #endRound(): void {
+  *#removeStaleEntries(): Task {
     const { environment, storage, entryCheck } = this.#options;
     const { primitives, identity, clock } = environment;
     const isReaped = (entry: Uint8Array): boolean => {
@@ -124,18 +119,29 @@ export class Scrub {
       const { lane, atMs } = dueIn(entry);
       return lane === lanes.late ? atMs > clock.wallMs() : lane !== lanes.kept;
     };
-    const check = (entry: Uint8Array, next: () => void): void => {
-      if (isReaped(entry)) return next();
-      entryCheck.suspect(keyIdOfBytes(primitives, identity.partitions, idInPending(entry)), entry, next);
-    };
-    const walk: EntryWalk = {
-      span: ALL_PENDING,
-      range: (span, limit, done) => storage.range(span, limit, done),
-      skip: (last) => (isReaped(last) ? cutInLane(last, Infinity) : undefined),
-      onStep: (goOn, entries) => inSeries(entries, check, goOn),
-    };
-    if (this.#hasPosition) this.#save(undefined);
-    this.#paced.inOrder(walk, () => this.#roundAfter(limits.scrubIntervalMs, 0n));
+    const walk = this.#pacing.inOrder(
+      ALL_PENDING,
+      (span, limit, done) => storage.range(span, limit, done),
+      (last) => (isReaped(last) ? cutInLane(last, Infinity) : undefined),
+    );
+    for (let step; (step = yield* walk.next());)
+      for (const entry of step.entries) {
+        if (isReaped(entry)) continue;
+        const key = keyIdOfBytes(primitives, identity.partitions, idInPending(entry));
+        yield* wait<void>((done) => entryCheck.suspect(key, entry, done));
+      }
+  }
+
+  /** The hash that an unfinished round has reached, or 0. */
+  #savedPosition(): Task<bigint> {
+    const { environment, storage } = this.#options;
+    return wait((done) =>
+      storage.getMeta(META_NAME, (outcome) => {
+        const saved = outcome.kind === "found" ? unseal(environment.primitives, META_NAME, outcome.value) : undefined;
+        this.#hasPosition = outcome.kind !== "absent";
+        done(saved === undefined ? 0n : u64At(saved, 0));
+      }),
+    );
   }
 
   #save(hash: bigint | undefined): void {

@@ -3,12 +3,14 @@
  * one after the other, while the node serves requests. Trees that may be wrong, or have become too small, are built
  * again. This reads no values.
  */
+import { Signal, type Task } from "../../base/task.js";
 import type { Forest } from "../../merkle/forest.js";
 import { hashesUnder, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { Clock } from "../../ports/clock.js";
 import type { IndexEntry, Storage } from "../../ports/storage.js";
 import type { Log } from "../environment.js";
-import { INDEX_PACE, PacedScan, type HashWalk } from "../replica/paced-scan.js";
+import { INDEX_PACE } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { TreesToKeep } from "../replica/trees-to-keep.js";
 
 /** The log line for a tree that did not match its store. The simulator reports a violation when a node writes it. */
@@ -28,7 +30,7 @@ export interface TreeKeeperOptions {
 }
 
 /** A scan of the index: for a partition's tree, or for the keys below one of its nodes. */
-interface Job {
+interface Build {
   readonly partition: number;
   readonly node?: Prefix;
 }
@@ -39,15 +41,25 @@ export class TreeKeeper implements TreesToKeep {
   readonly #deepening = new Set<number>();
   readonly #doubted = new Map<number, Prefix>();
   readonly #options: TreeKeeperOptions;
-  #running = false;
+  readonly #pacing: Pacing;
+  readonly #hasWork = new Signal();
+  #delayMs = 0;
   #building: number | undefined;
-  readonly #paced: PacedScan;
   /** The number of trees that were found to differ from the index. */
   mismatches = 0;
 
   constructor(options: TreeKeeperOptions) {
     this.#options = options;
-    this.#paced = new PacedScan(options.clock, INDEX_PACE);
+    this.#pacing = new Pacing(options.clock, INDEX_PACE);
+  }
+
+  /** Builds one tree at a time. It must run before the first call that asks for a tree. */
+  *run(): Task {
+    for (;;) {
+      yield* this.#hasWork.wait("a tree to build");
+      yield* this.#pacing.rest(this.#delayMs, "further trees to build");
+      for (let build; (build = this.#takeNext());) yield* this.#build(build);
+    }
   }
 
   get forest(): Forest {
@@ -72,7 +84,7 @@ export class TreeKeeper implements TreesToKeep {
       if (!isOwned(partition)) this.#drop(partition);
       else if (!forest.has(partition) && !forest.isBuilding(partition)) this.#due.add(partition);
     }
-    this.#run(0);
+    this.#wake(0);
   }
 
   changed(partition: number, hash: bigint, before: bigint, after: bigint): void {
@@ -94,13 +106,13 @@ export class TreeKeeper implements TreesToKeep {
     this.#options.forest.forget(partition);
     if (!this.#options.isOwned(partition)) return;
     this.#due.add(partition);
-    this.#run(REBUILD_DELAY_MS);
+    this.#wake(REBUILD_DELAY_MS);
   }
 
   /** Builds a second tree for the partition, compares it with the existing one, and replaces that. */
   check(partition: number): void {
     if (this.#options.isOwned(partition)) this.#due.add(partition);
-    this.#run(0);
+    this.#wake(0);
   }
 
   /** Like {@link check}, but in a large partition only for one node: writes make some node look wrong in each exchange. */
@@ -110,34 +122,23 @@ export class TreeKeeper implements TreesToKeep {
     this.#deepen(partition);
   }
 
-  stop(): void {
-    this.#paced.stop();
-  }
-
   #drop(partition: number): void {
     this.#due.delete(partition);
     this.#options.forest.forget(partition);
   }
 
-  #run(delayMs: number): void {
-    if (this.#running || this.#due.size + this.#deepening.size === 0) return;
-    this.#running = true;
-    this.#paced.after(delayMs, () => this.#next());
+  /** The delay counts only if no build is running or about to begin. */
+  #wake(delayMs: number): void {
+    this.#delayMs = delayMs;
+    if (this.#due.size + this.#deepening.size > 0) this.#hasWork.wake();
   }
 
   #deepen(partition: number): void {
     this.#deepening.add(partition);
-    this.#run(0);
+    this.#wake(0);
   }
 
-  #next(): void {
-    const job = this.#takeJob();
-    this.#running = job !== undefined;
-    this.#building = job?.partition;
-    if (job !== undefined) this.#build(job);
-  }
-
-  #takeJob(): Job | undefined {
+  #takeNext(): Build | undefined {
     const { forest } = this.#options;
     for (const partition of this.#due) {
       this.#due.delete(partition);
@@ -155,33 +156,33 @@ export class TreeKeeper implements TreesToKeep {
     return undefined;
   }
 
-  #build(job: Job): void {
+  *#build(build: Build): Task {
     const { forest, storage } = this.#options;
-    const { partition, node } = job;
+    const { partition, node } = build;
     const { from, to } = hashesUnder(node ?? ROOT);
-    let damaged = 0;
-    const walk: HashWalk<IndexEntry> = {
+    const walk = this.#pacing.byHash<IndexEntry>(
+      (first, visit, done) => storage.scanIndex(partition, first, to, visit, done),
+      ({ hash, digest }) => forest.isBuilding(partition) && forest.found(partition, hash, digest),
       from,
-      scan: (first, visit, done) => storage.scanIndex(partition, first, to, visit, done),
-      visit: ({ hash, digest }) => forest.isBuilding(partition) && forest.found(partition, hash, digest),
-      onStep: (goOn, { next, damage }) => {
-        // The tree was dropped in the meantime: it will be built again, or another member owns the partition now.
-        if (!forest.isBuilding(partition)) return goOn(false);
-        damaged += damage.damaged;
-        if (next === undefined) this.#finish(job, damaged);
-        else forest.pause(partition, next);
-        goOn();
-      },
-    };
+    );
+    this.#building = partition;
     forest.begin(partition, node);
-    this.#paced.byHash(walk, () => this.#next());
+    let damaged = 0;
+    // The tree may be dropped during a step: it will be built again, or another member owns the partition now.
+    for (let step; (step = yield* walk.next()) && forest.isBuilding(partition);) {
+      damaged += step.damage.damaged;
+      if (step.next === undefined) this.#finish(build, damaged);
+      else forest.pause(partition, step.next);
+    }
+    yield* walk.end();
+    this.#building = undefined;
   }
 
   /**
    * Replaces the old tree. If they differ, the old one was wrong, unless the scan could not read some records
    * (`damaged`) that the old one contains.
    */
-  #finish({ partition, node }: Job, damaged: number): void {
+  #finish({ partition, node }: Build, damaged: number): void {
     const { forest, log } = this.#options;
     const wasRight = forest.finish(partition);
     // The size of a large partition is only known after its first scan.

@@ -46,7 +46,8 @@ export function composeAdmin(
   { afterDeletion, hasEnded, lister }: OfNode,
 ): AdminParts {
   const { environment, storage, peers, membership, placements, buckets, states, stats } = parts;
-  const { rebalancing, reaper, antiEntropy, recordRepair, handoff } = parts;
+  const { rebalancing, reaper, handoff } = parts;
+  const { antiEntropy, recordRepair } = parts.repair;
   const { facts, bucketSweeper: sweeper } = parts;
   const quorum = new AdminQuorum({ environment, facts, peers, membership, storage });
   environment.access.onQuorum = (make, reply, isUrgent) => {

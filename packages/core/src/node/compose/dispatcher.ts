@@ -13,13 +13,14 @@ export function composeDispatcher(
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, peers, membership, placements, assignments, fence, buckets, states } = parts;
-  const { outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, boot } = parts;
+  const { outbidding, registers, changes, streams, reapService, notes, rebalancing, boot } = parts;
   return new Dispatcher({
     boot: parts.boot,
     ...served,
     ...parts.receipts,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },
-    ...{ outbidding, registers, changes, streams, reapService, notes, antiEntropy, rebalancing, api },
+    ...{ outbidding, registers, changes, streams, reapService, notes, rebalancing, api },
+    antiEntropy: parts.repair.antiEntropy,
     cuts: parts.cuts,
     refusal: () => served.intake.refusal(),
     admission: new Admission({

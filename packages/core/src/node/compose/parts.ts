@@ -1,13 +1,10 @@
 /** Creates all parts of a node and connects them. */
 import type { Journal } from "../../receipts/journal.js";
 import { hasFastPath } from "../api/injected-bugs.js";
-import { Forest } from "../../merkle/forest.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Ring } from "../../ring/ring.js";
-import { AntiEntropy } from "../anti-entropy/anti-entropy.js";
-import { RecordRepair } from "../anti-entropy/record-repair.js";
-import { Scrub } from "../anti-entropy/scrub.js";
-import { TreeKeeper } from "../anti-entropy/tree-keeper.js";
+import { composeRepair, composeTrees, type Repair } from "../anti-entropy/compose.js";
+import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { BackupPauses } from "../backups/backup-pauses.js";
 import { Cuts } from "../backups/cuts.js";
 import { Boot, startsToReport } from "../boot/boot.js";
@@ -121,9 +118,7 @@ export class NodeParts {
   readonly notes: Notes;
   readonly reapService: ReapService;
   readonly reaper: Reaper;
-  readonly antiEntropy: AntiEntropy;
-  readonly recordRepair: RecordRepair;
-  readonly scrub: Scrub;
+  readonly repair: Repair;
   readonly rebalancing: Rebalancing;
   readonly readRepair: ReadRepair;
   readonly repairWaits: RepairWaits;
@@ -137,7 +132,7 @@ export class NodeParts {
 
   constructor(options: NodeOptions) {
     const { storage, facts, assignments, tags, promises, journal } = options;
-    const { self, identity, settings, primitives, log, injectedBugs } = options.environment;
+    const { self, identity, settings, primitives, injectedBugs } = options.environment;
     // All parts get this clock, and none the machine's.
     const believesMachine = injectedBugs.has("machine-clock-believed");
     const clock = new ClusterClock(options.environment.clock, () => reactions.timeWentBack(this), believesMachine);
@@ -210,13 +205,7 @@ export class NodeParts {
     );
     this.deleted = new DeletedBuckets(this.states, buckets);
     this.stats = new PartitionStats(primitives, this.deleted.unswept);
-    this.trees = new TreeKeeper({
-      clock,
-      storage,
-      log,
-      forest: new Forest(Math.log2(identity.partitions)),
-      isOwned: (partition) => placements.isOwner(partition),
-    });
+    this.trees = composeTrees(this.jobs, this);
     const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);
     this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
@@ -252,7 +241,7 @@ export class NodeParts {
       onWrite: (partition) => notes.copies.use(partition),
       onChange: (key, before, body, digest, done) => this.changes.noting(key, before, body, digest, done),
       onDamage: (key) => reactions.foundDamage(this, key),
-      onDoubtful: (key) => this.recordRepair.found(key),
+      onDoubtful: (key) => this.repair.recordRepair.found(key),
       onDamageReplaced: (key) => {
         this.keyCount.recount(key.partition);
         this.entryCheck.search(key);
@@ -348,34 +337,12 @@ export class NodeParts {
     buckets.load();
 
     // anti-entropy
-    this.antiEntropy = new AntiEntropy({
-      environment,
-      storage,
-      peers,
-      membership,
-      placements,
-      replica,
-      states,
-      trees,
-      budget,
-      epochs,
-    });
-    this.recordRepair = new RecordRepair({
+    this.repair = composeRepair(this.jobs, {
+      ...{ environment, storage, peers, membership, placements, replica, states, trees, budget, epochs },
+      ...{ outbidding: this.outbidding, modeOf, entryCheck, onUnreadable },
       onLost: (key) => reactions.lostRecord(this, key),
-      environment,
-      peers,
-      membership,
-      placements,
-      replica,
-      states,
-      budget,
-      epochs,
-      outbidding: this.outbidding,
-      modeOf,
       onTooMany: (partition) => this.rebalancing.transfers.resync(partition),
     });
-    const onMismatch = (partition: number): void => trees.doubt(partition);
-    this.scrub = new Scrub({ environment, storage, replica, entryCheck, onMismatch, onUnreadable });
 
     // rebalancing
     this.rebalancing = new Rebalancing({
@@ -447,10 +414,6 @@ export class NodeParts {
     this.entryCheck.stop();
     this.overwritten.stop();
     this.journal.stop();
-    this.scrub.stop();
-    this.trees.stop();
-    this.antiEntropy.stop();
-    this.recordRepair.stop();
     this.reaper.stop();
     this.notes.stop();
     this.bucketSweeper.stop();

@@ -2,7 +2,7 @@
 import type { Journal } from "../../receipts/journal.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import type { RecordRepair } from "../anti-entropy/record-repair.js";
+import type { Repair } from "../anti-entropy/compose.js";
 import type { Boot } from "../boot/boot.js";
 import type { Registers } from "../consensus/registers.js";
 import type { EntryCount } from "../due/entry-count.js";
@@ -39,7 +39,7 @@ interface Parts {
   readonly linkHolds: LinkHolds;
   readonly linkLosses: LinkLosses;
   readonly hints: Hints;
-  readonly recordRepair: RecordRepair;
+  readonly repair: Repair;
   readonly rebalancing: Rebalancing;
 }
 
@@ -88,7 +88,7 @@ export function foundDamage(parts: Parts, key: KeyId): void {
   parts.environment.log("error", "damaged record", { partition: key.partition });
   parts.journal.loseStates(key.id.length === 0 ? undefined : isRegister(key.id) ? "ballot" : "dot");
   parts.boot.retireActors();
-  parts.recordRepair.found(key);
+  parts.repair.recordRepair.found(key);
   if (parts.placements.of(key.partition).all.length === 1) lostRecord(parts, key);
 }
 

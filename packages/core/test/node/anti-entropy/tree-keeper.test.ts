@@ -3,6 +3,7 @@
  * wrong (I45).
  */
 import { describe, expect, it } from "vitest";
+import { run } from "../../../src/base/task.js";
 import { Forest } from "../../../src/merkle/forest.js";
 import { NO_DIGEST } from "../../../src/merkle/sum.js";
 import { TreeKeeper, WRONG_TREE } from "../../../src/node/anti-entropy/tree-keeper.js";
@@ -30,6 +31,7 @@ function setup(readDelayMs = 0) {
     log: (_level, event) => void log.push(event),
     isOwned: (partition) => owned.has(partition),
   });
+  run(keeper.run());
   /** Updates the tree first and then the store, like a replica. */
   const write = (partition: number, i: number, before: bigint, after: bigint): void => {
     const hash = hashOf(partition, i);
