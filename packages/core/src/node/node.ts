@@ -146,7 +146,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.releases.start();
     settleOwnZone(this.#parts);
     this.#parts.order.start();
-    keyCount.start(identity.partitions);
+    this.#parts.jobs.add("key count", keyCount.run(identity.partitions));
     this.#parts.entryCount.start();
     overwritten.start();
     this.#parts.journal.start();

@@ -100,11 +100,10 @@ export class Scrub {
   /** Each entry costs a seek. So this checks one record of a step, and all of them for as long as it finds some lacking. */
   *#addMissingEntries(keys: readonly KeyId[]): Task {
     const { environment, entryCheck } = this.#options;
-    const complete = (key: KeyId): Task<boolean> => wait((done) => entryCheck.complete(key, done));
     const sample = keys[Math.floor(environment.clock.monotonicMs()) % keys.length] as KeyId;
-    if (!(yield* complete(sample)) && !this.#wasLacking) return;
+    if (!(yield* entryCheck.complete(sample)) && !this.#wasLacking) return;
     this.#wasLacking = false;
-    for (const key of keys) if (yield* complete(key)) this.#wasLacking = true;
+    for (const key of keys) if (yield* entryCheck.complete(key)) this.#wasLacking = true;
   }
 
   /**
@@ -128,7 +127,7 @@ export class Scrub {
       for (const entry of step.entries) {
         if (isReaped(entry)) continue;
         const key = keyIdOfBytes(primitives, identity.partitions, idInPending(entry));
-        yield* wait<void>((done) => entryCheck.suspect(key, entry, done));
+        yield* entryCheck.removeIfStale(key, entry);
       }
   }
 

@@ -1,15 +1,22 @@
 /** Creates the part of a member that notes the changes of watched buckets. */
 import type { Upkeep } from "../consensus/upkeep.js";
+import type { Jobs } from "../jobs.js";
 import { Expiries, type ExpiriesOptions } from "../watch/expiries.js";
 import { OwnChanges, type OwnChangesOptions } from "../watch/own-changes.js";
 
-type Parts = Omit<ExpiriesOptions, "deleteExpired"> &
-  Pick<OwnChangesOptions, "storage" | "states"> & { readonly upkeep: Upkeep };
+type Parts = Omit<ExpiriesOptions, "deleteExpired" | "scope"> &
+  Pick<OwnChangesOptions, "storage" | "states"> & { readonly upkeep: Upkeep; readonly jobs: Jobs };
 
 export function composeOwnChanges(parts: Parts, boot: number): OwnChanges {
   const { environment, storage, states, order, entries } = parts;
   const deleteExpired = (id: Uint8Array): void => parts.upkeep.visit(id);
-  const expiring = { environment, order, entries, deleteExpired };
+  const expiring = {
+    environment,
+    order,
+    entries,
+    deleteExpired,
+    scope: parts.jobs.scope("expiries of watched buckets"),
+  };
   const expiriesOf: OwnChangesOptions["expiriesOf"] = (bucket, onExpired) => new Expiries(expiring, bucket, onExpired);
   return new OwnChanges({ environment, storage, states, boot, expiriesOf });
 }

@@ -208,7 +208,10 @@ export class NodeParts {
     this.trees = composeTrees(this.jobs, this);
     const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);
-    this.overwritten = new OverwrittenValues({ environment, storage, states, modeOf, placements, deleted });
+    this.overwritten = new OverwrittenValues(
+      { environment, storage, states, modeOf, placements, deleted },
+      this.jobs.scope("overwritten values"),
+    );
     const order = (this.order = composeOrder({
       ...{ environment, deadlines, storage, buckets, states, stats, tags },
       jobs: this.jobs,
@@ -258,15 +261,16 @@ export class NodeParts {
       ...{ replica, states, journal, suffrage: this.suffrage },
     });
     const { journalCopies } = this.receipts;
-    this.entryCount = new EntryCount({
-      environment,
-      order,
-      entries,
-      stats,
-      onExpired: (id) => this.upkeep.expired(id),
-    });
+    const onExpired = (id: Uint8Array): void => this.upkeep.expired(id);
+    this.entryCount = new EntryCount(
+      { environment, order, entries, stats, onExpired },
+      this.jobs.scope("expiry count"),
+    );
     const onMended = (): void => reactions.entriesChanged(this);
-    this.entryCheck = new EntryCheck({ environment, storage, replica, deleted, order, entries, onMended });
+    this.entryCheck = new EntryCheck(
+      { environment, storage, replica, deleted, order, entries, onMended },
+      this.jobs.scope("sorted index check"),
+    );
     const { entryCheck } = this;
     this.changes = composeOwnChanges(this, boot);
     const onUnreadable = (partition: number): void => reactions.foundUnreadable(this, partition);
@@ -330,7 +334,7 @@ export class NodeParts {
       registers: this.registers,
       recorderOf: options.recorderOf,
     });
-    this.upkeep = new Upkeep(this);
+    this.upkeep = new Upkeep(this, this.jobs.scope("register upkeep"));
 
     const { overwritten } = this;
     this.bucketSweeper = new BucketSweeper({ environment, storage, replica, order, stats, tags, deleted, overwritten });
@@ -405,14 +409,9 @@ export class NodeParts {
     this.jobs.stop();
     this.cuts.stop();
     this.registers.stop();
-    this.upkeep.stop();
     this.changes.stop();
     this.budget.stop();
     this.membership.stop();
-    this.keyCount.stop();
-    this.entryCount.stop();
-    this.entryCheck.stop();
-    this.overwritten.stop();
     this.journal.stop();
     this.reaper.stop();
     this.notes.stop();

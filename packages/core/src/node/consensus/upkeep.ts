@@ -3,7 +3,8 @@
  * intents that stay, so that their transactions are finished, and has the proposer publish outboxes that stay.
  */
 import { limits } from "../../base/limits.js";
-import { inSeries } from "../../base/repeat.js";
+import type { Scope } from "../../base/scope.js";
+import { wait, type Task } from "../../base/task.js";
 import { READ } from "../../consensus/functions.js";
 import type { Seen } from "../../consensus/operation.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
@@ -17,7 +18,7 @@ import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { Build } from "../order/builds.js";
 import type { EntryWriter } from "../order/entry-writer.js";
-import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { RegisterAccess } from "./api.js";
 
 export interface UpkeepOptions {
@@ -55,15 +56,16 @@ export class Upkeep {
   readonly #unfinished = new Map<string, Unfinished>();
   /** The order of which that map has all such entries, if any. */
   #loaded: Build | undefined;
-  readonly #paced: PacedScan;
+  readonly #scope: Scope;
+  readonly #pacing: Pacing;
   #reading = 0;
-  #isStopped = false;
   /** Gets a register that has an intent, again and again while it has. */
   onIntent: (id: Uint8Array, seen: Seen) => void = () => {};
 
-  constructor(options: UpkeepOptions) {
+  constructor(options: UpkeepOptions, scope: Scope) {
+    this.#scope = scope;
     this.#options = options;
-    this.#paced = new PacedScan(options.environment.clock);
+    this.#pacing = new Pacing(options.environment.clock);
     options.entries.listeners.add((entry, isAdded) => {
       if (entry[0] !== spaces.open || entry[1] !== openKinds.unfinished) return;
       if (isAdded) this.#note(entry);
@@ -72,19 +74,14 @@ export class Upkeep {
   }
 
   start(): void {
-    this.#paced.after(LOOK_MS, () => this.#load(() => this.#look()));
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#paced.stop();
+    this.#scope.start(this.#run());
   }
 
   /** Reads the register soon. That deletes a value which has expired, by a round like any other delete (I365). */
   visit(id: Uint8Array): void {
     if (this.#waiting.size < WAITING_MAX) this.#waiting.set(this.#options.placements.keyOf(id).hash, id.slice());
     // Later, because the caller may be in the middle of a scan.
-    if (this.#waiting.size === 1) this.#options.environment.clock.after(0, () => this.#readOn());
+    if (this.#waiting.size === 1) this.#scope.after(0, () => this.#readOn());
   }
 
   /** The register's value has just expired. If the first live owner fails to delete it now, the reaper finds it. */
@@ -111,51 +108,51 @@ export class Upkeep {
     else if (!this.#unfinished.has(text)) this.#unfinished.set(text, { entry, looks: 0 });
   }
 
-  #load(done: () => void): void {
-    const { storage, entries } = this.#options;
-    const { base } = entries.builds;
-    if (this.#loaded === base) return done();
-    this.#loaded = base.isBuilt && base.damaged.size === 0 ? base : undefined;
-    const walk: EntryWalk = {
-      span: openSpan(openKinds.unfinished),
-      range: (span, limit, read) => storage.range(span, limit, read),
-      onStep: (goOn, found) => {
-        for (const entry of found) this.#note(entry.slice());
-        goOn(this.#loaded !== undefined || this.#unfinished.size < UNFINISHED_MAX);
-      },
-    };
-    this.#paced.inOrder(walk, (isRead) => {
-      if (!isRead) this.reload();
-      done();
-    });
+  *#run(): Task {
+    for (;;) {
+      yield* this.#pacing.rest(LOOK_MS, "the next look at intents and outboxes");
+      yield* this.#load();
+      // A copy, because entries that appear during this look belong to the next one.
+      for (const each of Array.from(this.#unfinished.values())) yield* this.#attendTo(each);
+    }
   }
 
-  #look(): void {
+  /** Reads the entries of intents and outboxes from the order, unless writes have told all of them. */
+  *#load(): Task {
+    const { storage, entries } = this.#options;
+    const { base } = entries.builds;
+    if (this.#loaded === base) return;
+    this.#loaded = base.isBuilt && base.damaged.size === 0 ? base : undefined;
+    const walk = this.#pacing.inOrder(openSpan(openKinds.unfinished), (span, limit, done) =>
+      storage.range(span, limit, done),
+    );
+    for (let step; (step = yield* walk.next());) {
+      for (const entry of step.entries) this.#note(entry.slice());
+      if (this.#loaded === undefined && this.#unfinished.size >= UNFINISHED_MAX) return yield* walk.end();
+    }
+    if (!walk.isRead) this.reload();
+  }
+
+  *#attendTo(unfinished: Unfinished): Task {
     const { storage, placements, entryCheck } = this.#options;
-    const take = (each: Unfinished, next: () => void): void => {
-      const { entry } = each;
-      const { id, partition } = openIn(entry);
-      const place = this.#placeIn(partition);
-      if (place < 0 || each.looks++ <= place * LOOKS_FOR_EACH_OWNER) return next();
-      this.visit(id);
-      if (each.looks % LOOKS_FOR_EACH_OWNER !== 0) return next();
-      // Visits have not helped, so the entry may be stale, or gone without a write.
-      entryCheck.suspect(placements.keyOf(id), entry, () =>
-        storage.range(spanAt(entry), 1, (found) => {
-          const text = entryText(entry);
-          if (found?.length === 0 && this.#unfinished.delete(text)) this.reload();
-          this.#paced.after(0, next);
-        }),
-      );
-    };
-    inSeries([...this.#unfinished.values()], take, () => this.start());
+    const { entry } = unfinished;
+    const { id, partition } = openIn(entry);
+    const place = this.#placeIn(partition);
+    if (place < 0 || unfinished.looks++ <= place * LOOKS_FOR_EACH_OWNER) return;
+    this.visit(id);
+    if (unfinished.looks % LOOKS_FOR_EACH_OWNER !== 0) return;
+    // Visits have not helped, so the entry may be stale, or gone without a write.
+    yield* entryCheck.removeIfStale(placements.keyOf(id), entry);
+    const found = yield* wait<readonly Uint8Array[] | undefined>((done) => storage.range(spanAt(entry), 1, done));
+    if (found?.length === 0 && this.#unfinished.delete(entryText(entry))) this.reload();
+    yield* this.#pacing.rest(0, "the next step of its scan");
   }
 
   #readOn(): void {
     const { environment, registers } = this.#options;
     const { clock } = environment;
     for (const [hash, id] of this.#waiting) {
-      if (this.#reading >= READS_AT_ONCE || this.#isStopped) return;
+      if (this.#reading >= READS_AT_ONCE) return;
       this.#waiting.delete(hash);
       this.#reading++;
       // By a round: what this node has may never have been chosen, and a plain read would leave it here.
@@ -167,7 +164,7 @@ export class Upkeep {
           const seen = outcome.ok && outcome.value.kind === "shown" ? outcome.value.seen : undefined;
           if (seen?.content.intent !== undefined) this.onIntent(id, seen);
           // Later, because a read may end at once, and the stack would grow with each.
-          clock.after(0, () => {
+          this.#scope.after(0, () => {
             this.#reading--;
             this.#readOn();
           });

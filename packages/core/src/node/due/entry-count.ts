@@ -1,10 +1,11 @@
 /** Counts what the store's index does not tell: expired keys and conflicts. It sums the entries that its cursor has passed (I568). */
 import { BucketNames } from "../../base/key-id.js";
+import type { Scope } from "../../base/scope.js";
+import { sleep, type Task } from "../../base/task.js";
 import { dueIn, idInDue, lanes, traits } from "../../ordering/due-entries.js";
 import { ALL_PENDING, openIn } from "../../ordering/open-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { Counts } from "../replica/counts.js";
-import { PacedScan } from "../replica/paced-scan.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import { ExpiryCursor, type CursorParts } from "./expiry-cursor.js";
 
@@ -19,21 +20,20 @@ const LOOK_MS = 1_000;
 export class EntryCount {
   readonly #options: EntryCountOptions;
   readonly #names: BucketNames;
-  readonly #paced: PacedScan;
-  /** The numbers of the last count are kept up to date and shown until the next one has caught up. */
-  #shown: ExpiryCursor | undefined;
-  #next: ExpiryCursor | undefined;
+  readonly #scope: Scope;
+  /** Owns the cursor of the last count. Its numbers are kept up to date and shown until the next one has caught up. */
+  #shown: Scope | undefined;
+  #isCounting = false;
   #isInDoubt = false;
 
-  constructor(options: EntryCountOptions) {
+  constructor(options: EntryCountOptions, scope: Scope) {
     this.#options = options;
+    this.#scope = scope;
     this.#names = new BucketNames(options.stats.primitives);
-    this.#paced = new PacedScan(options.environment.clock);
   }
 
   start(): void {
-    if (this.#next === undefined && (this.#isInDoubt || !this.#options.stats.ofEntries.isWhole())) this.#count();
-    this.#paced.after(LOOK_MS, () => this.start());
+    this.#scope.start(this.#run());
   }
 
   /** Entries have changed without a write, or the time has gone back. */
@@ -41,33 +41,39 @@ export class EntryCount {
     this.#isInDoubt = true;
   }
 
-  stop(): void {
-    for (const each of [this.#paced, this.#shown, this.#next]) each?.stop();
+  *#run(): Task {
+    const { environment, stats } = this.#options;
+    for (;;) {
+      if (!this.#isCounting && (this.#isInDoubt || !stats.ofEntries.isWhole())) this.#count();
+      yield* sleep(environment.clock, LOOK_MS, undefined);
+    }
   }
 
   #count(): void {
     const { order, stats, onExpired } = this.#options;
     const { base } = order;
     const partitions = new Map<number, Counts>();
+    const scope = this.#scope.child();
     const cursor = new ExpiryCursor(this.#options, {
       span: ALL_PENDING,
       afterMs: -1,
       onPassed: (entry) => {
         this.#add(partitions, entry, 1);
         // What has expired before the count is left to the reaper: after a start, the other owners may not be known yet.
-        if (this.#shown === cursor && dueIn(entry).lane === lanes.register) onExpired(idInDue(entry));
+        if (this.#shown === scope && dueIn(entry).lane === lanes.register) onExpired(idInDue(entry));
       },
       onChange: (entry, isAdded) => this.#add(partitions, entry, isAdded ? 1 : -1),
       onCaughtUp: () => {
-        if (this.#next !== cursor) return;
+        if (this.#shown === scope) return;
         this.#shown?.stop();
-        [this.#shown, this.#next] = [cursor, undefined];
+        this.#shown = scope;
+        this.#isCounting = false;
         stats.ofEntries = { partitions, isWhole: () => order.base === base };
       },
     });
     this.#isInDoubt = false;
-    this.#next = cursor;
-    cursor.start();
+    this.#isCounting = true;
+    scope.start(cursor.run());
   }
 
   #add(partitions: Map<number, Counts>, entry: Uint8Array, by: number): void {

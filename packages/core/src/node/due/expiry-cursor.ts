@@ -3,13 +3,14 @@
  * reads nothing until the next expiry (I569).
  */
 import { compareBytes } from "../../base/bytes.js";
+import { Signal, waitFor, type Task } from "../../base/task.js";
 import { ALL_DUE, cutInLane, dueIn, lanes } from "../../ordering/due-entries.js";
 import { entryText, spaces } from "../../ordering/spaces.js";
 import { contains, within, type Span } from "../../ordering/span.js";
 import type { Environment } from "../environment.js";
 import type { EntryWriter } from "../order/entry-writer.js";
 import type { OwnOrder } from "../order/own-order.js";
-import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 
 export interface CursorParts {
   readonly environment: Pick<Environment, "clock">;
@@ -34,7 +35,7 @@ const LOOK_MS = 250;
 const PAUSE_FOR_SEEK_MS = 2;
 
 export class ExpiryCursor {
-  readonly #paced: PacedScan;
+  readonly #pacing: Pacing;
   /** Passed are all entries up to `#doneMs`, and those up to `#untilMs` that lie before `#cut`. */
   #doneMs: number;
   #untilMs: number;
@@ -43,25 +44,35 @@ export class ExpiryCursor {
   #nextMs = Infinity;
   /** The entries that writes have changed during the running read, which may or may not show that. Undefined: removed. */
   #changed: Map<string, Uint8Array | undefined> | undefined;
-  #isIdle = false;
+  readonly #hasExpiry = new Signal();
 
   constructor(
     readonly parts: CursorParts,
     readonly task: CursorTask,
   ) {
-    this.#paced = new PacedScan(parts.environment.clock);
+    this.#pacing = new Pacing(parts.environment.clock);
     this.#doneMs = this.#untilMs = task.afterMs;
     this.#cut = task.span.from;
   }
 
-  start(): void {
-    this.parts.entries.listeners.add(this.#written);
-    this.#begin();
-  }
-
-  stop(): void {
-    this.parts.entries.listeners.delete(this.#written);
-    this.#paced.stop();
+  *run(): Task {
+    const { environment, order, entries } = this.parts;
+    entries.listeners.add(this.#written);
+    try {
+      for (;;) {
+        this.#untilMs = Math.max(0, this.#doneMs, Math.floor(environment.clock.wallMs()));
+        this.#cut = this.task.span.from;
+        this.#nextMs = Infinity;
+        let seeks: number | undefined;
+        while ((seeks = yield* this.#pass()) === undefined)
+          yield* waitFor("the sorted index to be built", (done) => order.waitBriefly(done));
+        this.#doneMs = this.#untilMs;
+        this.task.onCaughtUp?.();
+        yield* this.#waitForExpiry(Math.max(LOOK_MS, seeks * PAUSE_FOR_SEEK_MS));
+      }
+    } finally {
+      entries.listeners.delete(this.#written);
+    }
   }
 
   hasReached(atMs: number): boolean {
@@ -74,55 +85,42 @@ export class ExpiryCursor {
     if (this.#isPassed(entry, atMs)) this.task.onChange?.(entry, isAdded);
     else if (atMs <= this.#untilMs) this.#changed?.set(entryText(entry), isAdded ? entry : undefined);
     else if (isAdded) this.#nextMs = Math.min(this.#nextMs, atMs);
-    if (this.#isIdle) this.#wait(LOOK_MS);
+    if (this.#nextMs !== Infinity) this.#hasExpiry.wake();
   };
 
   #isPassed(entry: Uint8Array, atMs: number): boolean {
     return atMs <= this.#doneMs || (atMs <= this.#untilMs && compareBytes(entry, this.#cut) < 0);
   }
 
-  #wait(delayMs: number): void {
-    this.#isIdle = this.#nextMs === Infinity;
-    if (this.#isIdle) return;
+  *#waitForExpiry(pauseMs: number): Task {
     const { clock } = this.parts.environment;
-    this.#paced.after(delayMs, () => (clock.wallMs() >= this.#nextMs ? this.#begin() : this.#wait(LOOK_MS)));
+    const isIdle = this.#nextMs === Infinity;
+    if (isIdle) yield* this.#hasExpiry.wait("a value that will expire");
+    yield* this.#pacing.rest(isIdle ? LOOK_MS : pauseMs, "the next expiry");
+    while (clock.wallMs() < this.#nextMs) yield* this.#pacing.rest(LOOK_MS, "the next expiry");
   }
 
-  #begin(): void {
-    this.#untilMs = Math.max(0, this.#doneMs, Math.floor(this.parts.environment.clock.wallMs()));
-    this.#cut = this.task.span.from;
-    this.#nextMs = Infinity;
-    this.#pass();
-  }
-
-  #pass(): void {
+  /** Passes the entries from `#cut` on that have expired by `#untilMs`. Gives the number of seeks, or undefined if a read failed. */
+  *#pass(): Task<number | undefined> {
     const { order } = this.parts;
-    const { span, onCaughtUp } = this.task;
+    const { span } = this.task;
     let seeks = 0;
-    const walk: EntryWalk = {
-      span: within(span, { from: this.#cut, to: this.#doneMs < 0 ? span.to : ALL_DUE.to }),
-      range: (rest, limit, done) => {
+    const walk = this.#pacing.inOrder(
+      within(span, { from: this.#cut, to: this.#doneMs < 0 ? span.to : ALL_DUE.to }),
+      (rest, limit, done) => {
         this.#changed = new Map();
         order.read(order.base, rest, limit, done);
       },
-      skip: (last) => {
+      (last) => {
         const atMs = expiryOf(last);
         if (atMs > this.#doneMs && atMs <= this.#untilMs) return undefined;
         seeks++;
         return cutInLane(last, atMs > this.#untilMs ? Infinity : this.#doneMs + 1);
       },
-      onStep: (goOn, entries, next) => {
-        this.#advance(entries, next);
-        goOn();
-      },
-    };
-    this.#paced.inOrder(walk, (isRead) => {
-      this.#changed = undefined;
-      if (!isRead) return order.waitBriefly(() => this.#pass());
-      this.#doneMs = this.#untilMs;
-      onCaughtUp?.();
-      this.#wait(Math.max(LOOK_MS, seeks * PAUSE_FOR_SEEK_MS));
-    });
+    );
+    for (let step; (step = yield* walk.next());) this.#advance(step.entries, step.next);
+    this.#changed = undefined;
+    return walk.isRead ? seeks : undefined;
   }
 
   #advance(read: readonly Uint8Array[], next: Uint8Array): void {

@@ -3,11 +3,12 @@
  * only the records of buckets without a number, for their names (I568).
  */
 import { BucketNames } from "../../base/key-id.js";
-import { inSeries } from "../../base/repeat.js";
+import { Signal, wait, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { BucketTags } from "./bucket-tags.js";
-import { INDEX_PACE, PacedScan, type HashWalk } from "./paced-scan.js";
+import { INDEX_PACE } from "./paced-scan.js";
+import { Pacing } from "./pacing.js";
 import { isTombstone, type CountedKey, type PartitionStats } from "./partition-stats.js";
 import type { Replica } from "./replica.js";
 import type { States } from "./states.js";
@@ -30,66 +31,59 @@ export class KeyCount {
   readonly #due = new Set<number>();
   readonly #options: KeyCountOptions;
   readonly #names: BucketNames;
-  readonly #paced: PacedScan;
-  #isRunning = true;
+  readonly #pacing: Pacing;
+  readonly #doubted = new Signal();
 
   constructor(options: KeyCountOptions) {
     this.#options = options;
     this.#names = new BucketNames(options.stats.primitives);
-    this.#paced = new PacedScan(options.clock, INDEX_PACE);
+    this.#pacing = new Pacing(options.clock, INDEX_PACE);
   }
 
-  start(partitions: number): void {
+  /** Counts all partitions, and from then on those whose count may be wrong. */
+  *run(partitions: number): Task {
     for (let partition = 0; partition < partitions; partition++) this.#due.add(partition);
-    this.#next();
+    for (;;) {
+      for (const partition of this.#due) {
+        this.#due.delete(partition);
+        yield* this.#count(partition);
+      }
+      yield* this.#doubted.wait("a partition to count again");
+      yield* this.#pacing.rest(RECOUNT_DELAY_MS, "further partitions to count");
+    }
   }
 
   recount(partition: number): void {
-    if (!this.#isRunning) this.#paced.after(RECOUNT_DELAY_MS, () => this.#next());
-    this.#isRunning = true;
     this.#due.add(partition);
+    this.#doubted.wake();
   }
 
-  stop(): void {
-    this.#paced.stop();
-  }
-
-  #next(): void {
-    const [partition] = this.#due;
-    this.#isRunning = partition !== undefined;
-    if (partition === undefined) return;
-    this.#due.delete(partition);
-    this.#paced.byHash(this.#walkOf(partition), () => this.#next());
-  }
-
-  #walkOf(partition: number): HashWalk<IndexEntry> {
+  *#count(partition: number): Task {
     const { storage, replica, stats, tags, onUnreadable } = this.#options;
     let found: CountedKey[] = [];
     const unnamed = new Set<bigint>();
-    return {
-      scan: (from, visit, done) => {
-        found = [];
-        unnamed.clear();
+    const walk = this.#pacing.byHash<IndexEntry>(
+      (from, visit, done) => {
         stats.beginStep(partition);
         storage.scanIndex(partition, from, HASH_MAX, visit, replica.reporting(partition, done));
       },
-      visit: ({ hash, mark, tag }) => {
+      ({ hash, mark, tag }) => {
         const bucket = tags.bucketOf(tag);
         if (bucket === undefined) unnamed.add(hash);
         else found.push({ hash, bucket, isTombstone: mark === 0 });
       },
-      onStep: (goOn, { next, damage }) => {
-        if (damage.damaged > (damage.hashes?.length ?? 0)) onUnreadable(partition);
-        // Of two keys with one hash, both are read, and neither must be counted twice.
-        if (unnamed.size > 0) found = found.filter(({ hash }) => !unnamed.has(hash));
-        const read = (hash: bigint, done: () => void): void =>
-          replica.scan(partition, hash, hash, (record) => this.#take(record, found), done);
-        inSeries([...unnamed], read, () => {
-          stats.endStep(partition, found, next, damage.damaged > 0);
-          goOn();
-        });
-      },
-    };
+    );
+    const take = (record: StoredRecord): true => this.#take(record, found);
+    for (let step; (step = yield* walk.next());) {
+      const { next, damage } = step;
+      if (damage.damaged > (damage.hashes?.length ?? 0)) onUnreadable(partition);
+      // Of two keys with one hash, both are read, and neither must be counted twice.
+      if (unnamed.size > 0) found = found.filter(({ hash }) => !unnamed.has(hash));
+      for (const hash of unnamed) yield* wait((done) => replica.scan(partition, hash, hash, take, done));
+      stats.endStep(partition, found, next, damage.damaged > 0);
+      found = [];
+      unnamed.clear();
+    }
   }
 
   #take(stored: StoredRecord, found: CountedKey[]): true {

@@ -10,6 +10,8 @@ import { high32, joined, low32, MalformedError, Reader, Writer } from "../../bas
 import { compute, isOffloaded } from "../../base/computation.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { wait, type Task } from "../../base/task.js";
 import { lastExpiry } from "../../deciding/write-back.js";
 import { FIND_DISCARDS } from "../../merging/discards.js";
 import type { MergeVersion } from "../../merging/types.js";
@@ -24,7 +26,7 @@ import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Displacement } from "./held.js";
-import { PacedScan, type HashWalk } from "./paced-scan.js";
+import { Pacing } from "./pacing.js";
 import { checkOf, type PastKind, type PastOf } from "./past-question.js";
 import type { States } from "./states.js";
 
@@ -60,40 +62,52 @@ export class OverwrittenValues {
   readonly #encoder: RecordEncoder;
   readonly #plain = new PlainState();
   readonly #partition: number;
-  /** False before {@link start} has read which values are on disk, and if none are kept. */
+  /** False before {@link start} has read which values are on disk, after a stop, and if none are kept. */
   #isOpen = false;
-  readonly #paced: PacedScan;
+  readonly #scope: Scope;
+  readonly #pacing: Pacing;
   /** The searches for discarded candidates that run elsewhere, with the reads that wait for them. */
   readonly #searches = new Set<{ readonly hash: bigint; readonly reads: (() => void)[] }>();
 
-  constructor(options: OverwrittenOptions) {
+  constructor(options: OverwrittenOptions, scope: Scope) {
     const { primitives, identity } = options.environment;
     this.#options = options;
-    this.#paced = new PacedScan(options.environment.clock);
+    this.#scope = scope;
+    this.#pacing = new Pacing(options.environment.clock);
     this.#writer = new Writer(primitives.text, 4 * KIB);
     this.#encoder = new RecordEncoder(primitives);
     this.#partition = identity.partitions;
   }
 
   start(): void {
+    this.#scope.start(this.#run());
+  }
+
+  /** Reads which values are on disk, and from then on removes those that become too old. */
+  *#run(): Task {
     const { storage, environment } = this.#options;
     if (this.#partition > PARTITIONS_MAX) return;
     if (environment.settings.lwwHistoryMs === 0) return storage.apply({ drops: [this.#partition] }, () => {});
-    const found: OverwrittenEntry[] = [];
-    const walk: HashWalk<IndexEntry> = {
-      scan: (from, visit, done) => storage.scanIndex(this.#partition, from, HASH_MAX, visit, done),
-      visit: ({ hash, digest, mark, tag }) => found.push({ hash, at: Number(digest), slot: mark, sizeKiB: tag }),
-    };
-    this.#paced.byHash(walk, () => {
-      this.#list.load(found);
-      this.#isOpen = true;
-      this.#removeOld();
-    });
+    yield* this.#load();
+    this.#isOpen = true;
+    try {
+      for (;;) {
+        const areMoreDue = this.#removeOld() >= REMOVE_AT_ONCE;
+        yield* this.#pacing.rest(areMoreDue ? 1_000 : REMOVE_EVERY_MS, "the next removal of old values");
+      }
+    } finally {
+      this.#isOpen = false;
+    }
   }
 
-  stop(): void {
-    this.#isOpen = false;
-    this.#paced.stop();
+  *#load(): Task {
+    const found: OverwrittenEntry[] = [];
+    const walk = this.#pacing.byHash<IndexEntry>(
+      (from, visit, done) => this.#options.storage.scanIndex(this.#partition, from, HASH_MAX, visit, done),
+      ({ hash, digest, mark, tag }) => found.push({ hash, at: Number(digest), slot: mark, sizeKiB: tag }),
+    );
+    while (yield* walk.next());
+    this.#list.load(found);
   }
 
   /**
@@ -237,20 +251,23 @@ export class OverwrittenValues {
 
   /** Removes the values of deleted buckets. `done` gets false if that must be tried again. */
   removeDeleted(done: (isKept: boolean) => void): void {
+    this.#scope.start(this.#removeDeleted(), done);
+  }
+
+  *#removeDeleted(): Task<boolean> {
     const { storage, environment } = this.#options;
-    if (this.#partition > PARTITIONS_MAX || environment.settings.lwwHistoryMs === 0) return done(true);
-    if (!this.#isOpen) return done(false);
+    if (this.#partition > PARTITIONS_MAX || environment.settings.lwwHistoryMs === 0) return true;
+    if (!this.#isOpen) return false;
     const found: { readonly hash: bigint; readonly slot: number }[] = [];
     const { lastAt } = this.#list;
-    const walk: HashWalk<StoredRecord> = {
-      scan: (from, visit, scanned) => storage.scan(this.#partition, from, HASH_MAX, visit, scanned),
-      visit: (stored) => this.#isDeleted(stored) && found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 }),
-    };
-    this.#paced.byHash(walk, () => {
-      const gone = found.filter(({ hash, slot }) => this.#list.drop(hash, slot, lastAt));
-      const records = gone.map(({ hash, slot }) => this.#removal(hash, slot));
-      storage.apply({ records }, (error) => done(error === undefined));
-    });
+    const walk = this.#pacing.byHash<StoredRecord>(
+      (from, visit, done) => storage.scan(this.#partition, from, HASH_MAX, visit, done),
+      (stored) => this.#isDeleted(stored) && found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 }),
+    );
+    while (yield* walk.next());
+    const gone = found.filter(({ hash, slot }) => this.#list.drop(hash, slot, lastAt));
+    const records = gone.map(({ hash, slot }) => this.#removal(hash, slot));
+    return (yield* wait((done) => storage.apply({ records }, done))) === undefined;
   }
 
   #isDeleted({ hash, value }: StoredRecord): boolean {
@@ -273,15 +290,15 @@ export class OverwrittenValues {
     return { partition: this.#partition, hash, key: Uint8Array.of(slot), value: undefined };
   }
 
-  #removeOld(): void {
+  /** Returns how many values it has removed. */
+  #removeOld(): number {
     const { environment, storage } = this.#options;
     const { clock, settings } = environment;
     const records: RecordWrite[] = [];
     const untilMs = clock.wallMs() - settings.lwwHistoryMs;
     this.#list.removeBefore(untilMs, REMOVE_AT_ONCE, (hash, slot) => records.push(this.#removal(hash, slot)));
     if (records.length > 0) storage.apply({ records }, () => {});
-    const pauseMs = records.length < REMOVE_AT_ONCE ? REMOVE_EVERY_MS : 1_000;
-    this.#paced.after(pauseMs, () => this.#removeOld());
+    return records.length;
   }
 }
 

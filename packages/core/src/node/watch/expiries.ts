@@ -1,5 +1,6 @@
 /** Tells when this member's values in a watched bucket expire, which no write marks. It follows the bucket's entries in `due`. */
 import { idOf, isRegister } from "../../base/key-id.js";
+import type { Scope } from "../../base/scope.js";
 import { dueIn, idInDue } from "../../ordering/due-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { concat, spanUnder } from "../../ordering/span.js";
@@ -8,12 +9,14 @@ import type { Environment } from "../environment.js";
 
 export interface ExpiriesOptions extends CursorParts {
   readonly environment: Environment;
+  readonly scope: Scope;
   /** Has a register's expired value deleted by a round, which is a change like any other. */
   readonly deleteExpired: (id: Uint8Array) => void;
 }
 
 export class Expiries {
   #cursor: ExpiryCursor | undefined;
+  #scope: Scope | undefined;
 
   constructor(
     readonly options: ExpiriesOptions,
@@ -30,11 +33,12 @@ export class Expiries {
       afterMs: Math.floor(clock.wallMs()),
       onPassed: (entry) => this.#report(idInDue(entry), dueIn(entry).atMs),
     });
-    this.#cursor.start();
+    this.#scope = this.options.scope.child();
+    this.#scope.start(this.#cursor.run());
   }
 
   stop(): void {
-    this.#cursor?.stop();
+    this.#scope?.stop();
   }
 
   /** The key has a new state on disk, whose values expire at these times. The cursor may have passed some of them. */
