@@ -337,7 +337,7 @@ export class Dispatcher {
   #join(join: Join, link: Link, answer: Answer): void {
     const refusal = this.#options.refusal();
     if (refusal !== undefined) return answer(messageOf(refusal));
-    this.#options.admission.admit(join, link, answer);
+    this.#options.admission.admit(join, link, (outcome) => answer(messageOf(outcome)));
   }
 }
 

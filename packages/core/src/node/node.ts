@@ -18,6 +18,7 @@ import type { Transact, Transacted } from "../wire/transaction-messages.js";
 import { writeKindOf } from "../wire/put-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
 import { WriteNames } from "./access/write-names.js";
+import { composeAdmin, type AdminParts } from "./admin/compose.js";
 import type { DoorReports } from "./admin/door-reports.js";
 import { nodeStats } from "./admin/node-stats.js";
 import type { TableAdmin } from "./admin/table-admin.js";
@@ -29,9 +30,7 @@ import type { Functions } from "./api/functions.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./api/ranges.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
-import { composeAdmin, type AdminParts } from "./compose/admin.js";
 import { composeDispatcher } from "./compose/dispatcher.js";
-import { composeLinkAdmin } from "./compose/link-admin.js";
 import type { NodeOptions } from "./compose/node-options.js";
 import { NodeParts } from "./compose/parts.js";
 import { composeRanges, type RangeParts } from "./compose/ranges.js";
@@ -50,6 +49,7 @@ import { encodeBoot } from "./replica/actors.js";
 import type { States } from "./replica/states.js";
 import type { Coordinator } from "./requests/coordinator.js";
 import { bounded, type Intake } from "./requests/intake.js";
+import { STOPPING } from "./rpc/serve.js";
 import type { KeyQuery } from "./lists/key-lister.js";
 import type { Transactions } from "./transactions/transactions.js";
 
@@ -57,7 +57,6 @@ import type { Transactions } from "./transactions/transactions.js";
 const STOP_LOOK_MS = 5;
 /** A seed of another cluster ends the node only within this time after its start. Later, another node has the seed's former address. */
 const SEED_CHECK_MS = 10_000;
-const STOPPING = fail("stopping", "this node is stopping; ask another node");
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
@@ -110,7 +109,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
       lister: this.#rangeParts.lister,
-      hasEnded: () => this.#stopping || parts.ended,
     });
     this.tableBuckets = this.#admin.tableBuckets;
     this.doorReports = this.#admin.doorReports;
@@ -122,10 +120,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       node: this,
       tags: options.tags,
       mark: options.start,
-      onQuorum: (make, reply) => served.quorum.change(make, reply),
-      adopt: (link, greeting, reply) => linkAdmin.options.adoption.adopt(link, greeting, reply),
+      onQuorum: (make, reply) => this.#admin.onQuorum(make, reply),
+      adopt: (link, greeting, reply) => linkAdmin.adopt(link, greeting, reply),
     });
-    const linkAdmin = composeLinkAdmin(parts, served, this.#linking);
+    const linkAdmin = this.#admin.administerLinks(this.#linking);
     [this.links, this.linkAdmin] = [this.#linking.links, linkAdmin];
     this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking }, this);
   }
@@ -152,7 +150,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.journal.start();
     this.#parts.buckets.start();
     this.#parts.bucketSweeper.start();
-    this.#admin.bucketAdmin.start();
+    this.#admin.start();
     this.#parts.handoff.start();
     this.#parts.repair.start();
     this.#linking.start();
@@ -183,8 +181,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   #end(done: () => void): void {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
-    this.#admin.bucketAdmin.stop();
-    this.#admin.overview.stop();
+    this.#admin.stop();
     this.#rangeParts.tombstones.stop();
     this.#rangeParts.expired.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
@@ -320,12 +317,14 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   listConflicts(query: api.ConflictQuery, timeoutMs: number, reply: api.Reply<api.ConflictViews>): void {
     this.#intake.takePage(timeoutMs, reply, (leftMs, answer) =>
-      this.#admin.overview.listConflicts(query, leftMs, answer),
+      this.#admin.requests.run(this.#admin.overview.listConflicts(query, leftMs), answer),
     );
   }
 
   listBuckets(timeoutMs: number, reply: api.Reply<readonly api.BucketCount[]>): void {
-    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#admin.overview.listBuckets(leftMs, answer));
+    this.#intake.takePage(timeoutMs, reply, (leftMs, answer) =>
+      this.#admin.requests.run(this.#admin.overview.listBuckets(leftMs), answer),
+    );
   }
 
   bucketConfig(bucket: string): api.BucketConfig {
@@ -337,16 +336,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   setBucketConfig(bucket: string, config: api.BucketChange, reply: api.Reply<api.BucketConfig>): void {
-    const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.bucketAdmin.set(bucket, config, answer);
+    this.#admin.requests.take(this.#admin.bucketAdmin.set(bucket, config), reply, "unknown");
   }
 
   deleteBucket(bucket: string, reply: api.Reply<api.BucketConfig>): void {
-    const answer = this.#intake.enter(reply);
-    if (answer === undefined) return;
-    this.#admin.bucketAdmin.delete(bucket, (outcome) =>
-      outcome.ok ? this.afterDeletion(bucket, () => answer(outcome)) : answer(outcome),
-    );
+    this.#admin.requests.take(this.#admin.bucketAdmin.delete(bucket), reply, "unknown");
   }
 
   explain(id: Uint8Array, timeoutMs: number, reply: api.Reply<api.Explanation>): void {
@@ -363,13 +357,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   repair(reply: api.Reply<api.RepairView>): void {
-    const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.repairAdmin.ask(true, answer);
+    this.#admin.requests.take(this.#admin.repairAdmin.ask(true), reply);
   }
 
   repairStatus(reply: api.Reply<api.RepairView>): void {
-    const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.repairAdmin.ask(false, answer);
+    this.#admin.requests.take(this.#admin.repairAdmin.ask(false), reply);
   }
 
   digests(): api.DigestsView {
@@ -377,25 +369,19 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   planChange(change: api.MemberChange, reply: api.Reply<api.ChangeView>): void {
-    this.#admin.membershipAdmin.plan(change, reply);
+    this.#admin.requests.run(this.#admin.membershipAdmin.plan(change), reply);
   }
 
   leave(name: string, reply: api.Reply<api.ChangeView>): void {
-    const refusal = this.#intake.refusal();
-    if (refusal !== undefined) return reply(refusal);
-    this.#admin.membershipAdmin.leave(name, reply);
+    this.#admin.requests.change(this.#admin.membershipAdmin.leave(name), reply);
   }
 
   cancelLeave(name: string, reply: api.Reply<api.StayView>): void {
-    const refusal = this.#intake.refusal();
-    if (refusal !== undefined) return reply(refusal);
-    this.#admin.membershipAdmin.cancelLeave(name, reply);
+    this.#admin.requests.change(this.#admin.membershipAdmin.cancelLeave(name), reply);
   }
 
   remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>): void {
-    const refusal = this.#intake.refusal();
-    if (refusal !== undefined) return reply(refusal);
-    this.#admin.membershipAdmin.remove(name, flags, reply);
+    this.#admin.requests.change(this.#admin.membershipAdmin.remove(name, flags), reply);
   }
 
   cluster(): api.ClusterView {
@@ -406,8 +392,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   risk(timeoutMs: number, reply: api.Reply<api.RiskView>, mayList: MayList = () => true): void {
-    const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.riskReport.ask(bounded(timeoutMs), mayList, answer);
+    this.#admin.requests.take(this.#admin.riskReport.ask(bounded(timeoutMs), mayList), reply);
   }
 
   confirm(timeoutMs: number, reply: api.Reply<true>): void {

@@ -7,19 +7,22 @@ import { Writer } from "../../base/bytes.js";
 import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, stampAt, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { first, sleep, waitFor, type Task } from "../../base/task.js";
 import { encodeGossip } from "../../gossip/codec.js";
-import { isAhead, type Ack, type Digest } from "../../gossip/messages.js";
+import { isAhead, type Ack } from "../../gossip/messages.js";
 import { majority } from "../../quorum/needed.js";
-import type { Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import { isWhole } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask } from "../rpc/waits.js";
 
 export interface AdminQuorumOptions {
   readonly environment: Environment;
+  readonly scope: Scope;
   readonly facts: FactStore;
   readonly peers: Peers;
   readonly membership: Membership;
@@ -45,7 +48,9 @@ const RETRY_MS = 50;
 /** The first answer often shows only what the member lacks, so some attempts follow without a pause. */
 const QUICK_ATTEMPTS = 4;
 
-/** Each wait has a number. An exchange serves all waits that began before it. */
+const everyMember = (): boolean => true;
+
+/** Each wait has a number. An exchange serves all waits that began before it, so concurrent changes share their exchanges. */
 interface Wait {
   readonly number: number;
   readonly sinceMs: number;
@@ -89,71 +94,59 @@ export class AdminQuorum {
     options.facts.watchAcks((from, ack) => this.#partners.get(from)?.acks?.push(ack));
   }
 
-  /** `make` checks the change against what is known then, and answers when its facts are on this member's disk. */
-  change<T>(make: (done: Reply<T>) => void, reply: Reply<T>, rules: ChangeRules = {}): void {
-    const { environment } = this.#options;
-    if (environment.injectedBugs.has("admin-change-on-one-disk")) return make(reply);
-    const { counts = () => true, isUrgent = false, hearsAll = false } = rules;
-    this.#wait(
-      counts,
-      () => hearsAll,
-      (before) => {
-        const isMet = before.received >= before.needed;
-        // An urgent change would wait for this member's disk too, while another member can make it at once.
-        if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return reply(notMet(before, "none"));
-        this.#unlessDiskHangs(make, (outcome) => {
-          if (!outcome.ok)
-            return reply(isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none"));
-          this.#wait(
-            counts,
-            () => true,
-            (after) => reply(after.received >= after.needed ? outcome : notMet(after, "unknown")),
-          );
-        });
-      },
-    );
+  /** `make` begins when a majority has been heard. It checks the change, and ends when its facts are on this member's disk. */
+  *change<T>(make: Task<Outcome<T>>, rules: ChangeRules = {}): Task<Outcome<T>> {
+    const { environment, scope } = this.#options;
+    if (environment.injectedBugs.has("admin-change-on-one-disk")) return yield* make;
+    const { counts = everyMember, isUrgent = false, hearsAll = false } = rules;
+
+    const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
+    const isMet = before.received >= before.needed;
+    // An urgent change would wait for this member's disk too, while another member can make it at once.
+    if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return notMet(before, "none");
+
+    // A write cannot be taken back, so `make` is a task of its own, and goes on when a hanging disk does.
+    const made = waitFor<Outcome<T>>(undefined, (done) => void scope.start(make, done));
+    const outcome = yield* first(this.#untilDiskHangs(), made);
+    if (!outcome.ok) return isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none");
+
+    const after = yield* this.#hear("a majority to store the change", counts, everyMember);
+    return after.received >= after.needed ? outcome : notMet(after, "unknown");
   }
 
   /**
-   * A hanging disk is noticed before `make` only if other members had to be heard. A forced removal or a cluster of one
-   * needs no other, and the disk may also begin to hang later. The write can't be taken back, so its effect is unknown.
+   * Hearing the others shows whether this member's disk hangs. But a forced removal or a cluster of one hears no other member,
+   * and the disk may also begin to hang later.
    */
-  #unlessDiskHangs<T>(make: (done: Reply<T>) => void, reply: Reply<T>): void {
+  *#untilDiskHangs(): Task<Outcome<never>> {
     const { environment, storage } = this.#options;
-    let isAnswered = false;
-    const answer: Reply<T> = (outcome) => {
-      if (isAnswered) return;
-      isAnswered = true;
-      cancel();
-      reply(outcome);
-    };
-    const look = (): void => {
-      if (storage.stalledMs < limits.diskStallMs) cancel = environment.clock.after(limits.diskStallMs, look);
-      else answer(unwritten(environment.self));
-    };
-    let cancel = environment.clock.after(limits.requestTimeoutMs, look);
-    make(answer);
+    const what = "this member to make the change";
+    yield* sleep(environment.clock, limits.requestTimeoutMs, what);
+    while (storage.stalledMs < limits.diskStallMs) yield* sleep(environment.clock, limits.diskStallMs, what);
+    return unwritten(environment.self);
   }
 
-  /** The first half of a change: answers when this member knows each change that was acknowledged. */
-  hearMajority(reply: Reply<true>): void {
-    this.#wait(
-      () => true,
-      () => false,
-      (tally) => reply(tally.received >= tally.needed ? ok(true) : notMet(tally, "none")),
-    );
+  /** The first half of a change: succeeds when this member knows each change that was acknowledged. */
+  *hearMajority(): Task<Outcome<true>> {
+    const tally = yield* this.#hear("a majority to tell its changes", everyMember, () => false);
+    return tally.received >= tally.needed ? ok(true) : notMet(tally, "none");
   }
 
-  /** Tells whether every member has all facts of this one on disk. */
-  reachAll(done: (isReached: boolean) => void): void {
-    const all = (): boolean => true;
-    this.#wait(all, all, ({ missing }) => done(missing.length === 0));
+  /** Whether every member has all facts of this one on disk. */
+  *reachAll(): Task<boolean> {
+    const { missing } = yield* this.#hear("all members to store this member's changes", everyMember, everyMember);
+    return missing.length === 0;
   }
 
-  #wait(counts: Wait["counts"], awaits: Wait["awaits"], done: Wait["done"]): void {
-    const sinceMs = this.#options.environment.clock.monotonicMs();
-    this.#waits.add({ number: ++this.#last, sinceMs, counts, awaits, done });
-    this.#tick();
+  /** Waits for a majority of the members that `counts` names, and a little longer for those that `awaits` names. */
+  #hear(what: string, counts: Wait["counts"], awaits: Wait["awaits"]): Task<Tally> {
+    return waitFor(what, (done) => {
+      const sinceMs = this.#options.environment.clock.monotonicMs();
+      const wait = { number: ++this.#last, sinceMs, counts, awaits, done };
+      this.#waits.add(wait);
+      this.#tick();
+      return () => void this.#waits.delete(wait);
+    });
   }
 
   /** Begins the exchanges that are due, and ends the waits that are decided. */
@@ -169,7 +162,7 @@ export class AdminQuorum {
         acks: undefined,
       };
       this.#partners.set(instance, partner);
-      this.#exchange(name, partner);
+      this.#exchangeIfDue(name, partner);
     }
     this.#decide();
     if (this.#isTicking || this.#waits.size === 0) return;
@@ -180,16 +173,41 @@ export class AdminQuorum {
     });
   }
 
-  #exchange(name: string, partner: Partner): void {
+  #exchangeIfDue(name: string, partner: Partner): void {
     if (partner.acks !== undefined || partner.served === this.#last || this.#waits.size === 0) return;
-    this.#attempt(name, partner, this.#last, this.#options.facts.gossip.self, 1);
+    this.#options.scope.start(this.#exchange(name, partner));
   }
 
-  /**
-   * One round of gossip, and a question that is answered after it, when the member's disk has caught up. `own`: what the
-   * member must have of this one.
-   */
-  #attempt(name: string, partner: Partner, number: number, own: Digest, attempt: number): void {
+  /** Gossips with the member until each has all facts of the other on disk. If that fails, the next tick tries again. */
+  *#exchange(name: string, partner: Partner): Task {
+    const { facts } = this.#options;
+    const [number, own] = [this.#last, facts.gossip.self];
+    for (let attempt = 1; ; attempt++) {
+      const acks = yield* this.#gossipOnce(name, partner);
+      partner.failed = acks === undefined ? this.#last : 0;
+      if (acks === undefined) return this.#decide();
+      // Only the first digest counts: later ones may tell of facts that arrived after the member's flush.
+      const known = acks.flatMap(({ digests }) => digests).find(({ instance }) => instance === own.instance);
+      const last = acks.at(-1);
+      if (known !== undefined && !isAhead(own, known) && last !== undefined && isWhole(last)) break;
+      if (attempt === QUICK_ATTEMPTS) return;
+    }
+    partner.answered = Math.max(partner.answered, number);
+    facts.whenKept(
+      () => {
+        partner.served = Math.max(partner.served, number);
+        this.#decide();
+        this.#exchangeIfDue(name, partner);
+      },
+      () => {
+        partner.unstored = Math.max(partner.unstored, number);
+        this.#decide();
+      },
+    );
+  }
+
+  /** One round of gossip, and then a question that the member answers when its disk has caught up. Undefined if it does not. */
+  *#gossipOnce(name: string, partner: Partner): Task<readonly Ack[] | undefined> {
     const { environment, facts, peers } = this.#options;
     const acks: Ack[] = (partner.acks = []);
     const syn = facts.gossip.syn();
@@ -197,32 +215,11 @@ export class AdminQuorum {
     // A member answers an old heartbeat with its digest of the sender.
     encodeGossip(writer, { ...syn, self: { ...syn.self, heartbeat: 0 } });
     peers.tell(name, { kind: "gossip", payload: writer.take() });
-    peers.askWithin(name, { kind: "facts-kept", deleted: [] }, WAIT_MS, (reply) => {
-      partner.acks = undefined;
-      if (reply.kind !== "facts-kept-said") {
-        partner.failed = this.#last;
-        return this.#decide();
-      }
-      partner.failed = 0;
-      this.#observe(reply.stamp as Stamp);
-      // Later answers may tell of facts that arrived after the question.
-      const known = acks.flatMap(({ digests }) => digests).find(({ instance }) => instance === own.instance);
-      const last = acks.at(-1);
-      if (known === undefined || isAhead(own, known) || last === undefined || !isWhole(last))
-        return attempt < QUICK_ATTEMPTS ? this.#attempt(name, partner, number, own, attempt + 1) : undefined;
-      partner.answered = Math.max(partner.answered, number);
-      facts.whenKept(
-        () => {
-          partner.served = Math.max(partner.served, number);
-          this.#decide();
-          this.#exchange(name, partner);
-        },
-        () => {
-          partner.unstored = Math.max(partner.unstored, number);
-          this.#decide();
-        },
-      );
-    });
+    const reply = yield* ask(peers, name, { kind: "facts-kept", deleted: [] }, WAIT_MS);
+    partner.acks = undefined;
+    if (reply.kind !== "facts-kept-said") return undefined;
+    this.#observe(reply.stamp as Stamp);
+    return acks;
   }
 
   #observe(stamp: Stamp): void {

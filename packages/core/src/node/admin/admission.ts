@@ -2,8 +2,9 @@
  * Admits a new member (Dynamo §4.8.1). The member that the joiner has asked records the join on its disk. Gossip then
  * tells the others.
  */
-import { fail, type FailureCode } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { memberProblem } from "../../base/names.js";
+import { wait, type Task } from "../../base/task.js";
 import type { Link } from "../../ports/network.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
 import type { Member } from "../../ring/members.js";
@@ -11,16 +12,17 @@ import type { MembershipEvent } from "../../ring/membership-log.js";
 import { warnTooFewReplicas } from "../../ring/too-few-replicas.js";
 import { RELEASE } from "../../wire/frame.js";
 import type { Join, Message } from "../../wire/messages.js";
+import type { Reply } from "../api/api.js";
 import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask } from "../rpc/waits.js";
+import type { AdminRequests } from "./requests.js";
 
-type Answer = (message: Message) => void;
-
-const NOT_KEPT = "this member could not write the join to its disk; ask another";
+const NOT_KEPT = fail("storage-failed", "this member could not write the join to its disk; ask another");
 /** How long a member whose name a joiner wants may take to show that it still runs. */
 const ALIVE_MS = 1_000;
 const WEIGHT_MAX = 1_000_000;
@@ -29,7 +31,8 @@ export interface AdmissionOptions {
   readonly environment: Environment;
   readonly membership: Membership;
   readonly peers: Peers;
-  readonly table: AssignmentTable;
+  readonly assignments: AssignmentTable;
+  readonly requests: AdminRequests;
   readonly boot: Boot;
 }
 
@@ -39,96 +42,75 @@ export class Admission {
    * Joiners whose join is being written to disk, by name and instance, with their requests. A joiner repeats its
    * request if it gets no reply.
    */
-  readonly #waiting = new Map<string, Answer[]>();
+  readonly #waiting = new Map<string, Reply<Message>[]>();
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
   }
 
-  admit(join: Join, { hello: { credential: token } }: Link, answer: Answer): void {
-    if (join.protocol < 3) return refuse(answer, tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0"));
+  /** After `join-refused` the joiner gives up. After any other failure it asks another member, or asks again. */
+  admit(join: Join, { hello: { credential: token } }: Link, reply: Reply<Message>): void {
+    if (join.protocol < 3) return reply(refused(tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0")));
     const joiner = `${join.name}/${join.instance}/${token}`;
-    const waiting = this.#waiting.get(joiner);
-    if (waiting !== undefined) {
-      waiting.push(answer);
-      return;
-    }
-    const answers = [answer];
-    this.#waiting.set(joiner, answers);
-    this.#admitOnce(join, token, (message) => {
+    const replies = this.#waiting.get(joiner) ?? [];
+    this.#waiting.set(joiner, replies);
+    if (replies.push(reply) > 1) return;
+    this.#options.requests.run(this.#admit(join, token), (outcome) => {
       this.#waiting.delete(joiner);
-      for (const each of answers) each(message);
+      for (const each of replies) each(outcome);
     });
   }
 
-  #admitOnce(join: Join, token: string | undefined, answer: Answer): void {
+  *#admit(join: Join, token: string | undefined): Task<Outcome<Message>> {
     const { environment, membership, boot } = this.#options;
-    const { access } = environment;
+    const { access, identity, log } = environment;
+    const { memberTable } = membership;
     const joiner = { name: join.name, instance: join.instance, token };
     // If this folder is an old copy, the new member would only know what the copy knows, and would confirm it.
     if (boot.isInQuestion)
-      return passOn(answer, "overloaded", "this member still asks the others whether its data folder is an old copy");
+      return fail("overloaded", "this member still asks the others whether its data folder is an old copy");
     // The new member would take the missing owners for removed, and their partitions for empty.
-    if (membership.memberTable.isIncomplete)
-      return passOn(
-        answer,
-        "overloaded",
-        "this member has lost a part of the membership log, and waits for the others",
-      );
+    if (memberTable.isIncomplete)
+      return fail("overloaded", "this member has lost a part of the membership log, and waits for the others");
     const problem = memberProblem(join.name) ?? placingProblem(join);
-    if (problem !== undefined) return refuse(answer, problem);
+    if (problem !== undefined) return refused(problem);
     const refusal = access.joinProblem(joiner);
-    if (refusal !== undefined)
-      return refusal.isFinal ? refuse(answer, refusal.why) : passOn(answer, "unauthorized", refusal.why);
-    const known = membership.memberTable.members().find((member) => member.name === join.name);
+    if (refusal !== undefined) return refusal.isFinal ? refused(refusal.why) : fail("unauthorized", refusal.why);
+    const known = memberTable.members().find((member) => member.name === join.name);
     // It is a member already. The reply to its first request was lost, so it asked again.
-    if (known?.instance === join.instance) return this.#welcome(answer);
-    if (known !== undefined && membership.seemsOf(join.name) !== "down") return this.#turnAway(join.name, answer);
-    access.useJoinToken(joiner, (isKept) => {
-      if (isKept) this.#record(join, known, answer);
-      else passOn(answer, "storage-failed", NOT_KEPT);
-    });
+    if (known?.instance === join.instance) return ok(this.#welcome());
+    if (known !== undefined && membership.seemsOf(join.name) !== "down") return yield* this.#turnAway(join.name);
+
+    if (!(yield* wait<boolean>((done) => access.useJoinToken(joiner, done)))) return NOT_KEPT;
+    // The stamp must exceed those of all known events. The ring is computed from the events in the order of their
+    // stamps, so a join with a lower stamp than the removal of an earlier member with this name would have no effect.
+    const event = eventFor(known, join, { stamp: membership.stamp(memberTable.newestStamp), by: identity.instance });
+    if (!(yield* wait<boolean>((done) => memberTable.record(event, done)))) return NOT_KEPT;
+    log("info", known === undefined ? "member joined" : "member replaced", { member: join.name, zone: join.zone });
+    this.#warnWhenTooMany();
+    return ok(this.#welcome());
   }
 
   /** A member that was just killed still seems up. So the joiner is refused only if the member answers, and else asks again. */
-  #turnAway(name: string, answer: Answer): void {
+  *#turnAway(name: string): Task<Outcome<never>> {
     const { environment, peers } = this.#options;
-    const taken = `a member named ${name} is up; choose another name, or stop that one`;
-    if (name === environment.self) return refuse(answer, taken);
-    peers.askWithin(name, { kind: "repair", start: false }, ALIVE_MS, ({ kind }) => {
-      if (kind !== "lost" && kind !== "unsent") return refuse(answer, taken);
-      passOn(
-        answer,
-        "member-alive",
-        `the earlier ${name} does not answer; this node takes its place when it is seen to be down`,
-      );
-    });
+    const taken = refused(`a member named ${name} is up; choose another name, or stop that one`);
+    if (name === environment.self) return taken;
+    const { kind } = yield* ask(peers, name, { kind: "repair", start: false }, ALIVE_MS);
+    if (kind !== "lost" && kind !== "unsent") return taken;
+    const detail = `the earlier ${name} does not answer; this node takes its place when it is seen to be down`;
+    return fail("member-alive", detail);
   }
 
-  #record(join: Join, known: Member | undefined, answer: Answer): void {
-    const { environment, membership } = this.#options;
-    const { identity, log } = environment;
-    // The stamp must exceed those of all known events. The ring is computed from the events in the order of their
-    // stamps, so a join with a lower stamp than the removal of an earlier member with this name would have no effect.
-    const stamp = membership.stamp(membership.memberTable.newestStamp);
-    const event = eventFor(known, join, { stamp, by: identity.instance });
-    membership.memberTable.record(event, (kept) => {
-      if (!kept) return passOn(answer, "storage-failed", NOT_KEPT);
-      log("info", known === undefined ? "member joined" : "member replaced", { member: join.name, zone: join.zone });
-      this.#warnWhenTooMany();
-      this.#welcome(answer);
-    });
-  }
-
-  #welcome(answer: Answer): void {
-    const { environment, membership, table } = this.#options;
+  #welcome(): Message {
+    const { environment, membership, assignments } = this.#options;
     const { clusterId, secret, partitions, replicas } = environment.identity;
-    const owners = encodeAssignments(environment.primitives.text, table.all());
+    const owners = encodeAssignments(environment.primitives.text, assignments.all());
     const { memberKey } = environment.access;
-    answer({
+    return {
       ...{ kind: "welcome", clusterId, secret, partitions, replicas, gossip: membership.encodeKnown(), owners },
       ...(memberKey !== undefined && { memberKey }),
-    });
+    };
   }
 
   #warnWhenTooMany(): void {
@@ -162,12 +144,6 @@ function eventFor(
   return { kind: "joined", ...authored, name, instance, zone, weight };
 }
 
-/** Refuses for now: this member cannot admit the joiner, but another one may. */
-function passOn(answer: Answer, code: FailureCode, why: string): void {
-  answer({ kind: "failed", failure: fail(code, why).failure });
-}
-
-/** Refuses for good: no member would admit the joiner. */
-function refuse(answer: Answer, why: string): void {
-  answer({ kind: "failed", failure: fail("join-refused", why).failure });
+function refused(why: string): Outcome<never> {
+  return fail("join-refused", why);
 }

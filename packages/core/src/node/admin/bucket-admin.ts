@@ -1,42 +1,34 @@
-/**
- * The operator's functions for buckets: changes their settings, and deletes them. It also ends this member's deletions
- * when no member needs them any more, so that they take no space for ever (I234).
- */
+/** The operator's functions for buckets: changes their settings, and deletes them. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
-import { NO_STAMP, stampMs, type Stamp } from "../../base/hlc.js";
-import { limits } from "../../base/limits.js";
+import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { wait, waitFor, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
-import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
+import type { BucketChange, BucketConfig } from "../api/api.js";
 import { consistentProblem } from "../api/bucket-change.js";
-import type { Environment } from "../environment.js";
 import { alteredBy, changeRefusal, linkedRefusal } from "../links/shared-settings.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { KeyLister } from "../lists/key-lister.js";
-import type { Peers } from "../rpc/peers.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 
 export interface BucketAdminOptions {
-  readonly environment: Environment;
   readonly facts: FactStore;
-  readonly peers: Peers;
   readonly membership: Membership;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
-  readonly sweeper: BucketSweeper;
+  readonly bucketSweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
   readonly lister: Pick<KeyLister, "hasKeys">;
+  readonly afterDeletion: (bucket: string, done: () => void) => void;
 }
 
 /** How long it may take to find out that a bucket has no keys. */
 const EMPTY_CHECK_MS = 5_000;
-/** How many deletions one message asks about. */
-const ASKED_MAX = 4_096;
 /** The rest of a member's room for facts is kept for other changes, above all the removal of a dead member. */
 export const FULLNESS_MAX = 0.75;
 const TOO_MANY = fail(
@@ -46,54 +38,43 @@ const TOO_MANY = fail(
 
 export class BucketAdmin {
   readonly #options: BucketAdminOptions;
-  /** The deletions that all members have carried out, and that end soon. */
-  readonly #finished = new Map<string, Stamp>();
-  #cancel: (() => void) | undefined;
-  #isStopped = false;
 
   constructor(options: BucketAdminOptions) {
     this.#options = options;
   }
 
-  start(): void {
-    this.#checkSoon();
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
-  }
-
-  set(bucket: string, change: BucketChange, reply: Reply<BucketConfig>): void {
+  *set(bucket: string, change: BucketChange): Task<Outcome<BucketConfig>> {
     const { quorum, buckets } = this.#options;
-    if (isTableBucket(bucket)) return reply(ofTable(bucket, "UpdateTable"));
-    quorum.change<true>(
-      (done) => this.#set(bucket, change, done),
-      (outcome) => reply(outcome.ok ? ok(buckets.config(bucket)) : outcome),
-    );
+    if (isTableBucket(bucket)) return ofTable(bucket, "UpdateTable");
+    const outcome = yield* quorum.change(this.#set(bucket, change));
+    return outcome.ok ? ok(buckets.config(bucket)) : outcome;
   }
 
-  #set(bucket: string, change: BucketChange, done: Reply<true>): void {
+  *#set(bucket: string, change: BucketChange): Task<Outcome<true>> {
     const { buckets, linkFacts } = this.#options;
     const refusal = changeRefusal(bucket, linkFacts.of(bucket), alteredBy(change, buckets.config(bucket)));
-    if (refusal === undefined) this.apply(bucket, change, done);
-    else done(refusal);
+    return refusal ?? (yield* this.apply(bucket, change));
   }
 
   /** The step of {@link set} on this member, without regard to the bucket's links. */
-  apply(bucket: string, change: BucketChange, done: Reply<true>): void {
+  *apply(bucket: string, change: BucketChange): Task<Outcome<true>> {
+    const refusal =
+      this.#kindRefusal(bucket, change) ?? (yield* this.#keysRefusal(bucket, change));
+    return refusal ?? (yield* wait<Outcome<true>>((done) => this.#options.buckets.set(bucket, change, done)));
+  }
+
+  /** Only an empty bucket changes its kind (I355). */
+  *#keysRefusal(bucket: string, change: BucketChange): Task<Outcome<never> | undefined> {
     const { buckets, lister, quorum } = this.#options;
-    const refusal = this.#kindRefusal(bucket, change);
-    if (refusal !== undefined) return done(refusal);
-    const gained = (): string => kindGained(buckets.config(bucket), change);
-    if (gained() === "") return buckets.set(bucket, change, done);
-    const detail = `only an empty bucket can become ${gained()}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
-    lister.hasKeys(bucket, EMPTY_CHECK_MS, (hasKeys) => {
-      if (hasKeys.ok && !hasKeys.value) return buckets.set(bucket, change, done);
-      const refused = hasKeys.ok ? fail("kind-fixed", detail) : hasKeys;
-      // Another member may have been asked for the same meanwhile. Those that know of it list no keys of the old kind any more.
-      quorum.reachAll(() => (gained() === "" ? buckets.set(bucket, change, done) : done(refused)));
-    });
+    const gained = kindGained(buckets.config(bucket), change);
+    if (gained === "") return undefined;
+    const has = yield* hasKeys(lister, bucket, EMPTY_CHECK_MS);
+    if (has.ok && !has.value) return undefined;
+    // Another member may have been asked for the same meanwhile. Those that know of it list no keys of the old kind any more.
+    yield* quorum.reachAll();
+    if (kindGained(buckets.config(bucket), change) === "") return undefined;
+    const detail = `only an empty bucket can become ${gained}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
+    return has.ok ? fail("kind-fixed", detail) : has;
   }
 
   #kindRefusal(bucket: string, change: BucketChange): Outcome<never> | undefined {
@@ -115,90 +96,47 @@ export class BucketAdmin {
   }
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
-  delete(bucket: string, reply: Reply<BucketConfig>): void {
+  *delete(bucket: string): Task<Outcome<BucketConfig>> {
     if (bucket === SYSTEM_BUCKET)
-      return reply(fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be deleted`));
-    if (this.#options.buckets.definitions.has(bucket)) return reply(ofTable(bucket, "DeleteTable"));
-    this.remove(bucket, NO_STAMP, reply);
+      return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be deleted`);
+    if (this.#options.buckets.definitions.has(bucket)) return ofTable(bucket, "DeleteTable");
+    return yield* this.remove(bucket, NO_STAMP);
   }
 
   /** {@link delete} for any bucket. The deletion's stamp exceeds `floor`. */
-  remove(bucket: string, floor: Stamp, reply: Reply<BucketConfig>): void {
-    const { quorum, buckets, facts, linkFacts } = this.#options;
-    const make = (done: Reply<true>): void => {
-      const refusal = linkedRefusal(bucket, linkFacts.of(bucket), "it can't be deleted");
-      if (refusal !== undefined) return done(refusal);
-      if (facts.gossip.fullness > FULLNESS_MAX) return done(TOO_MANY);
-      buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done);
-    };
-    const made: Reply<true> = (outcome) => {
-      this.#checkSoon();
-      reply(outcome.ok ? ok(buckets.config(bucket)) : outcome);
-    };
+  *remove(bucket: string, floor: Stamp): Task<Outcome<BucketConfig>> {
+    const { quorum, buckets, afterDeletion } = this.#options;
     // The deletion's stamp must exceed those of all members' writes, also where a clock is a little ahead.
-    quorum.change(make, made, { hearsAll: true });
+    const outcome = yield* quorum.change(this.#publishDeletion(bucket, floor), { hearsAll: true });
+    if (!outcome.ok) return outcome;
+    const config = buckets.config(bucket);
+    yield* waitFor(`the members' servers to forget ${bucket}`, (done) => afterDeletion(bucket, done));
+    return ok(config);
   }
 
-  /** Answers another member's question. */
+  *#publishDeletion(bucket: string, floor: Stamp): Task<Outcome<true>> {
+    const { quorum, buckets, facts, linkFacts } = this.#options;
+    const refusal = linkedRefusal(bucket, linkFacts.of(bucket), "it can't be deleted");
+    if (refusal !== undefined) return refusal;
+    if (facts.gossip.fullness > FULLNESS_MAX) return TOO_MANY;
+    return yield* wait((done) => buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done));
+  }
+
+  /** Answers when this member's facts are on its disk, and says of which deleted buckets it still has records. */
   handle({ deleted }: AskFactsKept, answer: (message: Message) => void): void {
-    const { facts, membership, buckets, sweeper } = this.#options;
+    const { facts, membership, buckets, bucketSweeper } = this.#options;
     facts.whenKept(
       () => {
-        const unfinished = deleted.filter((bucket) => sweeper.isDue(bucket) || buckets.hasOutdated(bucket));
+        const unfinished = deleted.filter((bucket) => bucketSweeper.isDue(bucket) || buckets.hasOutdated(bucket));
         answer({ kind: "facts-kept-said", stamp: membership.stamp(), unfinished });
       },
       () => answer({ kind: "failed", failure: fail("storage-full", "this member's disk is full").failure }),
     );
   }
+}
 
-  #checkSoon(): void {
-    if (this.#isStopped) return;
-    this.#cancel ??= this.#options.environment.clock.after(limits.reapIntervalMs, () =>
-      this.#check(() => {
-        this.#cancel = undefined;
-        this.#checkSoon();
-      }),
-    );
-  }
-
-  /** Asks all members which deletions they have carried out. One that is down may still have keys, so it delays this. */
-  #check(done: () => void): void {
-    const { environment, peers, membership, buckets, quorum } = this.#options;
-    const open = [...buckets.ownDeletions()].filter(([bucket, stamp]) => this.#finished.get(bucket) !== stamp);
-    const members = membership.memberTable.members();
-    const canAsk = members.every(({ name }) => membership.seemsAlive(name));
-    if (open.length === 0 || !canAsk) return done();
-    const asked = new Map(environment.rng.shuffle(open).slice(0, ASKED_MAX));
-    const message: AskFactsKept = { kind: "facts-kept", deleted: [...asked.keys()] };
-    quorum.reachAll((isReached) => {
-      if (!isReached) return done();
-      const names = members.map(({ name }) => name);
-      const untilMs = environment.clock.monotonicMs() + limits.reapStepMs;
-      const answerSelf = (answer: (message: Message) => void): void => this.handle(message, answer);
-      peers.gather(names, message, untilMs, answerSelf, (replies) => {
-        for (const said of replies.values())
-          for (const bucket of said.kind === "facts-kept-said" ? said.unfinished : message.deleted)
-            asked.delete(bucket);
-        // A member that has joined meanwhile may have got old keys.
-        if (membership.memberTable.members() === members) this.#endLater(asked);
-        done();
-      });
-    });
-  }
-
-  /** Old states may still be in messages. And without the deletion, each member's clock must give higher stamps by itself. */
-  #endLater(deletions: ReadonlyMap<string, Stamp>): void {
-    const { environment, buckets } = this.#options;
-    const { clock, settings } = environment;
-    for (const [bucket, stamp] of deletions) this.#finished.set(bucket, stamp);
-    clock.after(Math.max(limits.clockSkewMaxMs, 2 * settings.messageLifeMs), () => {
-      for (const [bucket, stamp] of deletions) {
-        if (this.#finished.get(bucket) === stamp) this.#finished.delete(bucket);
-        const isPast = stampMs(stamp) + limits.clockSkewMaxMs <= clock.wallMs();
-        if (isPast && !this.#isStopped) buckets.forgetDeletion(bucket, stamp);
-      }
-    });
-  }
+export function hasKeys(lister: Pick<KeyLister, "hasKeys">, bucket: string, timeoutMs: number): Task<Outcome<boolean>> {
+  return waitFor(`the owners to tell whether ${bucket} has keys`, (done) => lister.hasKeys(bucket, timeoutMs, done));
 }
 
 /** What the change makes of the bucket, in words; empty if its kind stays. */

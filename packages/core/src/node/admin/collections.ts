@@ -4,7 +4,7 @@
  */
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, isOrderedKind, namesOf, sortStartOf } from "../../base/key-id.js";
-import { repeat } from "../../base/repeat.js";
+import { wait, type Task } from "../../base/task.js";
 import { ItemSpace } from "../../ordering/item-entries.js";
 import { behindKey, groupOfHash, idAt, partOfHash, spanOfPart } from "../../ordering/item-positions.js";
 import { cutBehind, restOf, type Span } from "../../ordering/span.js";
@@ -51,27 +51,22 @@ export class Collections {
     this.#options = options;
   }
 
-  largest(done: (collections: readonly CollectionSize[]) => void): void {
+  *largest(): Task<CollectionSize[]> {
     const { stats, placements } = this.#options;
     const blocks = stats.fullestBlocks((partition) => placements.isOwner(partition), 2 * COLLECTIONS_NAMED);
     const groups = new Map<bigint, Group>();
-    repeat((again) => {
-      const block = blocks.shift();
-      if (block === undefined) {
-        this.#groups = groups;
-        const all = [...groups.values()].flatMap(({ collections }) => collections);
-        const shown = all.filter(({ bucket }) => !stats.hidden.has(bucket));
-        return done(shown.sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED));
-      }
-      const { hash, items } = block;
-      const take = (group: Group | undefined): void => {
-        if (group !== undefined) groups.set(hash, group);
-        again();
-      };
+    for (const { hash, items } of blocks) {
       const known = this.#groups.get(hash);
-      if (known !== undefined && Math.abs(known.items - items) < items * CHANGE_MIN) take(known);
-      else this.#tally(hash, (tallies) => take(tallies && { items, collections: this.#sizes(tallies, items) }));
-    });
+      if (known !== undefined && Math.abs(known.items - items) < items * CHANGE_MIN) groups.set(hash, known);
+      else {
+        const tallies = yield* this.#tally(hash);
+        if (tallies !== undefined) groups.set(hash, { items, collections: this.#sizes(tallies, items) });
+      }
+    }
+    this.#groups = groups;
+    const all = [...groups.values()].flatMap(({ collections }) => collections);
+    const shown = all.filter(({ bucket }) => !stats.hidden.has(bucket));
+    return shown.sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED);
   }
 
   /** The order may still have dead items, so no key is given more than its group has. */
@@ -85,7 +80,7 @@ export class Collections {
   }
 
   /** Gives undefined while the order is being built. */
-  #tally(hash: bigint, done: (tallies: readonly Tally[] | undefined) => void): void {
+  *#tally(hash: bigint): Task<Tally[] | undefined> {
     const { environment, buckets, stats, order } = this.#options;
     const partition = partOfHash(hash, environment.identity.partitions);
     const unread: [ItemSpace, Span][] = [...buckets.kinds]
@@ -93,21 +88,20 @@ export class Collections {
       .map(([bucket, kind]) => idPrefixOf(environment.primitives, bucket, "", kind))
       .map((prefix) => [new ItemSpace(prefix), spanOfPart(groupOfHash(hash))]);
     const tallies: Tally[] = [];
-    repeat((again) => {
-      const [space, span] = unread.pop() ?? [];
-      if (space === undefined || span === undefined) return done(tallies);
-      order.read(order.base, space.entriesIn(span), ENTRIES_AT_ONCE, (entries) => {
-        if (entries === undefined) return done(undefined);
-        const positions = entries.map((entry) => space.positionOf(entry));
-        for (const position of positions) count(tallies, idAt(position));
-        const [last, tally] = [positions[ENTRIES_AT_ONCE - 1], tallies.at(-1)];
-        if (last !== undefined && tally !== undefined) {
-          tally.isCut = tally.items >= COUNTED_MAX;
-          unread.push([space, restOf(span, tally.isCut ? behindKey(last) : cutBehind(span, last))]);
-        }
-        again();
-      });
-    });
+    for (let next; (next = unread.pop());) {
+      const [space, span] = next;
+      const entries = yield* wait<readonly Uint8Array[] | undefined>((done) =>
+        order.read(order.base, space.entriesIn(span), ENTRIES_AT_ONCE, done),
+      );
+      if (entries === undefined) return undefined;
+      const positions = entries.map((entry) => space.positionOf(entry));
+      for (const position of positions) count(tallies, idAt(position));
+      const [last, tally] = [positions[ENTRIES_AT_ONCE - 1], tallies.at(-1)];
+      if (last === undefined || tally === undefined) continue;
+      tally.isCut = tally.items >= COUNTED_MAX;
+      unread.push([space, restOf(span, tally.isCut ? behindKey(last) : cutBehind(span, last))]);
+    }
+    return tallies;
   }
 }
 

@@ -3,19 +3,17 @@
  * majority before it says that there is none (I520).
  */
 import { fail } from "../../base/failure.js";
-import type { Clock } from "../../ports/clock.js";
 import { majority } from "../../quorum/needed.js";
 import type { Reply } from "../api/api.js";
+import type { Environment } from "../environment.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { Membership } from "../membership/membership.js";
-import type { AdminQuorum } from "./admin-quorum.js";
 
 export interface ConfirmationsOptions {
-  readonly self: string;
-  readonly clock: Clock;
+  readonly environment: Environment;
   readonly catchUp: CatchUp;
   readonly membership: Membership;
-  readonly quorum: Pick<AdminQuorum, "hearMajority">;
+  readonly hearMajority: (reply: Reply<true>) => void;
 }
 
 const UNHEARD = fail(
@@ -40,7 +38,7 @@ export class Confirmations {
   }
 
   confirm(timeoutMs: number, reply: Reply<true>): void {
-    const { clock, catchUp, membership } = this.#options;
+    const { environment, catchUp, membership } = this.#options;
     if (catchUp.isDone() && !this.#areMost((name) => membership.seemsOf(name) !== "down")) return reply(UNHEARD);
     let isAnswered = false;
     const answer: Reply<true> = (outcome) => {
@@ -50,7 +48,7 @@ export class Confirmations {
       this.#waiting.delete(answer);
       reply(outcome);
     };
-    const cancel = clock.after(timeoutMs, () => answer(UNHEARD));
+    const cancel = environment.clock.after(timeoutMs, () => answer(UNHEARD));
     this.#waiting.add(answer);
     this.#run();
   }
@@ -59,7 +57,7 @@ export class Confirmations {
     if (this.#isRunning || this.#waiting.size === 0) return;
     const served = [...this.#waiting];
     this.#isRunning = true;
-    this.#options.quorum.hearMajority((outcome) => {
+    this.#options.hearMajority((outcome) => {
       for (const answer of served) answer(outcome.ok ? outcome : UNHEARD);
       this.#isRunning = false;
       this.#run();
@@ -67,8 +65,8 @@ export class Confirmations {
   }
 
   #areMost(counts: (name: string) => boolean): boolean {
-    const { self, membership } = this.#options;
+    const { environment, membership } = this.#options;
     const members = membership.memberTable.members();
-    return members.filter(({ name }) => name === self || counts(name)).length >= majority(members.length);
+    return members.filter(({ name }) => name === environment.self || counts(name)).length >= majority(members.length);
   }
 }

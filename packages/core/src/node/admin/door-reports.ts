@@ -2,20 +2,18 @@
  * Reports from each member's HTTP server, for example about its clients' requests. The node only transports them
  * between members, as JSON; the server that asked for them reads and checks them.
  */
-import { ok } from "../../base/failure.js";
+import { ok, type Outcome } from "../../base/failure.js";
+import type { Task } from "../../base/task.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import { LINK_TOMBSTONES_TOPIC } from "../../replication/link-risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reply, Reports, ReportSource } from "../api/api.js";
-import type { Environment } from "../environment.js";
-import type { Membership } from "../membership/membership.js";
 import type { OwnOrder } from "../order/own-order.js";
-import type { Peers } from "../rpc/peers.js";
+import { askMembers, reachable, type Members } from "./ask-members.js";
+import type { AdminRequests } from "./requests.js";
 
-export interface DoorReportsOptions {
-  readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
+export interface DoorReportsOptions extends Members {
+  readonly requests: AdminRequests;
   readonly order: Pick<OwnOrder, "progress">;
   readonly linkedWithDead: () => readonly string[];
 }
@@ -38,17 +36,22 @@ export class DoorReports implements Reports {
   }
 
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void {
-    const { environment, peers, membership } = this.#options;
-    const { self, clock } = environment;
-    const names = membership.memberTable.members().map(({ name }) => name);
-    const reachable = names.filter((name) => name === self || membership.seemsAlive(name));
-    const answerSelf = (answer: (said: Message) => void): void => answer(this.own(topic));
-    peers.gather(reachable, { kind: "report", topic }, clock.monotonicMs() + timeoutMs, answerSelf, (replies) => {
-      const reports = new Map<string, string>();
-      for (const [name, said] of replies) {
-        if (said.kind === "report-said" && said.json !== "") reports.set(name, said.json);
-      }
-      reply(ok(reports));
-    });
+    this.#options.requests.run(this.#ask(topic, timeoutMs), reply);
+  }
+
+  *#ask(topic: string, timeoutMs: number): Task<Outcome<ReadonlyMap<string, string>>> {
+    return ok(yield* this.gather(topic, timeoutMs));
+  }
+
+  /** The reports of the members that answer and have one. */
+  *gather(topic: string, timeoutMs: number): Task<ReadonlyMap<string, string>> {
+    const options = this.#options;
+    const replies = yield* askMembers(options, reachable(options), { kind: "report", topic }, timeoutMs, (answer) =>
+      answer(this.own(topic)),
+    );
+    const reports = new Map<string, string>();
+    for (const [name, said] of replies)
+      if (said.kind === "report-said" && said.json !== "") reports.set(name, said.json);
+    return reports;
   }
 }

@@ -5,7 +5,7 @@ import { durationText } from "../../base/duration-text.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import { quote } from "../../base/names.js";
-import { inSeries } from "../../base/repeat.js";
+import { noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { linkLimits } from "../../links/limits.js";
 import { FIRST_MERGE, isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
 import type { Greeting } from "../../links/pairing.js";
@@ -21,10 +21,12 @@ import type { Intake } from "../requests/intake.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import type { LinkAdoption } from "./link-adoption.js";
 import { LinkChecks, type LinkChecksOptions } from "./link-checks.js";
+import type { AdminRequests } from "./requests.js";
 
 export interface LinkAdminOptions extends LinkChecksOptions {
   readonly environment: Environment;
   readonly intake: Intake;
+  readonly requests: AdminRequests;
   readonly quorum: AdminQuorum;
   readonly adoption: LinkAdoption;
   readonly links: Links;
@@ -37,33 +39,35 @@ const OWN_CLUSTER = fail("link-refused", "both ends of the link are the same clu
 const RIVALS = { attempts: 5, pauseMs: 300 };
 
 /** `id`: that of the known link, or a new one. */
-type Make = (id: string, known: SiteLink | undefined, done: Reply<true>) => void;
+type Make = (id: string, known: SiteLink | undefined) => Task<Outcome<true>>;
 
 export class LinkAdmin implements LinkAdminApi {
   readonly #checks: LinkChecks;
   /** The changes on this member, of which the first runs. */
-  readonly #turns: (() => void)[] = [];
+  readonly #turns: Signal[] = [];
 
   constructor(readonly options: LinkAdminOptions) {
     this.#checks = new LinkChecks(options);
   }
 
-  invite(name: string, { buckets: named, token, keepDeletesMs }: Invitation, reply: Reply<LinkView>): void {
-    const { environment, links } = this.options;
-    const leastMs = environment.settings.keepDeletesMinMs;
+  invite(name: string, invitation: Invitation, reply: Reply<LinkView>): void {
+    const [leastMs, { keepDeletesMs }] = [this.options.environment.settings.keepDeletesMinMs, invitation];
     if (keepDeletesMs !== undefined && !(Number.isSafeInteger(keepDeletesMs) && keepDeletesMs >= leastMs))
       return reply(fail("bad-parameter", `a link keeps deletes for at least ${durationText(leastMs)}`));
-    const [buckets, secret] = [[...new Set(named)].sort(), links.secretOf(token, false)];
-    this.#change(name, reply, (id, known, done) =>
-      this.#checks.ifAllowed({ name, buckets, calls: false, merge: false }, known, done, () => {
-        const terms = { ...(known?.terms ?? NEW_TERMS), name, buckets, secret, tokenAt: this.#stamp(known) };
-        this.#publish(id, { ...terms, keepDeletesMs: keepDeletesMs ?? terms.keepDeletesMs }, done);
-      }),
-    );
+    this.#take(name, (id, known) => this.#invite(id, known, name, invitation), reply);
+  }
+
+  *#invite(id: string, known: SiteLink | undefined, name: string, invitation: Invitation): Task<Outcome<true>> {
+    const buckets = [...new Set(invitation.buckets)].sort();
+    const refusal = yield* this.#checks.refusalOf({ name, buckets, calls: false, merge: false }, known);
+    if (refusal !== undefined) return refusal;
+    const secret = this.options.links.secretOf(invitation.token, false);
+    const terms = { ...(known?.terms ?? NEW_TERMS), name, buckets, secret, tokenAt: this.#stamp(known) };
+    return yield* this.#publish(id, { ...terms, keepDeletesMs: invitation.keepDeletesMs ?? terms.keepDeletesMs });
   }
 
   add(name: string, given: LinkOrder, reply: Reply<LinkView>): void {
-    const { environment, links, intake } = this.options;
+    const { links, intake, requests } = this.options;
     const target = links.checkTarget({ ca: undefined, ...given });
     if (!target.ok) return reply(target);
     const order = { ...given, ...target.value };
@@ -71,68 +75,87 @@ export class LinkAdmin implements LinkAdminApi {
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     const refusal = intake.refusal() ?? (links.admit(order.token) && OWN_CLUSTER);
     if (refusal !== undefined) return reply(refusal);
-    if (order.buckets !== undefined) return this.#add(name, order, undefined, reply);
-    let failure: Outcome<never> | undefined;
-    const ask = (to: string, next: () => void): void =>
-      links.probe({ ...target.value, to }, this.#named(name)[0]?.pairing !== undefined, (greeting) => {
-        if (!greeting.ok) {
-          failure ??= greeting;
-          next();
-        } else if (greeting.value.side.cluster === clusterIdText(environment.identity.clusterId)) reply(OWN_CLUSTER);
-        else this.#add(name, order, greeting.value, reply);
-      });
-    inSeries(order.to.split(","), ask, () => reply(failure as Outcome<never>));
-  }
-
-  /** The terms come last, because the link exists with them. */
-  #add(name: string, order: LinkOrder, greeting: Greeting | undefined, reply: Reply<LinkView>): void {
-    const { links, linkFacts, adoption } = this.options;
-    const { to, token, ca = "", insecure = false, merge = false, forbids } = order;
-    const buckets = greeting?.buckets.map((bucket) => bucket.name) ?? [...new Set(order.buckets)].sort();
-    const denial = forbids?.(buckets);
-    if (denial !== undefined) return reply(fail("forbidden", denial));
-    const secret = links.secretOf(token, true);
-    const make: Make = (id, known, done) => {
-      const tokenAt = this.#stamp(known);
-      const terms = {
-        ...(known?.terms ?? NEW_TERMS),
-        ...{ name, buckets, to, insecure, secret, tokenAt },
-        ...(merge === true && { mergeAt: tokenAt }),
-        ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
-      };
-      const isSameCa = (known?.ca ?? "") === ca;
-      const steps: ((next: Reply<true>) => void)[] = [];
-      // A paired link adopts in its handshake, which first checks that the other site is still the same.
-      if (greeting && !known?.pairing) steps.push((next) => adoption.adopt({ ...known, id, terms }, greeting, next));
-      if (!isSameCa) steps.push((next) => linkFacts.publish(id, "ca", ca, next));
-      if (!known || !this.#callsAs(known, order) || merge === true)
-        steps.push((next) => this.#publish(id, terms, next));
-      inSeries(
-        steps,
-        (step, next) => step((made) => (made.ok ? next() : done(made))),
-        () => done(ok(true)),
-      );
+    const add = (buckets: readonly string[], greeting?: Greeting): void => {
+      const denial = order.forbids?.(buckets);
+      if (denial !== undefined) return reply(fail("forbidden", denial));
+      this.#take(name, (id, known) => this.#add(id, known, { ...order, name, buckets }, greeting), reply);
     };
-    this.#change(name, reply, (id, known, done) =>
-      this.#checks.ifAllowed({ name, buckets, calls: true, merge: merge !== false }, known, done, () =>
-        make(id, known, done),
-      ),
+    if (order.buckets !== undefined) return add([...new Set(order.buckets)].sort());
+    requests.run(this.#probe(name, target.value), (greeting) =>
+      greeting.ok
+        ? add(
+            greeting.value.buckets.map((bucket) => bucket.name),
+            greeting.value,
+          )
+        : reply(greeting),
     );
   }
 
-  preview(name: string, order: StandingOrder, reply: Reply<LinkChange>): void {
-    const { links, quorum } = this.options;
-    const judge = (merge: boolean): void => {
-      const [known] = this.#named(name);
-      const refuse: Reply<never> = (refusal) => (order.merge && !merge ? judge(true) : reply(refusal));
-      this.#checks.ifAllowed({ name, buckets: order.buckets, calls: true, merge }, known, refuse, () => {
-        if (known) reply(ok(this.#callsAs(known, order) ? "none" : "renewal"));
-        else reply(ok(merge ? "merging" : "new"));
-      });
+  /** Asks the other site's addresses in turn which buckets it offers. If none answers, this gives the first failure. */
+  *#probe(name: string, target: Parameters<Links["probe"]>[0]): Task<Outcome<Greeting>> {
+    const { environment, links } = this.options;
+    let failure: Outcome<never> | undefined;
+    for (const to of target.to.split(",")) {
+      const isPaired = this.#named(name)[0]?.pairing !== undefined;
+      const greeting = yield* waitFor<Outcome<Greeting>>(`the greeting of ${to}`, (done) =>
+        links.probe({ ...target, to }, isPaired, done),
+      );
+      if (greeting.ok)
+        return greeting.value.side.cluster === clusterIdText(environment.identity.clusterId) ? OWN_CLUSTER : greeting;
+      failure ??= greeting;
+    }
+    return failure as Outcome<never>;
+  }
+
+  /** The terms are published last, because the link exists with them. */
+  *#add(
+    id: string,
+    known: SiteLink | undefined,
+    order: LinkOrder & Pick<LinkTerms, "name" | "buckets">,
+    greeting: Greeting | undefined,
+  ): Task<Outcome<true>> {
+    const { links, linkFacts, adoption } = this.options;
+    const { name, buckets, to, token, ca = "", insecure = false, merge = false } = order;
+    const refusal = yield* this.#checks.refusalOf({ name, buckets, calls: true, merge: merge !== false }, known);
+    if (refusal !== undefined) return refusal;
+    const tokenAt = this.#stamp(known);
+    const terms = {
+      ...(known?.terms ?? NEW_TERMS),
+      ...{ name, buckets, to, insecure, secret: links.secretOf(token, true), tokenAt },
+      ...(merge === true && { mergeAt: tokenAt }),
+      ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
-    if (links.admit(order.token)) reply(OWN_CLUSTER);
-    else if (this.#named(name).length > 0) judge(false);
-    else quorum.hearMajority((heard) => (heard.ok ? judge(false) : reply(heard)));
+    const hasNewTerms = !known || !this.#callsAs(known, order) || merge === true;
+    let made: Outcome<true> = ok(true);
+    // A paired link adopts in its handshake, which first checks that the other site is still the same.
+    if (greeting && !known?.pairing) made = yield* adoption.adopt({ ...known, id, terms }, greeting);
+    if (made.ok && (known?.ca ?? "") !== ca)
+      made = yield* wait<Outcome<true>>((done) => linkFacts.publish(id, "ca", ca, done));
+    return made.ok && hasNewTerms ? yield* this.#publish(id, terms) : made;
+  }
+
+  /** For a link's handshake, inside its administrative change. */
+  adopt(link: SiteLink, greeting: Greeting, reply: Reply<true>): void {
+    this.options.requests.run(this.options.adoption.adopt(link, greeting), reply, "unknown");
+  }
+
+  preview(name: string, order: StandingOrder, reply: Reply<LinkChange>): void {
+    this.options.requests.run(this.#preview(name, order), reply);
+  }
+
+  *#preview(name: string, order: StandingOrder): Task<Outcome<LinkChange>> {
+    const { links, quorum } = this.options;
+    if (links.admit(order.token)) return OWN_CLUSTER;
+    // This member may only have missed that the link was made.
+    const heard = this.#named(name).length > 0 ? ok(true) : yield* quorum.hearMajority();
+    if (!heard.ok) return heard;
+    for (let merge = false; ; merge = true) {
+      const [known] = this.#named(name);
+      const refusal = yield* this.#checks.refusalOf({ name, buckets: order.buckets, calls: true, merge }, known);
+      if (refusal === undefined && known) return ok(this.#callsAs(known, order) ? "none" : "renewal");
+      if (refusal === undefined) return ok(merge ? "merging" : "new");
+      if (merge || !order.merge) return refusal;
+    }
   }
 
   #callsAs({ terms, ca: knownCa = "" }: SiteLink, { to, token, ca = "", insecure = false }: LinkOrder): boolean {
@@ -141,91 +164,88 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   resync(name: string, merge: boolean, reply: Reply<LinkView>): void {
+    this.#take(name, (_, known) => this.#resync(known, name, merge), reply);
+  }
+
+  *#resync(known: SiteLink | undefined, name: string, merge: boolean): Task<Outcome<true>> {
     const { reports, links } = this.options;
-    this.#change(name, reply, (id, known, done) => {
-      if (known === undefined) return done(unknown(name));
-      const { state, reason } = reports.view(known);
-      if ((state === "diverged" && !merge) || (isCalling(known) && links.tokenOf(known) === undefined))
-        return done(fail("link-refused", reason));
-      const change = merge ? { mergeAt: this.#stamp(known) } : { resyncs: known.terms.resyncs + 1 };
-      this.#publish(id, { ...known.terms, ...change }, done);
-    });
+    if (known === undefined) return unknown(name);
+    const { state, reason } = reports.view(known);
+    if ((state === "diverged" && !merge) || (isCalling(known) && links.tokenOf(known) === undefined))
+      return fail("link-refused", reason);
+    const change = merge ? { mergeAt: this.#stamp(known) } : { resyncs: known.terms.resyncs + 1 };
+    return yield* this.#publish(known.id, { ...known.terms, ...change });
   }
 
   /** This revokes a token, so the members that can be reached apply it also without a majority. */
   remove(name: string, reply: Reply<true>): void {
-    const { quorum, intake } = this.options;
-    const make = (done: Reply<true>): void => {
-      const found = this.#named(name);
-      const end = (link: SiteLink, next: () => void): void =>
-        this.#end(link, (kept) => (kept.ok ? next() : done(kept)));
-      inSeries(found, end, () => done(found.length > 0 ? ok(true) : unknown(name)));
-    };
-    const answer = intake.enter(reply);
-    if (answer !== undefined) quorum.change(make, answer, { isUrgent: true });
+    const { quorum, requests } = this.options;
+    requests.take(quorum.change(this.#endAll(name), { isUrgent: true }), reply, "unknown");
   }
 
-  #end(link: SiteLink, done: Reply<true>): void {
+  *#endAll(name: string): Task<Outcome<true>> {
+    const found = this.#named(name);
+    for (const link of found) {
+      const kept = yield* this.#end(link);
+      if (!kept.ok) return kept;
+    }
+    return found.length > 0 ? ok(true) : unknown(name);
+  }
+
+  *#end(link: SiteLink): Task<Outcome<true>> {
     const { linkFacts, positions } = this.options;
-    linkFacts.publish(link.id, "removed", true, (kept) => {
-      // Facts can't be removed, but the largest can be emptied.
-      if (kept.ok && link.ca) linkFacts.publish(link.id, "ca", "", () => {});
-      if (kept.ok && link.pairing)
-        positions.update(
-          link,
-          () => undefined,
-          () => {},
-        );
-      done(kept);
-    });
-  }
-
-  #change(name: string, reply: Reply<LinkView>, make: Make): void {
-    const { intake, reports } = this.options;
-    const answer = intake.enter(reply);
-    if (answer === undefined) return;
-    this.#attempt(name, make, 1, (outcome) => {
-      const [link] = this.#named(name);
-      answer(outcome.ok ? (link === undefined ? unknown(name) : ok(reports.view(link))) : outcome);
-    });
-  }
-
-  /** If two members make links that exclude each other, at least one hears of the other in its quorum. It takes its own back. */
-  #attempt(name: string, make: Make, attempt: number, reply: Reply<true>): void {
-    const { environment, quorum, linkFacts } = this.options;
-    const newId = this.#newId();
-    const work = (done: Reply<true>): void => {
-      const [known] = this.#named(name);
-      make(known?.id ?? newId, known, done);
-    };
-    const again: Reply<true> = (ended) => {
-      if (!ended.ok) return reply(ended);
-      if (attempt === RIVALS.attempts)
-        return reply(fail("overloaded", `other members are making the link ${name} too; try again`));
-      environment.clock.after(environment.rng.below(attempt * RIVALS.pauseMs), () =>
-        this.#attempt(name, make, attempt + 1, reply),
+    const kept = yield* wait<Outcome<true>>((done) => linkFacts.publish(link.id, "removed", true, done));
+    // Facts can't be removed, but the largest can be emptied.
+    if (kept.ok && link.ca) linkFacts.publish(link.id, "ca", "", () => {});
+    if (kept.ok && link.pairing)
+      positions.update(
+        link,
+        () => undefined,
+        () => {},
       );
-    };
-    quorum.change<true>(
-      (done) => this.#inTurn(work, done),
-      (outcome) => {
-        const made = linkFacts.get(newId);
-        if (made && linkFacts.all().some((other) => areRivals(made, other)))
-          quorum.change((done) => this.#end(made, done), again, { isUrgent: true });
-        else if (outcome.ok && !made && this.#named(name).length === 0) again(outcome);
-        else reply(outcome);
-      },
-    );
+    return kept;
   }
 
-  #inTurn(work: (done: Reply<true>) => void, reply: Reply<true>): void {
-    const turn = (): void =>
-      work((outcome) => {
-        this.#turns.shift();
-        if (this.#turns[0] !== undefined) this.options.environment.clock.after(0, this.#turns[0]);
-        reply(outcome);
-      });
-    if (this.#turns.push(turn) === 1) turn();
+  #take(name: string, make: Make, reply: Reply<LinkView>): void {
+    this.options.requests.take(this.#change(name, make), reply, "unknown");
+  }
+
+  /**
+   * If two members make links that exclude each other, at least one hears of the other in its quorum, and takes its own back.
+   * Both may do so. A random pause before the next attempt lets one of them win.
+   */
+  *#change(name: string, make: Make): Task<Outcome<LinkView>> {
+    const { environment, quorum, linkFacts, reports } = this.options;
+    for (let attempt = 1; ; attempt++) {
+      const newId = this.#newId();
+      const outcome = yield* quorum.change(this.#inTurn(name, newId, make));
+      const [made, [link]] = [linkFacts.get(newId), this.#named(name)];
+      if (made && linkFacts.all().some((other) => areRivals(made, other))) {
+        const ended = yield* quorum.change(this.#end(made), { isUrgent: true });
+        if (!ended.ok) return ended;
+      } else if (!outcome.ok) return outcome;
+      else if (link !== undefined) return ok(reports.view(link));
+      else if (made) return unknown(name);
+
+      const rivalry = `other members are making the link ${name} too`;
+      if (attempt === RIVALS.attempts) return fail("overloaded", `${rivalry}; try again`);
+      yield* noteFailure(rivalry);
+      yield* sleep(environment.clock, environment.rng.below(attempt * RIVALS.pauseMs), "its next attempt");
+    }
+  }
+
+  /** This member makes one change at a time, so that each is checked against the result of the one before. */
+  *#inTurn(name: string, newId: string, make: Make): Task<Outcome<true>> {
+    const turn = new Signal();
+    if (this.#turns.push(turn) > 1) {
+      yield* turn.wait("an earlier change of a link");
+      yield* sleep(this.options.environment.clock, 0, "an earlier change of a link");
+    }
+    const [known] = this.#named(name);
+    const outcome = yield* make(known?.id ?? newId, known);
+    this.#turns.shift();
+    this.#turns[0]?.wake();
+    return outcome;
   }
 
   /** There are several if a member has lost its majority while it made one. The one that counts is first. */
@@ -235,8 +255,8 @@ export class LinkAdmin implements LinkAdminApi {
     return all.toSorted((a, b) => rank(a) - rank(b));
   }
 
-  #publish(id: string, terms: LinkTerms, done: Reply<true>): void {
-    this.options.linkFacts.publish(id, "terms", terms, done);
+  #publish(id: string, terms: LinkTerms): Task<Outcome<true>> {
+    return wait((done) => this.options.linkFacts.publish(id, "terms", terms, done));
   }
 
   #stamp(known: SiteLink | undefined): number {

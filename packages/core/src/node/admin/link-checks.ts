@@ -2,23 +2,22 @@
 import { fail, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { isItemsBucket, tableBucket } from "../../base/names.js";
-import { inSeries } from "../../base/repeat.js";
 import { operands } from "../../base/shell.js";
+import type { Task } from "../../base/task.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, linkBucketsProblem, linkNameProblem, tableProblem, type SiteLink } from "../../links/link.js";
-import type { Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
-import { FULLNESS_MAX } from "./bucket-admin.js";
+import { FULLNESS_MAX, hasKeys } from "./bucket-admin.js";
 
 export interface LinkChecksOptions {
   readonly environment: Environment;
-  readonly membership: Membership;
   readonly facts: FactStore;
+  readonly membership: Membership;
   readonly buckets: Buckets;
   readonly lister: Pick<KeyLister, "hasKeys">;
   readonly linkFacts: LinkFacts;
@@ -35,10 +34,10 @@ export class LinkChecks {
   constructor(readonly options: LinkChecksOptions) {}
 
   /** `known`: the link that has this name already. */
-  ifAllowed(wanted: WantedLink, known: SiteLink | undefined, refuse: Reply<never>, run: () => void): void {
-    const refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
-    if (refusal !== undefined) return refuse(refusal);
-    inSeries(known ? [] : wanted.buckets, (bucket, next) => this.#ifLinkable(bucket, wanted, refuse, next), run);
+  *refusalOf(wanted: WantedLink, known: SiteLink | undefined): Task<Outcome<never> | undefined> {
+    let refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
+    for (const bucket of known ? [] : wanted.buckets) refusal ??= yield* this.#bucketRefusal(bucket, wanted);
+    return refusal;
   }
 
   #siteRefusal(): Outcome<never> | undefined {
@@ -49,34 +48,28 @@ export class LinkChecks {
     return fail("overloaded", "this member has no room for further links; ask another");
   }
 
-  #ifLinkable(bucket: string, { calls, merge }: WantedLink, refuse: Reply<never>, run: () => void): void {
+  *#bucketRefusal(bucket: string, { calls, merge }: WantedLink): Task<Outcome<never> | undefined> {
     const { environment, buckets, linkFacts, lister } = this.options;
     if (buckets.config(bucket).consistency === "consistent")
-      return refuse(
-        refused(
-          `the bucket ${bucket} is consistent, and can't be linked: each site would decide conditions and transactions alone`,
-        ),
+      return refused(
+        `the bucket ${bucket} is consistent, and can't be linked: each site would decide conditions and transactions alone`,
       );
     const links = linkFacts.of(bucket);
     const called = calls ? links.find(isCalling) : undefined;
     if (called !== undefined)
-      return refuse(
-        fail(
-          "bucket-linked",
-          `the bucket ${bucket} takes its settings from the link ${called.terms.name}, and can call only one site`,
-        ),
+      return fail(
+        "bucket-linked",
+        `the bucket ${bucket} takes its settings from the link ${called.terms.name}, and can call only one site`,
       );
     // A bucket with keys, or with other links, may have values whose tombstones the other site has reaped (I649).
     const [mustBeUnused, mayBeTable] = [calls && !merge, links.length === 0 && this.#namesTable(bucket)];
-    if (mustBeUnused && links.length > 0) return refuse(used(`${bucket} is linked`));
-    if (!mustBeUnused && !mayBeTable) return run();
-    lister.hasKeys(bucket, limits.requestTimeoutMs, (has) => {
-      if (!has.ok) refuse(has);
-      else if (has.value && mustBeUnused && !environment.injectedBugs.has("remade-link-unchecked"))
-        refuse(used(`${bucket} has keys`));
-      else if (!has.value && mayBeTable) refuse(refused(tableProblem(bucket)));
-      else run();
-    });
+    if (mustBeUnused && links.length > 0) return used(`${bucket} is linked`);
+    if (!mustBeUnused && !mayBeTable) return undefined;
+    const has = yield* hasKeys(lister, bucket, limits.requestTimeoutMs);
+    if (!has.ok) return has;
+    if (has.value && mustBeUnused && !environment.injectedBugs.has("remade-link-unchecked"))
+      return used(`${bucket} has keys`);
+    return !has.value && mayBeTable ? refused(tableProblem(bucket)) : undefined;
   }
 
   /** As on the command line, a bucket with the table's name goes first. */

@@ -5,22 +5,19 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { memberProblem } from "../../base/names.js";
+import { sleep, wait, type Task } from "../../base/task.js";
 import { lostMajority } from "../../consensus/majorities.js";
 import { majority } from "../../quorum/needed.js";
 import type { MembershipEvent } from "../../ring/membership-log.js";
 import { movesTo, type Moves, type PartitionWeight } from "../../ring/moves.js";
 import { foldRing, type Ring } from "../../ring/ring.js";
 import { waitingText } from "../../ring/waiting.js";
-import type { Message } from "../../wire/messages.js";
-import type { ChangeView, MemberChange, RemovalFlags, RemovalView, Reply, StayView } from "../api/api.js";
-import type { Environment } from "../environment.js";
+import type { ChangeView, MemberChange, RemovalFlags, RemovalView, StayView } from "../api/api.js";
 import type { Buckets } from "../membership/buckets.js";
-import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
-import type { TransferService } from "../rebalancing/transfer-service.js";
-import type { Peers } from "../rpc/peers.js";
 import type { AdminQuorum } from "./admin-quorum.js";
+import { allNames, askMembers, reachable, type Members } from "./ask-members.js";
 import type { RiskReport } from "./risk-report.js";
 
 /** How long members may take to report how much data they have. */
@@ -43,16 +40,12 @@ interface Survey {
   readonly emptied: Emptied;
 }
 
-export interface MembershipAdminOptions {
-  readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
+export interface MembershipAdminOptions extends Members {
   readonly placements: Placements;
-  readonly transferService: TransferService;
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly quorum: AdminQuorum;
-  readonly rebalancing: Pick<Rebalancing, "waitingFor">;
-  readonly riskReport: Pick<RiskReport, "own">;
+  readonly rebalancing: Pick<Rebalancing, "waitingFor" | "transferService">;
+  readonly riskReport: Pick<RiskReport, "askMembers">;
 }
 
 export class MembershipAdmin {
@@ -63,95 +56,79 @@ export class MembershipAdmin {
   }
 
   /** Returns what the change would move, without making it. */
-  plan(change: MemberChange, reply: Reply<ChangeView>): void {
-    const problem = this.#problemOf(change);
-    if (problem !== undefined) return reply(problem);
-    this.#survey(change, (survey) => reply(ok(this.#view(change, survey))));
+  *plan(change: MemberChange): Task<Outcome<ChangeView>> {
+    return this.#problemOf(change) ?? ok(this.#view(change, yield* this.#survey(change)));
   }
 
   /**
    * Records that the member shall leave, and answers when a majority has this on disk. The member then moves its data to
    * the others and ends.
    */
-  leave(name: string, reply: Reply<ChangeView>): void {
-    this.#options.quorum.change((done) => this.#leave(name, done), reply);
+  leave(name: string): Task<Outcome<ChangeView>> {
+    return this.#options.quorum.change(this.#leave(name));
   }
 
-  #leave(name: string, reply: Reply<ChangeView>): void {
-    const change = { change: "leave", name } as const;
-    const problem = this.#problemOf(change);
-    if (problem !== undefined) return reply(problem);
-    const { memberTable } = this.#options.membership;
-    this.#survey(change, (survey) => {
-      const view = this.#view(change, survey);
-      const isLeaving = memberTable.members().some((member) => member.name === name && member.leaving);
-      if (isLeaving) return reply(ok(view));
-      this.#record({ kind: "leaving", name }, (kept) => reply(kept.ok ? ok(view) : kept));
-    });
+  *#leave(name: string): Task<Outcome<ChangeView>> {
+    const plan = yield* this.plan({ change: "leave", name });
+    const members = this.#options.membership.memberTable.members();
+    if (!plan.ok || members.some((member) => member.name === name && member.leaving)) return plan;
+    return yield* this.#record({ kind: "leaving", name }, plan.value);
   }
 
   /** Takes a leave back (I337). The member gets its partitions again. */
-  cancelLeave(name: string, reply: Reply<StayView>): void {
-    const { environment, quorum } = this.#options;
-    quorum.change<StayView>(
-      (done) => this.#cancelLeave(name, done),
-      (outcome) => {
-        if (!outcome.ok) return reply(outcome);
-        this.#awaitStay(outcome.value, environment.clock.monotonicMs() + STAY_MS, reply);
-      },
-    );
+  *cancelLeave(name: string): Task<Outcome<StayView>> {
+    const { environment, membership, quorum } = this.#options;
+    const { clock } = environment;
+    const outcome = yield* quorum.change(this.#cancelLeave(name));
+    if (!outcome.ok) return outcome;
+    // A member that held nothing any more may have removed itself at the same moment. Its ring then differs from this one.
+    const untilMs = clock.monotonicMs() + STAY_MS;
+    while (membership.memberTable.isMember(name)) {
+      if (membership.allKnowRing() || clock.monotonicMs() >= untilMs) return outcome;
+      membership.spread();
+      yield* sleep(clock, STAY_LOOK_MS, `all members to know that ${name} stays`);
+    }
+    return hasLeft(name);
   }
 
-  #cancelLeave(name: string, reply: Reply<StayView>): void {
+  *#cancelLeave(name: string): Task<Outcome<StayView>> {
     const { membership } = this.#options;
     const problem = memberProblem(name);
-    if (problem !== undefined) return reply(fail("bad-parameter", problem));
+    if (problem !== undefined) return fail("bad-parameter", problem);
     const member = membership.memberTable.members().find((each) => each.name === name);
-    if (member === undefined) return reply(hasLeft(name));
-    if (!member.leaving) return reply(ok({ name, wasLeaving: false }));
-    this.#record({ kind: "staying", name }, (kept) => reply(kept.ok ? ok({ name, wasLeaving: true }) : kept));
-  }
-
-  /** A member that held nothing any more may have removed itself at the same moment. Its ring then differs from this one. */
-  #awaitStay(view: StayView, untilMs: number, reply: Reply<StayView>): void {
-    const { environment, membership } = this.#options;
-    const { clock } = environment;
-    if (!membership.memberTable.isMember(view.name)) return reply(hasLeft(view.name));
-    if (membership.allKnowRing() || clock.monotonicMs() >= untilMs) return reply(ok(view));
-    membership.spread();
-    clock.after(STAY_LOOK_MS, () => this.#awaitStay(view, untilMs, reply));
+    if (member === undefined) return hasLeft(name);
+    if (!member.leaving) return ok({ name, wasLeaving: false });
+    return yield* this.#record({ kind: "staying", name }, { name, wasLeaving: true });
   }
 
   /**
    * Removes a member. That is how a cluster whose majority is dead gets a new one, so members that are seen to be down
    * do not count. With `force`, the member may still be alive, and no other has to answer.
    */
-  remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>): void {
+  remove(name: string, flags: RemovalFlags): Task<Outcome<RemovalView>> {
     const { membership, quorum } = this.#options;
     const counts = (other: string): boolean =>
       flags.force !== true && other !== name && membership.seemsOf(other) !== "down";
-    quorum.change((done) => this.#remove(name, flags, done), reply, { counts });
+    return quorum.change(this.#remove(name, flags), { counts });
   }
 
-  #remove(name: string, { force = false, loseWrites = false }: RemovalFlags, reply: Reply<RemovalView>): void {
+  *#remove(name: string, { force = false, loseWrites = false }: RemovalFlags): Task<Outcome<RemovalView>> {
     const { membership } = this.#options;
     const change = { change: "remove", name } as const;
     const problem = this.#problemOf(change);
-    if (problem !== undefined) return reply(problem);
+    if (problem !== undefined) return problem;
     const status = membership.seemsOf(name);
     if (!force && status !== "down") {
       const detail = `${name} is ${status}: ask it to leave, so that what it holds is moved first; or stop it and wait until it is seen to be down; or force its removal, and what it alone holds is lost`;
-      return reply(fail("member-alive", detail));
+      return fail("member-alive", detail);
     }
-    this.#survey(change, (survey) => {
-      const view = this.#removal(name, survey);
-      if (view.losesWrites === true && !loseWrites) {
-        const advice = `Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
-        return reply(fail("majority-lost", `${this.#lossText(name)} ${advice}`));
-      }
-      const instance = membership.memberTable.instanceOf(name) ?? 0;
-      this.#record({ kind: "removed", name, instance }, (kept) => reply(kept.ok ? ok(view) : kept));
-    });
+    const view = this.#removal(name, yield* this.#survey(change));
+    if (view.losesWrites === true && !loseWrites) {
+      const advice = `Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
+      return fail("majority-lost", `${this.#lossText(name)} ${advice}`);
+    }
+    const instance = membership.memberTable.instanceOf(name) ?? 0;
+    return yield* this.#record({ kind: "removed", name, instance }, view);
   }
 
   #problemOf({ change, name }: MemberChange): Outcome<never> | undefined {
@@ -262,65 +239,41 @@ export class MembershipAdmin {
     return foldRing([...ring.events, eventOf(change, authored, instance)], ring.config, ring);
   }
 
-  #record(
+  /** Gives `view` when the event is on this member's disk. */
+  *#record<View>(
     event: { kind: "leaving" | "staying"; name: string } | { kind: "removed"; name: string; instance: number },
-    done: Reply<true>,
-  ): void {
+    view: View,
+  ): Task<Outcome<View>> {
     const { environment, membership } = this.#options;
     const { identity, log } = environment;
-    const stamp = membership.stamp(membership.memberTable.newestStamp);
+    const authored = { ...event, stamp: membership.stamp(membership.memberTable.newestStamp), by: identity.instance };
     log("info", LOGGED[event.kind], { member: event.name });
-    membership.memberTable.record({ ...event, stamp, by: identity.instance }, (kept) => {
-      if (kept) return done(ok(true));
-      done(fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown"));
-    });
+    if (yield* wait<boolean>((done) => membership.memberTable.record(authored, done))) return ok(view);
+    return fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown");
   }
 
-  #survey(change: MemberChange, done: (survey: Survey) => void): void {
-    const { membership, buckets } = this.#options;
-    this.#weigh(change, (weights, unknown) => {
-      if (change.change !== "remove" || !buckets.hasConsistent) return done({ weights, unknown, emptied: new Map() });
-      const members = membership.memberTable.members().map(({ name }) => name);
-      const answering = members.filter((name) => name !== change.name && !unknown.includes(name));
-      this.#askEmptied(answering, (emptied) => done({ weights, unknown, emptied }));
-    });
-  }
-
-  #askEmptied(names: readonly string[], done: (emptied: Emptied) => void): void {
-    const { environment, peers, riskReport } = this.#options;
-    const answerSelf = (answer: (reply: Message) => void): void => riskReport.own(answer);
-    peers.gather(names, { kind: "risk" }, environment.clock.monotonicMs() + WEIGH_MS, answerSelf, (replies) => {
-      const emptied = new Map<string, ReadonlySet<number>>();
-      for (const [name, said] of replies) if (said.kind === "risk-said") emptied.set(name, new Set(said.emptied));
-      done(emptied);
-    });
-  }
-
-  /**
-   * Asks all members how much data they have. `done` receives the amount for each partition, as reported by the member
-   * with most of it, and the names of members that did not answer.
-   */
-  #weigh(change: MemberChange, done: (weights: Weights, unknown: readonly string[]) => void): void {
-    const { environment, peers, membership, transferService } = this.#options;
-    const { self, clock } = environment;
-    const members = membership.memberTable.members().map(({ name }) => name);
+  /** Asks the members how much data they have. A partition weighs what the member with most of it reports. */
+  *#survey(change: MemberChange): Task<Survey> {
+    const options = this.#options;
     // A member that is being removed is not asked, because its copies cannot be moved.
-    const names = members.filter((name) => change.change !== "remove" || name !== change.name);
-    const alive = names.filter((name) => name === self || membership.seemsAlive(name));
-    const message = { kind: "weigh" } as const;
-    const answerSelf = (answer: (reply: Message) => void): void => transferService.handle(message, answer);
-    peers.gather(alive, message, clock.monotonicMs() + WEIGH_MS, answerSelf, (replies) => {
-      const weights = new Map<number, PartitionWeight>();
-      const unreached = names.filter((name) => replies.get(name)?.kind !== "weighed");
-      for (const said of replies.values()) {
-        if (said.kind !== "weighed") continue;
-        for (const { partition, keys, bytes } of said.partitions) {
-          const known = weights.get(partition);
-          if (known === undefined || keys > known.keys) weights.set(partition, { keys, bytes });
-        }
-      }
-      done(weights, unreached);
-    });
+    const stays = (name: string): boolean => change.change !== "remove" || name !== change.name;
+    const [names, message] = [allNames(options).filter(stays), { kind: "weigh" } as const];
+    const replies = yield* askMembers(options, reachable(options).filter(stays), message, WEIGH_MS, (answer) =>
+      options.rebalancing.transferService.handle(message, answer),
+    );
+    const unknown = names.filter((name) => replies.get(name)?.kind !== "weighed");
+    const weights = new Map<number, PartitionWeight>();
+    for (const said of replies.values())
+      for (const { partition, keys, bytes } of said.kind === "weighed" ? said.partitions : [])
+        if (keys > (weights.get(partition)?.keys ?? -1)) weights.set(partition, { keys, bytes });
+
+    const emptied = new Map<string, ReadonlySet<number>>();
+    if (change.change === "remove" && options.buckets.hasConsistent) {
+      const answering = allNames(options).filter((name) => stays(name) && !unknown.includes(name));
+      for (const [name, said] of yield* options.riskReport.askMembers(answering, WEIGH_MS))
+        if (said.kind === "risk-said") emptied.set(name, new Set(said.emptied));
+    }
+    return { weights, unknown, emptied };
   }
 }
 

@@ -1,25 +1,22 @@
 /** Lists that every member is asked for: the buckets, and the keys in conflict. */
-import { fail, ok } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
+import { sleep, type Task } from "../../base/task.js";
 import { mayMissWrites, unknownList } from "../../quorum/partial-lists.js";
 import type { ConflictCounts } from "../../replication/risk.js";
 import type { Message } from "../../wire/messages.js";
-import type { BucketCount, ConflictQuery, ConflictViews, Reply } from "../api/api.js";
-import type { Environment } from "../environment.js";
-import type { Membership } from "../membership/membership.js";
+import type { BucketCount, ConflictQuery, ConflictViews } from "../api/api.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
 import type { ReplicaService, ReplicaRequest } from "../requests/replica-service.js";
-import type { Gathered, Peers } from "../rpc/peers.js";
+import type { Gathered } from "../rpc/peers.js";
+import { askMembers, reachable, type Members } from "./ask-members.js";
 import { conflictRequest, mergeConflicts } from "./conflict-list.js";
 
-export interface OverviewOptions {
-  readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
+export interface OverviewOptions extends Members {
   readonly placements: Placements;
   readonly replicaService: ReplicaService;
-  /** Names of the configured buckets. */
-  readonly configured: () => readonly string[];
+  readonly buckets: Pick<Buckets, "configured">;
 }
 
 /** How often a list looks whether this node has counted its keys, and for how long at most. */
@@ -35,95 +32,83 @@ export class Overview {
     this.#options = options;
   }
 
-  stop(): void {
-    this.#options.replicaService.verdicts.stop();
-  }
-
   /**
    * All buckets by name. Each member counts the copies that it holds, so their sum is divided by the number of copies
    * that the answering members have of a partition on average.
    */
-  listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void {
-    const { configured, membership, placements } = this.#options;
-    this.#askInventories(timeoutMs, (replies) => {
-      const counts = new Map<string, number[]>(configured().map((name) => [name, []]));
-      const answered = new Set<string>();
-      const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
-      for (const [member, inventory] of replies) {
-        if (inventory.kind !== "inventoried") continue;
-        // The numbers of a member that is still counting would lower the average. Its names of buckets are right.
-        const isUsed = !hasWhole || !inventory.isPartial;
-        if (isUsed) answered.add(member);
-        for (const { name, keys } of inventory.buckets)
-          counts.set(name, [...(counts.get(name) ?? []), isUsed ? keys : 0]);
-      }
-      counts.delete(SYSTEM_BUCKET);
-      const copies = Array.from(
-        { length: placements.ring.partitions },
-        (_, partition) => placements.of(partition).reads.filter((owner) => answered.has(owner)).length,
-      );
-      const average = sum(copies) / copies.length || 1;
-      const hasEachAll = average === answered.size;
-      const estimated = !membership.settled() || copies.some((count) => count !== average);
-      const partial = this.#isPartial(replies, "inventoried");
-      if (partial && counts.size === 0) return reply(unknownList("buckets"));
-      const named = [...counts].map(([name, each]) => {
-        const keys = Math.max(0, ...each);
-        const total = hasEachAll ? keys : Math.max(keys, Math.round(sum(each) / average));
-        return {
-          name,
-          keys,
-          total,
-          estimated: partial || !hasWhole || (estimated && !hasEachAll),
-          ...(partial && { partial }),
-        };
-      });
-      reply(ok(named.sort((a, b) => (a.name < b.name ? -1 : 1))));
+  *listBuckets(timeoutMs: number): Task<Outcome<readonly BucketCount[]>> {
+    const { buckets, membership, placements } = this.#options;
+    const replies = yield* this.#askInventories(timeoutMs);
+    const counts = new Map<string, number[]>(buckets.configured().map((name) => [name, []]));
+    const answered = new Set<string>();
+    const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
+    for (const [member, inventory] of replies) {
+      if (inventory.kind !== "inventoried") continue;
+      // The numbers of a member that is still counting would lower the average. Its names of buckets are right.
+      const isUsed = !hasWhole || !inventory.isPartial;
+      if (isUsed) answered.add(member);
+      for (const { name, keys } of inventory.buckets)
+        counts.set(name, [...(counts.get(name) ?? []), isUsed ? keys : 0]);
+    }
+    counts.delete(SYSTEM_BUCKET);
+    const copies = Array.from(
+      { length: placements.ring.partitions },
+      (_, partition) => placements.of(partition).reads.filter((owner) => answered.has(owner)).length,
+    );
+    const average = sum(copies) / copies.length || 1;
+    const hasEachAll = average === answered.size;
+    const estimated = !membership.settled() || copies.some((count) => count !== average);
+    const partial = this.#isPartial(replies, "inventoried");
+    if (partial && counts.size === 0) return unknownList("buckets");
+    const named = [...counts].map(([name, each]) => {
+      const keys = Math.max(0, ...each);
+      const total = hasEachAll ? keys : Math.max(keys, Math.round(sum(each) / average));
+      return {
+        name,
+        keys,
+        total,
+        estimated: partial || !hasWhole || (estimated && !hasEachAll),
+        ...(partial && { partial }),
+      };
     });
+    return ok(named.sort((a, b) => (a.name < b.name ? -1 : 1)));
   }
 
   /** The conflicts that any reachable owner has. One that was just resolved may still be among them. */
-  listConflicts(query: ConflictQuery, timeoutMs: number, reply: Reply<ConflictViews>): void {
+  *listConflicts(query: ConflictQuery, timeoutMs: number): Task<Outcome<ConflictViews>> {
     const { primitives, clock } = this.#options.environment;
     const request = conflictRequest(primitives, query, clock.wallMs());
-    if (request === undefined) {
-      const detail = "the cursor is not one that a list of conflicts gave; start again without it";
-      return reply(fail("bad-parameter", detail));
-    }
-    const list = (withinMs: number, areCounting: boolean): void =>
-      this.#askAll(request, withinMs, (replies) => {
-        const pages = [...replies.values()].filter((listed) => listed.kind === "conflicts-listed");
-        const partial = areCounting || this.#isPartial(replies, "conflicts-listed");
-        reply(ok({ ...mergeConflicts(primitives, request, pages), ...(partial && { partial }) }));
-      });
-    if (!this.#options.replicaService.isCounting()) return list(timeoutMs, false);
+    if (request === undefined)
+      return fail("bad-parameter", "the cursor is not one that a list of conflicts gave; start again without it");
     // The others may have started with this node, and only their inventories tell that they are still counting.
-    this.#askInventories(timeoutMs / 2, (replies) => list(timeoutMs / 2, this.#isPartial(replies, "inventoried")));
+    const isCounting = this.#options.replicaService.isCounting();
+    const stepMs = isCounting ? timeoutMs / 2 : timeoutMs;
+    const areCounting = isCounting && this.#isPartial(yield* this.#askInventories(stepMs), "inventoried");
+    const replies = yield* this.#askAll(request, stepMs);
+    const pages = [...replies.values()].filter((listed) => listed.kind === "conflicts-listed");
+    const partial = areCounting || this.#isPartial(replies, "conflicts-listed");
+    return ok({ ...mergeConflicts(primitives, request, pages), ...(partial && { partial }) });
   }
 
-  countConflicts(timeoutMs: number, done: (counts: ConflictCounts) => void): void {
+  *countConflicts(timeoutMs: number): Task<ConflictCounts> {
     const { clock } = this.#options.environment;
     const deadlineAtMs = clock.monotonicMs() + timeoutMs;
-    this.listConflicts({ limit: 1 }, timeoutMs, (all) => {
-      const conflicts = all.ok ? all.value.total : undefined;
-      const leftMs = deadlineAtMs - clock.monotonicMs();
-      if (!conflicts || conflicts > SORTED_MAX || leftMs < 1) return done({ conflicts });
-      this.listConflicts({ limit: 1, merges: false }, leftMs, (page) => {
-        const isKnown = page.ok && page.value.unchecked === 0 && page.value.partial !== true;
-        done({ conflicts, undecided: isKnown ? Math.min(conflicts, page.value.total) : undefined });
-      });
-    });
+    const listed = yield* this.listConflicts({ limit: 1 }, timeoutMs);
+    const conflicts = listed.ok ? listed.value.total : undefined;
+    const leftMs = deadlineAtMs - clock.monotonicMs();
+    if (!conflicts || conflicts > SORTED_MAX || leftMs < 1) return { conflicts };
+    const page = yield* this.listConflicts({ limit: 1, merges: false }, leftMs);
+    const isKnown = page.ok && page.value.unchecked === 0 && page.value.partial !== true;
+    return { conflicts, undecided: isKnown ? Math.min(conflicts, page.value.total) : undefined };
   }
 
   /** A small store is counted within moments of the start, so this waits a little for that. */
-  #askInventories(timeoutMs: number, done: (replies: Gathered) => void): void {
+  *#askInventories(timeoutMs: number): Task<Gathered> {
     const { environment, replicaService } = this.#options;
-    const ask = (waitedMs: number): void => {
-      if (waitedMs < Math.min(COUNT_WAIT_MS, timeoutMs / 2) && replicaService.isCounting())
-        environment.clock.after(COUNT_POLL_MS, () => ask(waitedMs + COUNT_POLL_MS));
-      else this.#askAll({ kind: "inventory" }, timeoutMs - waitedMs, done);
-    };
-    ask(0);
+    let waitedMs = 0;
+    for (; waitedMs < Math.min(COUNT_WAIT_MS, timeoutMs / 2) && replicaService.isCounting(); waitedMs += COUNT_POLL_MS)
+      yield* sleep(environment.clock, COUNT_POLL_MS, "this member to count its keys");
+    return yield* this.#askAll({ kind: "inventory" }, timeoutMs - waitedMs);
   }
 
   #isPartial(replies: Gathered, kind: Message["kind"]): boolean {
@@ -137,14 +122,11 @@ export class Overview {
     return false;
   }
 
-  #askAll(message: ReplicaRequest, timeoutMs: number, done: (replies: Gathered) => void): void {
-    const { environment, peers, membership, replicaService } = this.#options;
-    const { self, clock } = environment;
-    const names = membership.memberTable.members().map((member) => member.name);
-    const alive = names.filter((name) => name === self || membership.seemsAlive(name));
-    const answerSelf = (answer: (reply: Message) => void): void => replicaService.handle(message, answer);
-    const untilMs = clock.monotonicMs() + timeoutMs;
-    peers.gather(alive, message, untilMs, answerSelf, done);
+  #askAll(message: ReplicaRequest, timeoutMs: number): Task<Gathered> {
+    const options = this.#options;
+    return askMembers(options, reachable(options), message, timeoutMs, (answer) =>
+      options.replicaService.handle(message, answer),
+    );
   }
 }
 

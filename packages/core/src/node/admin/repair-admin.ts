@@ -2,22 +2,18 @@
  * Starts anti-entropy on request (`/v1/repair`): tells all members to compare their hash trees with the other owners'
  * now, and shows their progress.
  */
-import { ok } from "../../base/failure.js";
+import { ok, type Outcome } from "../../base/failure.js";
+import type { Task } from "../../base/task.js";
 import type { RepairStatus } from "../../wire/exchange-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
-import type { RepairMemberView, RepairView, Reply } from "../api/api.js";
-import type { Environment } from "../environment.js";
-import type { Membership } from "../membership/membership.js";
-import type { Peers } from "../rpc/peers.js";
+import type { RepairMemberView, RepairView } from "../api/api.js";
+import { allNames, askMembers, type Members } from "./ask-members.js";
 
 /** How long members may take to answer. */
 const ANSWER_MS = 2_000;
 
-export interface RepairAdminOptions {
-  readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
+export interface RepairAdminOptions extends Members {
   readonly antiEntropy: AntiEntropy;
 }
 
@@ -36,18 +32,16 @@ export class RepairAdmin {
   }
 
   /** Asks all members. One that cannot be reached compares its trees by itself when it has returned. */
-  ask(start: boolean, reply: Reply<RepairView>): void {
-    const { environment, peers, membership } = this.#options;
-    const names = membership.memberTable.members().map(({ name }) => name);
-    const message = { kind: "repair", start } as const;
-    const answerSelf = (answer: (said: Message) => void): void => this.handle(start, answer);
-    peers.gather(names, message, environment.clock.monotonicMs() + ANSWER_MS, answerSelf, (replies) => {
-      const members = names.map((name) => {
-        const said = replies.get(name);
-        return memberView(name, said?.kind === "repair-status" ? said : undefined);
-      });
-      reply(ok(repairView(members)));
+  *ask(start: boolean): Task<Outcome<RepairView>> {
+    const names = allNames(this.#options);
+    const replies = yield* askMembers(this.#options, names, { kind: "repair", start }, ANSWER_MS, (answer) =>
+      this.handle(start, answer),
+    );
+    const members = names.map((name) => {
+      const said = replies.get(name);
+      return memberView(name, said?.kind === "repair-status" ? said : undefined);
     });
+    return ok(repairView(members));
   }
 }
 

@@ -3,12 +3,14 @@
  * replication/risk.ts.
  */
 import { withKeyHidden, type MayList } from "../../access/rights.js";
-import { ok } from "../../base/failure.js";
+import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { all, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
-import { CERTIFICATE_TOPIC, certificatesOf, type MemberCertificate } from "../../replication/certificate-risk.js";
-import { LINK_TOMBSTONES_TOPIC, linkFindings, type LinkFindings, type LinkRisk } from "../../replication/link-risk.js";
+import { CERTIFICATE_TOPIC, certificatesOf } from "../../replication/certificate-risk.js";
+import { LINK_TOMBSTONES_TOPIC, linkFindings, type LinkRisk } from "../../replication/link-risk.js";
 import {
   assessRisk,
   type ConflictCounts,
@@ -20,24 +22,21 @@ import { waitingText } from "../../ring/waiting.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import type { RecordRepair } from "../anti-entropy/record-repair.js";
-import type { Reply, Reports } from "../api/api.js";
 import type { Boot } from "../boot/boot.js";
-import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
 import type { Buckets } from "../membership/buckets.js";
-import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
-import type { Gathered, Peers } from "../rpc/peers.js";
+import type { Gathered } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
+import { askMembers, reachable, type Members } from "./ask-members.js";
 import type { Collections } from "./collections.js";
+import type { DoorReports } from "./door-reports.js";
+import type { Overview } from "./overview.js";
 import type { Strays } from "./strays.js";
 
-export interface RiskReportOptions {
-  readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
+export interface RiskReportOptions extends Members {
   readonly placements: Placements;
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly boot: Pick<Boot, "isConfirmed">;
@@ -49,9 +48,9 @@ export interface RiskReportOptions {
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
-  readonly doorReports: Reports;
-  /** Counts over the whole cluster. */
-  readonly countConflicts: (timeoutMs: number, done: (counts: ConflictCounts) => void) => void;
+  readonly doorReports: DoorReports;
+  readonly overview: Pick<Overview, "countConflicts">;
+  readonly scope: Scope;
 }
 
 export class RiskReport {
@@ -67,7 +66,8 @@ export class RiskReport {
 
   /** This member's own answer. */
   own(answer: (said: Message) => void): void {
-    this.#options.collections.largest((collections) => answer({ ...this.#known(), collections }));
+    const { scope, collections } = this.#options;
+    scope.start(collections.largest(), (largest) => answer({ ...this.#known(), collections: largest }));
   }
 
   #known(): Omit<MessageOf<"risk-said">, "collections"> {
@@ -97,50 +97,33 @@ export class RiskReport {
     };
   }
 
-  ask(timeoutMs: number, mayList: MayList, reply: Reply<RiskView>): void {
-    const { environment, peers, membership, doorReports, countConflicts } = this.#options;
-    const { self, clock } = environment;
-    const names = membership.memberTable.members().map(({ name }) => name);
-    const reachable = names.filter((name) => name === self || membership.seemsAlive(name));
-    const deadlineAtMs = clock.monotonicMs() + timeoutMs;
-    const answerSelf = (answer: (said: Message) => void): void => this.own(answer);
-    // All questions go out at once, so a silent member uses up the time only once.
-    let certificates: readonly MemberCertificate[] | undefined;
-    let builds: ReadonlyMap<string, string> | undefined;
-    let links: LinkFindings | undefined;
-    let gathered: { readonly replies: Gathered; readonly conflicts: ConflictCounts } | undefined;
-    const finish = (): void => {
-      if (certificates && builds && links && gathered)
-        reply(ok(this.#assess(gathered.replies, { ...gathered.conflicts, certificates, builds, links }, mayList)));
-    };
-    doorReports.ask(CERTIFICATE_TOPIC, timeoutMs, (reports) => {
-      certificates = reports.ok ? certificatesOf(reports.value) : [];
-      finish();
-    });
-    doorReports.ask(BUILD_TOPIC, timeoutMs, (reports) => {
-      builds = reports.ok ? reports.value : new Map();
-      finish();
-    });
-    this.#askLinks(timeoutMs, (found) => {
-      links = found;
-      finish();
-    });
-    peers.gather(reachable, { kind: "risk" }, deadlineAtMs, answerSelf, (replies) => {
-      const leftMs = Math.max(1, deadlineAtMs - clock.monotonicMs());
-      countConflicts(leftMs, (conflicts) => {
-        gathered = { replies, conflicts };
-        finish();
-      });
-    });
+  askMembers(names: readonly string[], timeoutMs: number): Task<Gathered> {
+    return askMembers(this.#options, names, { kind: "risk" }, timeoutMs, (answer) => this.own(answer));
   }
 
-  #askLinks(timeoutMs: number, done: (found: LinkFindings) => void): void {
+  *ask(timeoutMs: number, mayList: MayList): Task<Outcome<RiskView>> {
+    // All questions go out at once, so a silent member uses up the time only once.
+    const [reported, { replies, conflicts }] = yield* all([this.#askReports(timeoutMs), this.#askRisks(timeoutMs)]);
+    return ok(this.#assess(replies, { ...conflicts, ...reported }, mayList));
+  }
+
+  *#askReports(timeoutMs: number): Task<Pick<RiskFacts, "certificates" | "builds" | "links">> {
     const links = this.links();
-    const assess = (reports: Iterable<string>): void => done(linkFindings(links, reports, limits.tombstoneOldMs));
-    if (links.length === 0) return assess([]);
-    this.#options.doorReports.ask(LINK_TOMBSTONES_TOPIC, timeoutMs, (said) =>
-      assess(said.ok ? said.value.values() : []),
+    const topics = [CERTIFICATE_TOPIC, BUILD_TOPIC, ...(links.length > 0 ? [LINK_TOMBSTONES_TOPIC] : [])];
+    const none = new Map<string, string>();
+    const [certificates = none, builds = none, tombstones = none] = yield* all(
+      topics.map((topic) => this.#options.doorReports.gather(topic, timeoutMs)),
     );
+    const findings = linkFindings(links, tombstones.values(), limits.tombstoneOldMs);
+    return { certificates: certificatesOf(certificates), builds, links: findings };
+  }
+
+  *#askRisks(timeoutMs: number): Task<{ replies: Gathered; conflicts: ConflictCounts }> {
+    const { environment, overview } = this.#options;
+    const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
+    const replies = yield* this.askMembers(reachable(this.#options), timeoutMs);
+    const leftMs = Math.max(1, deadlineAtMs - environment.clock.monotonicMs());
+    return { replies, conflicts: yield* overview.countConflicts(leftMs) };
   }
 
   #assess(

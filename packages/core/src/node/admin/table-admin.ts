@@ -1,21 +1,21 @@
 /** Creates, changes and deletes the buckets of tables, each time on a majority of the members (decision 75). */
-import { type Outcome } from "../../base/failure.js";
+import type { Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
+import { wait } from "../../base/task.js";
 import type { Reply } from "../api/api.js";
 import type { DefinitionWatcher, TableBucket, TableBuckets } from "../api/table-buckets.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { Intake } from "../requests/intake.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import type { BucketAdmin } from "./bucket-admin.js";
+import type { AdminRequests } from "./requests.js";
 
 export interface TableAdminOptions {
   readonly membership: Membership;
   readonly buckets: Buckets;
   readonly quorum: AdminQuorum;
   readonly bucketAdmin: Pick<BucketAdmin, "remove">;
-  readonly intake: Pick<Intake, "enter">;
-  readonly afterDeletion: (bucket: string, done: () => void) => void;
+  readonly requests: AdminRequests;
 }
 
 export class TableAdmin implements TableBuckets {
@@ -30,9 +30,7 @@ export class TableAdmin implements TableBuckets {
   }
 
   learn(reply: Reply<unknown>): void {
-    const { intake, quorum } = this.#options;
-    const answer = intake.enter(reply);
-    if (answer !== undefined) quorum.hearMajority(answer);
+    this.#options.requests.take(this.#options.quorum.hearMajority(), reply);
   }
 
   revisionAfter(last: number): number {
@@ -44,17 +42,13 @@ export class TableAdmin implements TableBuckets {
   }
 
   define(table: TableBucket, reply: Reply<unknown>): void {
-    const { intake, quorum, buckets } = this.#options;
-    const answer = intake.enter(reply);
-    if (answer !== undefined) quorum.change<true>((done) => buckets.defineTable(table, done), answer);
+    const { requests, quorum, buckets } = this.#options;
+    const publish = wait<Outcome<true>>((done) => buckets.defineTable(table, done));
+    requests.take(quorum.change(publish), reply, "unknown");
   }
 
   drop(bucket: string, revision: number, reply: Reply<unknown>): void {
-    const { intake, bucketAdmin, afterDeletion } = this.#options;
-    const answer = intake.enter(reply);
-    if (answer === undefined) return;
-    bucketAdmin.remove(bucket, revision as Stamp, (outcome) =>
-      outcome.ok ? afterDeletion(bucket, () => answer(outcome)) : answer(outcome),
-    );
+    const { requests, bucketAdmin } = this.#options;
+    requests.take(bucketAdmin.remove(bucket, revision as Stamp), reply, "unknown");
   }
 }

@@ -3,28 +3,30 @@
  * fallbacks are asked too.
  */
 import type { TextCodec } from "../../base/bytes.js";
-import { ok } from "../../base/failure.js";
+import { ok, type Outcome } from "../../base/failure.js";
+import { all, type Task } from "../../base/task.js";
 import { decodeDiscards } from "../../merging/discard-codec.js";
 import { formatDot } from "../../versions/actor.js";
 import { compareAge, type Sibling } from "../../versions/sibling.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
-import type { Message } from "../../wire/messages.js";
 import type { PastVersion, Reply, ValueHistory } from "../api/api.js";
-import type { Environment } from "../environment.js";
-import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import { PAST_KINDS, pastQuestion, type PastKind } from "../replica/past-question.js";
 import type { States } from "../replica/states.js";
 import type { ReplicaService } from "../requests/replica-service.js";
-import type { Peers } from "../rpc/peers.js";
+import { askMembers, reachable, type Members } from "./ask-members.js";
+import type { AdminRequests } from "./requests.js";
 
-export interface MembersHistoryOptions {
-  readonly environment: Environment;
-  readonly peers: Peers;
-  readonly membership: Membership;
+export interface MembersHistoryOptions extends Members {
   readonly placements: Placements;
+  readonly requests: AdminRequests;
   readonly states: States;
   readonly replicaService: ReplicaService;
+}
+
+interface Kept {
+  readonly kind: PastKind;
+  readonly version: Sibling;
 }
 
 export class MembersHistory implements ValueHistory {
@@ -35,36 +37,29 @@ export class MembersHistory implements ValueHistory {
   }
 
   read(id: Uint8Array, timeoutMs: number, reply: Reply<readonly PastVersion[]>): void {
-    const { text } = this.#options.environment.primitives;
-    const kept: { readonly kind: PastKind; readonly version: Sibling }[] = [];
-    let awaited = PAST_KINDS.length;
-    for (const kind of PAST_KINDS) {
-      this.#gather(id, kind, timeoutMs, (versions) => {
-        kept.push(...versions.map((version) => ({ kind, version })));
-        if (--awaited > 0) return;
-        kept.sort((a, b) => compareAge(b.version, a.version));
-        const pastOf = ({ kind: its, version }: (typeof kept)[number]): PastVersion[] =>
-          its === "discarded" ? candidatesIn(version, text) : [{ ...version, name: formatDot(version.dot) }];
-        reply(ok(kept.flatMap(pastOf)));
-      });
-    }
+    this.#options.requests.run(this.#read(id, timeoutMs), reply);
   }
 
-  #gather(id: Uint8Array, kind: PastKind, timeoutMs: number, done: (versions: readonly Sibling[]) => void): void {
-    const { environment, peers, membership, placements, states, replicaService } = this.#options;
-    const { self, clock } = environment;
-    const names = membership.memberTable.members().map(({ name }) => name);
-    const reachable = names.filter((name) => name === self || membership.seemsAlive(name));
+  *#read(id: Uint8Array, timeoutMs: number): Task<Outcome<readonly PastVersion[]>> {
+    const { text } = this.#options.environment.primitives;
+    const kept = (yield* all(PAST_KINDS.map((kind) => this.#gather(id, kind, timeoutMs)))).flat();
+    kept.sort((a, b) => compareAge(b.version, a.version));
+    const pastOf = ({ kind, version }: Kept): PastVersion[] =>
+      kind === "discarded" ? candidatesIn(version, text) : [{ ...version, name: formatDot(version.dot) }];
+    return ok(kept.flatMap(pastOf));
+  }
+
+  *#gather(id: Uint8Array, kind: PastKind, timeoutMs: number): Task<Kept[]> {
+    const { placements, states, replicaService } = this.#options;
     const message = { kind: "peek", id: pastQuestion(states, placements.keyOf(id), kind) } as const;
-    const answerSelf = (answer: (reply: Message) => void): void => replicaService.handle(message, answer);
-    peers.gather(reachable, message, clock.monotonicMs() + timeoutMs, answerSelf, (replies) => {
-      const versions: Sibling[] = [];
-      for (const said of replies.values()) {
-        const body = said.kind === "fetched" ? said.body : undefined;
-        versions.push(...((body && states.receive(body)?.state.siblings) ?? []));
-      }
-      done(stateOfPast(versions).siblings);
+    const replies = yield* askMembers(this.#options, reachable(this.#options), message, timeoutMs, (answer) =>
+      replicaService.handle(message, answer),
+    );
+    const versions = [...replies.values()].flatMap((said) => {
+      const body = said.kind === "fetched" ? said.body : undefined;
+      return (body && states.receive(body)?.state.siblings) ?? [];
     });
+    return stateOfPast(versions).siblings.map((version) => ({ kind, version }));
   }
 }
 

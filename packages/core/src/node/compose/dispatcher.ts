@@ -1,8 +1,7 @@
 /** Gives the dispatcher each part that handles messages. */
-import { Admission } from "../admin/admission.js";
+import type { AdminParts } from "../admin/compose.js";
 import type { NodeApi } from "../api/api.js";
 import { Dispatcher, type DispatcherOptions } from "../dispatch.js";
-import type { AdminParts } from "./admin.js";
 import type { NodeParts } from "./parts.js";
 import type { RangeParts } from "./ranges.js";
 import type { RequestParts } from "./requests.js";
@@ -12,8 +11,8 @@ export function composeDispatcher(
   served: RequestParts & RangeParts & AdminParts & Pick<DispatcherOptions, "functions" | "memberCalls">,
   api: NodeApi,
 ): Dispatcher {
-  const { environment, storage, calls, peers, membership, placements, assignments, fence, buckets, states } = parts;
-  const { outbidding, registers, changes, streams, reapService, notes, rebalancing, boot } = parts;
+  const { environment, storage, calls, membership, placements, assignments, fence, buckets, states } = parts;
+  const { outbidding, registers, changes, streams, reapService, notes, rebalancing } = parts;
   return new Dispatcher({
     boot: parts.boot,
     ...served,
@@ -23,9 +22,5 @@ export function composeDispatcher(
     antiEntropy: parts.repair.antiEntropy,
     cuts: parts.cuts,
     refusal: () => served.intake.refusal(),
-    admission: new Admission({
-      ...{ environment, membership, peers, boot },
-      table: assignments,
-    }),
   });
 }

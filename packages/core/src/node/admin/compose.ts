@@ -1,0 +1,99 @@
+/** Creates the parts of a node that serve operators: settings, changes of the membership, and reports about the whole cluster. */
+import { Scope } from "../../base/scope.js";
+import { waitFor } from "../../base/task.js";
+import type { Reply } from "../api/api.js";
+import type { NodeParts } from "../compose/parts.js";
+import type { RequestParts } from "../compose/requests.js";
+import type { LinkingParts } from "../links/compose.js";
+import type { KeyLister } from "../lists/key-lister.js";
+import { healthyFallbacks } from "../requests/fallbacks.js";
+import { AdminQuorum } from "./admin-quorum.js";
+import { Admission } from "./admission.js";
+import { BucketAdmin } from "./bucket-admin.js";
+import { Collections } from "./collections.js";
+import { Confirmations } from "./confirmations.js";
+import { DeletionExpiry } from "./deletion-expiry.js";
+import { DoorReports } from "./door-reports.js";
+import { Explainer } from "./explainer.js";
+import { LinkAdmin } from "./link-admin.js";
+import { LinkAdoption } from "./link-adoption.js";
+import { MembershipAdmin } from "./membership-admin.js";
+import { Overview } from "./overview.js";
+import { RepairAdmin } from "./repair-admin.js";
+import { AdminRequests } from "./requests.js";
+import { RiskReport } from "./risk-report.js";
+import { RoomWatch } from "./room-watch.js";
+import { Strays } from "./strays.js";
+import { TableAdmin } from "./table-admin.js";
+import { MembersHistory } from "./value-history.js";
+
+interface OfNode {
+  /** Runs before the deletion of a bucket is answered. */
+  readonly afterDeletion: (bucket: string, done: () => void) => void;
+  readonly lister: KeyLister;
+}
+
+export type AdminParts = ReturnType<typeof composeAdmin>;
+
+export function composeAdmin(parts: NodeParts, { intake, replicaService }: RequestParts, ofNode: OfNode) {
+  const { environment, jobs, membership, placements, linkFacts, stats } = parts;
+  const requests = new AdminRequests(jobs.scope("administrative requests"), intake);
+  const { scope } = requests;
+  const untilStop = new Scope(environment.clock);
+  untilStop.onStop(() => replicaService.verdicts.stop());
+  const { antiEntropy, recordRepair } = parts.repair;
+  const node = { ...parts, ...ofNode, antiEntropy, recordRepair, intake, replicaService, requests, scope };
+
+  const quorum = new AdminQuorum(node);
+  const confirmations = new Confirmations({
+    ...node,
+    hearMajority: (reply) => requests.run(quorum.hearMajority(), reply),
+  });
+  const bucketAdmin = new BucketAdmin({ ...node, quorum });
+  const changing = { ...node, quorum, bucketAdmin };
+  intake.confirm = (timeoutMs, reply) => confirmations.confirm(timeoutMs, reply);
+  environment.access.seemsCutOff = () => confirmations.seemsCutOff();
+  environment.access.onQuorum = <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) =>
+    requests.change(quorum.change<T>(waitFor("the disk", make), { isUrgent }), reply);
+
+  const overview = new Overview(node);
+  const linkedWithDead = (): string[] =>
+    stats.bucketsWithDead(placements.owned).filter((bucket) => linkFacts.of(bucket).length > 0);
+  const doorReports = new DoorReports({ ...node, linkedWithDead });
+  const [strays, collections] = [new Strays(node), new Collections(node)];
+  const riskReport = new RiskReport({ ...node, doorReports, overview, strays, collections });
+  const fallbacksOf = (partition: number): readonly string[] =>
+    healthyFallbacks({ ...environment, membership, placements }, partition);
+  const roomWatch = new RoomWatch(node);
+
+  return {
+    requests,
+    confirmations,
+    bucketAdmin,
+    overview,
+    doorReports,
+    riskReport,
+    roomWatch,
+    admission: new Admission(node),
+    tableBuckets: new TableAdmin(changing),
+    membershipAdmin: new MembershipAdmin({ ...changing, riskReport }),
+    repairAdmin: new RepairAdmin(node),
+    explainer: new Explainer({ ...node, fallbacksOf }),
+    valueHistory: new MembersHistory(node),
+    /** For the handshake of a link, which changes the link's facts. */
+    onQuorum<T>(make: (done: Reply<T>) => void, reply: Reply<T>): void {
+      requests.run(quorum.change<T>(waitFor("the change of a link", make)), reply, "unknown");
+    },
+    /** The links are composed later, because they make administrative changes themselves. */
+    administerLinks({ links, linked, reports, positions }: LinkingParts): LinkAdmin {
+      riskReport.links = () => links.list();
+      const adoption = new LinkAdoption({ ...changing, overview, linked });
+      return new LinkAdmin({ ...changing, adoption, links, reports, positions });
+    },
+    stop: () => untilStop.stop(),
+    start(): void {
+      new DeletionExpiry(changing).start(untilStop);
+      jobs.add("full disk watch", roomWatch.run());
+    },
+  };
+}

@@ -1,0 +1,83 @@
+/**
+ * The deletion of a bucket is a fact that hides the bucket's older versions. The member that published it withdraws it when no
+ * member needs it any more, so that deletions do not take space for ever (I234).
+ */
+import { stampMs, type Stamp } from "../../base/hlc.js";
+import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, sleep, type Task } from "../../base/task.js";
+import type { AskFactsKept } from "../../wire/admin-messages.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { AdminQuorum } from "./admin-quorum.js";
+import { askMembers, type Members } from "./ask-members.js";
+import type { BucketAdmin } from "./bucket-admin.js";
+
+export interface DeletionExpiryOptions extends Members {
+  readonly buckets: Buckets;
+  readonly quorum: AdminQuorum;
+  readonly bucketAdmin: Pick<BucketAdmin, "handle">;
+}
+
+/** The stamps of deletions, by bucket. */
+type Deletions = ReadonlyMap<string, Stamp>;
+
+/** How many deletions one message asks about. */
+const ASKED_MAX = 4_096;
+
+export class DeletionExpiry {
+  /** The deletions that all members have carried out, and that are withdrawn soon. */
+  readonly #finished = new Map<string, Stamp>();
+
+  constructor(private readonly options: DeletionExpiryOptions) {}
+
+  start(scope: Scope): void {
+    scope.start(this.#run(scope));
+  }
+
+  *#run(scope: Scope): Task {
+    for (;;) {
+      yield* sleep(this.options.environment.clock, limits.reapIntervalMs, "the next round");
+      const finished = yield* this.#findFinished();
+      if (typeof finished === "string") yield* noteFailure(finished);
+      else if (finished !== undefined) scope.start(this.#withdraw(finished));
+    }
+  }
+
+  /** Asks all members which deletions they have carried out. A string says why that is not known. */
+  *#findFinished(): Task<Deletions | string | undefined> {
+    const { environment, membership, buckets, quorum, bucketAdmin } = this.options;
+    const open = [...buckets.ownDeletions()].filter(([bucket, stamp]) => this.#finished.get(bucket) !== stamp);
+    if (open.length === 0) return undefined;
+    const members = membership.memberTable.members();
+    const absent = members.find(({ name }) => !membership.seemsAlive(name));
+    if (absent !== undefined) return `${absent.name} cannot be asked, and may still have keys of a deleted bucket`;
+
+    const asked = new Map(environment.rng.shuffle(open).slice(0, ASKED_MAX));
+    if (!(yield* quorum.reachAll())) return "not all members have confirmed that they know the deletions";
+
+    const message: AskFactsKept = { kind: "facts-kept", deleted: [...asked.keys()] };
+    const names = members.map(({ name }) => name);
+    const replies = yield* askMembers(this.options, names, message, limits.reapStepMs, (answer) =>
+      bucketAdmin.handle(message, answer),
+    );
+    for (const said of replies.values())
+      for (const bucket of said.kind === "facts-kept-said" ? said.unfinished : message.deleted) asked.delete(bucket);
+    // A member that has joined meanwhile may have received old keys.
+    return membership.memberTable.members() === members ? asked : "the membership has changed during the round";
+  }
+
+  /**
+   * Old states of the bucket may still be in messages, so this waits until those have expired. It also waits until every member's
+   * clock has passed the deletion's stamp, because without the fact only the clock gives new writes a higher one.
+   */
+  *#withdraw(deletions: Deletions): Task {
+    const { environment, buckets } = this.options;
+    const { clock, settings } = environment;
+    for (const [bucket, stamp] of deletions) this.#finished.set(bucket, stamp);
+    yield* sleep(clock, Math.max(limits.clockSkewMaxMs, 2 * settings.messageLifeMs), "old messages to expire");
+    for (const [bucket, stamp] of deletions) {
+      if (this.#finished.get(bucket) === stamp) this.#finished.delete(bucket);
+      if (stampMs(stamp) + limits.clockSkewMaxMs <= clock.wallMs()) buckets.forgetDeletion(bucket, stamp);
+    }
+  }
+}
