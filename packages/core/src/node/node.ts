@@ -181,7 +181,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   #end(done: () => void): void {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
-    this.#admin.stop();
     this.#rangeParts.tombstones.stop();
     this.#rangeParts.expired.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain

@@ -151,7 +151,7 @@ export class AdminQuorum {
 
   /** Begins the exchanges that are due, and ends the waits that are decided. */
   #tick(): void {
-    const { environment, membership } = this.#options;
+    const { environment, membership, scope } = this.#options;
     for (const { name, instance } of membership.memberTable.members()) {
       if (name === environment.self || this.#waits.size === 0) continue;
       const partner = this.#partners.get(instance) ?? {
@@ -167,7 +167,7 @@ export class AdminQuorum {
     this.#decide();
     if (this.#isTicking || this.#waits.size === 0) return;
     this.#isTicking = true;
-    environment.clock.after(RETRY_MS, () => {
+    scope.after(RETRY_MS, () => {
       this.#isTicking = false;
       this.#tick();
     });

@@ -1,5 +1,4 @@
 /** Creates the parts of a node that serve operators: settings, changes of the membership, and reports about the whole cluster. */
-import { Scope } from "../../base/scope.js";
 import { waitFor } from "../../base/task.js";
 import type { Reply } from "../api/api.js";
 import type { NodeParts } from "../compose/parts.js";
@@ -39,8 +38,7 @@ export function composeAdmin(parts: NodeParts, { intake, replicaService }: Reque
   const { environment, jobs, membership, placements, linkFacts, stats } = parts;
   const requests = new AdminRequests(jobs.scope("administrative requests"), intake);
   const { scope } = requests;
-  const untilStop = new Scope(environment.clock);
-  untilStop.onStop(() => replicaService.verdicts.stop());
+  scope.onStop(() => replicaService.verdicts.stop());
   const { antiEntropy, recordRepair } = parts.repair;
   const node = { ...parts, ...ofNode, antiEntropy, recordRepair, intake, replicaService, requests, scope };
 
@@ -90,9 +88,8 @@ export function composeAdmin(parts: NodeParts, { intake, replicaService }: Reque
       const adoption = new LinkAdoption({ ...changing, overview, linked });
       return new LinkAdmin({ ...changing, adoption, links, reports, positions });
     },
-    stop: () => untilStop.stop(),
     start(): void {
-      new DeletionExpiry(changing).start(untilStop);
+      new DeletionExpiry(changing).start(jobs.scope("expiry of bucket deletions"));
       jobs.add("full disk watch", roomWatch.run());
     },
   };
