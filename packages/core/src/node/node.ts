@@ -70,7 +70,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly links: api.NodeApi["links"];
   readonly linkAdmin: api.NodeApi["linkAdmin"];
   readonly streams: StreamAccess;
-  readonly cuts: NodeParts["cuts"];
+  readonly cuts: NodeParts["backups"]["cuts"];
   readonly backupPauses: api.NodeApi["backupPauses"];
   afterDeletion = (_bucket: string, done: () => void): void => done();
   readonly #parts: NodeParts;
@@ -94,8 +94,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.self = parts.environment.self;
     this.streams = parts.streams;
     this.names = new WriteNames(parts.environment.primitives, parts.releases);
-    this.cuts = parts.cuts;
-    this.backupPauses = parts.backupPauses;
+    this.cuts = parts.backups.cuts;
+    this.backupPauses = parts.backups.pauses;
     this.#parts = parts;
     this.#intake = requests.intake;
     this.#coordinator = requests.coordinator;

@@ -5,8 +5,10 @@
  */
 import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
 import type { Clock } from "../../ports/clock.js";
 import type { BackupPauseApi, Patience, Step } from "../api/backup-pause.js";
+import { STOPPING } from "../rpc/serve.js";
 
 const PAUSED = fail("overloaded", "a backup held the request back until its time was over; try again", "none", {
   retryAfterMs: limits.writeRetryMs,
@@ -15,18 +17,34 @@ const PAUSED = fail("overloaded", "a backup held the request back until its time
 export class BackupPauses implements BackupPauseApi {
   /** Cancels each pause's own end, by its name. Backups may overlap. */
   readonly #pauses = new Map<string, () => void>();
-  readonly #held = new Set<() => void>();
+  /** What lets each held step go on, and how long its request may wait. */
+  readonly #held = new Map<() => void, Patience | undefined>();
   #running = 0;
   /** Those who wait for the running steps to end. */
   #beginning: (() => void)[] = [];
 
-  constructor(readonly clock: Clock) {}
+  constructor(
+    readonly clock: Clock,
+    private readonly scope: Scope,
+  ) {
+    scope.onStop(() => this.#giveUp());
+  }
+
+  /** A stopped node begins no held step. Their requests are refused, and the backup learns from {@link end} that its pause is over. */
+  #giveUp(): void {
+    const held = [...this.#held.values()];
+    this.#held.clear();
+    this.#pauses.clear();
+    for (const patience of held) patience?.giveUp(STOPPING.failure);
+    for (const done of this.#beginning.splice(0)) done();
+  }
 
   begin(name: string, done: () => void): void {
+    if (this.scope.isStopped) return done();
     if (!this.#pauses.has(name))
       this.#pauses.set(
         name,
-        this.clock.after(limits.backupPauseMs, () => this.end(name)),
+        this.scope.after(limits.backupPauseMs, () => this.end(name)),
       );
     if (this.#running === 0) done();
     else this.#beginning.push(done);
@@ -37,7 +55,7 @@ export class BackupPauses implements BackupPauseApi {
     if (!this.#pauses.delete(name)) return false;
     if (this.#pauses.size > 0) return true;
     for (const done of this.#beginning.splice(0)) done();
-    for (const goOn of this.#held) goOn();
+    for (const goOn of this.#held.keys()) goOn();
     return true;
   }
 
@@ -45,7 +63,7 @@ export class BackupPauses implements BackupPauseApi {
     if (this.#pauses.size === 0) return this.#start(step);
     const cancel =
       patience &&
-      this.clock.after(Math.max(0, patience.untilMs - this.clock.monotonicMs()), () => {
+      this.scope.after(Math.max(0, patience.untilMs - this.clock.monotonicMs()), () => {
         this.#held.delete(goOn);
         patience.giveUp(PAUSED);
       });
@@ -54,7 +72,7 @@ export class BackupPauses implements BackupPauseApi {
       cancel?.();
       this.#start(step);
     };
-    this.#held.add(goOn);
+    this.#held.set(goOn, patience);
   }
 
   #start(step: Step): void {

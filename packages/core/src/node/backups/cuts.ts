@@ -7,14 +7,18 @@
  *    connection, so nothing from after its snapshot gets into another. Messages on their way count as lost.
  * 3. `end`: each tells from whom it has heard. Only a process that answers all three rounds is sure to have sent markers.
  */
-import { fail, ok } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import type { Task } from "../../base/task.js";
 import type { Cut, CutReply } from "../../wire/cut-messages.js";
 import type { Message } from "../../wire/messages.js";
-import type { CutApi } from "../api/cuts.js";
+import type { CutApi, CutView } from "../api/cuts.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
+import { serve } from "../rpc/serve.js";
+import { gather } from "../rpc/waits.js";
 
 export interface CutsOptions {
   readonly environment: Environment;
@@ -38,29 +42,36 @@ export class Cuts implements CutApi {
   /** See `NetworkHandler.markers`. */
   markers: readonly Cut[] | undefined;
   readonly #options: CutsOptions;
+  readonly #scope: Scope;
   readonly #open = new Map<number, OpenCut>();
 
-  constructor(options: CutsOptions) {
+  constructor(options: CutsOptions, scope: Scope) {
     this.#options = options;
+    this.#scope = scope;
+    scope.onStop(() => this.#open.forEach((_, id) => this.#close(id)));
   }
 
   take(reply: Parameters<CutApi["take"]>[0]): void {
+    serve(this.#scope, this.#lead(), reply);
+  }
+
+  *#lead(): Task<Outcome<CutView>> {
     const { environment, membership } = this.#options;
     const running = membership.memberTable.members().filter(({ name }) => membership.seemsOf(name) !== "down");
     const id = environment.rng.below(2 ** 24) * 2 ** 24 + environment.rng.below(2 ** 24);
     const instances = new Map(running.map(({ name, instance }) => [name, instance]));
-    this.#round(id, "prepare", instances.keys(), (prepared) =>
-      this.#round(id, "take", prepared.keys(), (taken) =>
-        this.#round(id, "end", taken.keys(), (ended) => {
-          if (ended.size === 0) return reply(fail("overloaded", "too many backups are beginning; try again"));
-          const [members, replies] = [[...ended.keys()], [...ended.values()]];
-          const marking = new Set(members.map((name) => instances.get(name)));
-          const consistent = replies.every(({ heard }) => heard.every((instance) => marking.has(instance)));
-          const missing = [...new Set(replies.flatMap((each) => each.members))].filter((name) => !ended.has(name));
-          reply(ok({ id, members, missing, consistent }));
-        }),
-      ),
-    );
+
+    const prepared = yield* this.#round(id, "prepare", instances.keys());
+    const taken = yield* this.#round(id, "take", prepared.keys());
+    const ended = yield* this.#round(id, "end", taken.keys());
+    if (ended.size === 0) return fail("overloaded", "too many backups are beginning; try again");
+
+    // A message from a member that sent no markers may be from after that member's snapshot.
+    const [members, replies] = [[...ended.keys()], [...ended.values()]];
+    const marking = new Set(members.map((name) => instances.get(name)));
+    const consistent = replies.every(({ heard }) => heard.every((instance) => marking.has(instance)));
+    const missing = [...new Set(replies.flatMap((each) => each.members))].filter((name) => !ended.has(name));
+    return ok({ id, members, missing, consistent });
   }
 
   /** Called before any other message of a member is handled. */
@@ -70,11 +81,11 @@ export class Cuts implements CutApi {
   }
 
   handle({ cutId: id, step }: Cut): Message {
-    const { environment, membership } = this.#options;
+    const { membership } = this.#options;
     const cut = this.#open.get(id);
     if (step === "prepare") {
-      if (cut !== undefined || this.#open.size >= limits.backupCutsMax) return REFUSED;
-      const cancelExpiry = environment.clock.after(3 * limits.backupCutRoundMs, () => this.#close(id));
+      if (cut !== undefined || this.#open.size >= limits.backupCutsMax || this.#scope.isStopped) return REFUSED;
+      const cancelExpiry = this.#scope.after(3 * limits.backupCutRoundMs, () => this.#close(id));
       this.#open.set(id, { heard: new Set(), members: undefined, cancelExpiry });
       return DONE;
     }
@@ -91,10 +102,6 @@ export class Cuts implements CutApi {
     return DONE;
   }
 
-  stop(): void {
-    for (const id of this.#open.keys()) this.#close(id);
-  }
-
   #close(id: number): void {
     this.#open.get(id)?.cancelExpiry();
     this.#open.delete(id);
@@ -102,19 +109,12 @@ export class Cuts implements CutApi {
     this.markers = markers?.length === 0 ? undefined : markers;
   }
 
-  /** `done` gets the replies of the members that have done the step in time. */
-  #round(
-    id: number,
-    step: Cut["step"],
-    names: Iterable<string>,
-    done: (replies: ReadonlyMap<string, CutReply>) => void,
-  ): void {
+  /** Gives the replies of the members that have done the step in time. */
+  *#round(id: number, step: Cut["step"], names: Iterable<string>): Task<ReadonlyMap<string, CutReply>> {
     const { environment, peers } = this.#options;
     const message: Cut = { kind: "cut", cutId: id, step };
     const deadlineAtMs = environment.clock.monotonicMs() + limits.backupCutRoundMs;
-    const answerSelf = (answer: (reply: Message) => void): void => answer(this.handle(message));
-    peers.gather([...names], message, deadlineAtMs, answerSelf, (replies) =>
-      done(new Map([...replies].flatMap(([name, said]) => (said.kind === "cut-reply" ? [[name, said]] : [])))),
-    );
+    const replies = yield* gather(peers, [...names], message, deadlineAtMs, (answer) => answer(this.handle(message)));
+    return new Map([...replies].flatMap(([name, said]) => (said.kind === "cut-reply" ? [[name, said]] : [])));
   }
 }

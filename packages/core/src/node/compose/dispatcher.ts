@@ -20,7 +20,7 @@ export function composeDispatcher(
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },
     ...{ outbidding, registers, changes, streams, reapService, notes, rebalancing, api },
     antiEntropy: parts.repair.antiEntropy,
-    cuts: parts.cuts,
+    cuts: parts.backups.cuts,
     refusal: () => served.intake.refusal(),
   });
 }

@@ -5,8 +5,7 @@ import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Ring } from "../../ring/ring.js";
 import { composeRepair, composeTrees, type Repair } from "../anti-entropy/compose.js";
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
-import { BackupPauses } from "../backups/backup-pauses.js";
-import { Cuts } from "../backups/cuts.js";
+import { composeBackups, type BackupParts } from "../backups/compose.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
@@ -86,8 +85,7 @@ export class NodeParts {
   readonly registers: Registers;
   readonly upkeep: Upkeep;
   readonly streams: Streams;
-  readonly cuts: Cuts;
-  readonly backupPauses: BackupPauses;
+  readonly backups: BackupParts;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
   readonly siteNames: SiteNames;
@@ -323,11 +321,10 @@ export class NodeParts {
     this.reapService = reaping.service;
     this.reaper = reaping.reaper;
     this.registers = composeRegisters(this, reaping.time);
-    this.cuts = new Cuts({ environment, peers, membership });
-    this.backupPauses = new BackupPauses(clock);
+    this.backups = composeBackups(this);
     this.streams = this.registers.outboxes = new Streams({
       environment,
-      backupPauses: this.backupPauses,
+      backupPauses: this.backups.pauses,
       deadlines: this.deadlines,
       peers: this.peers,
       placements,
@@ -407,7 +404,6 @@ export class NodeParts {
   /** Ends all background work. */
   quiet(): void {
     this.jobs.stop();
-    this.cuts.stop();
     this.registers.stop();
     this.changes.stop();
     this.budget.stop();

@@ -6,7 +6,7 @@ import type { NodeParts } from "./parts.js";
 import type { RequestParts } from "./requests.js";
 
 export function composeTransactions(parts: NodeParts): Transactions {
-  const { environment, registers, membership, buckets, placements, epochs, backupPauses } = parts;
+  const { environment, registers, membership, buckets, placements, epochs } = parts;
   const transactions = new Transactions({
     environment,
     registers,
@@ -14,7 +14,7 @@ export function composeTransactions(parts: NodeParts): Transactions {
     buckets,
     placements,
     epochs,
-    backupPauses,
+    backupPauses: parts.backups.pauses,
   });
   registers.intents = transactions.intents;
   parts.upkeep.onIntent = (id, { content }) => transactions.intents.tidy(id, content);
