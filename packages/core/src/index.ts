@@ -42,6 +42,7 @@ export type * from "./node/api/cuts.js";
 export type * from "./node/api/functions.js";
 export * from "./node/requests/functions/write-siblings.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
+export type * from "./node/api/jobs.js";
 export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";
 export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./node/api/settings.js";
 export type * from "./node/api/streams.js";

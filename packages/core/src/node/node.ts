@@ -20,6 +20,7 @@ import { operationTag } from "../wire/operation-tag.js";
 import { WriteNames } from "./access/write-names.js";
 import { composeAdmin, type AdminParts } from "./admin/compose.js";
 import type { DoorReports } from "./admin/door-reports.js";
+import { jobsReport } from "./admin/jobs-report.js";
 import { nodeStats } from "./admin/node-stats.js";
 import type { TableAdmin } from "./admin/table-admin.js";
 import type { MembersHistory } from "./admin/value-history.js";
@@ -27,6 +28,7 @@ import { clusterView, digestsView, placeView, ringView } from "./admin/views.js"
 import type * as api from "./api/api.js";
 import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
+import type { JobsView, JobView } from "./api/jobs.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./api/ranges.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
@@ -249,6 +251,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.repair.recordRepair.pending;
   }
 
+  /** With the time on this node's clock. */
+  ownJobs(): { readonly now: number; readonly jobs: readonly JobView[] } {
+    return { now: this.#parts.clock.wallMs(), jobs: this.#parts.jobs.view() };
+  }
+
   keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket), sort?: string): KeyId {
     const { primitives, identity } = this.#parts.environment;
     return keyIdOf(primitives, identity.partitions, bucket, key, kind, sort);
@@ -392,6 +399,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   risk(timeoutMs: number, reply: api.Reply<api.RiskView>, mayList: MayList = () => true): void {
     this.#admin.requests.take(this.#admin.riskReport.ask(bounded(timeoutMs), mayList), reply);
+  }
+
+  jobs(timeoutMs: number, reply: api.Reply<JobsView>): void {
+    this.#admin.requests.run(jobsReport(this.#parts, bounded(timeoutMs)), reply);
   }
 
   confirm(timeoutMs: number, reply: api.Reply<true>): void {

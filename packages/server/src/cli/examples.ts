@@ -52,7 +52,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   explain: ["kvorum explain carts alice"],
   history: ["kvorum history sessions s17", "kvorum history sessions s17 --restore a982db4348cb.1.41:4"],
   hot: ["kvorum hot --limit 3"],
-  status: ["kvorum status --url http://10.0.0.1:7400"],
+  status: ["kvorum status --url http://10.0.0.1:7400", "kvorum status --jobs"],
   health: ["kvorum health --wait 30s && echo ready"],
   members: ["kvorum members"],
   ring: ["kvorum ring", "kvorum ring carts alice"],

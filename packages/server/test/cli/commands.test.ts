@@ -360,6 +360,34 @@ describe("commands for the cluster", () => {
     expect((await kvorum(["members", "--json"])).json).toEqual(cluster);
   });
 
+  test("I933: status --jobs prints each member's jobs, or why it has reported none", async () => {
+    const lastFailure = { reason: "n2 is down\u001b[2J", at: 2_000 };
+    const jobs = [
+      { name: "hinted handoff", waitsFor: "n2", since: 1_000, tasks: 3, lastFailure },
+      { name: "scrub", waitsFor: null, since: null, tasks: 0, lastFailure: null },
+    ];
+    const members = [
+      { node: "n1", state: "reported", jobs },
+      { node: "n2", state: "unreachable", jobs: [] },
+      { node: "n3", state: "unsupported", jobs: [] },
+    ];
+    fake.documents.set("/v1/cluster", cluster).set("/v1/jobs", { members });
+    const { exit, out } = await kvorum(["status", "--jobs"]);
+    expect(exit).toBe(0);
+    expect(out).toMatch(/hinted handoff +1970-01-01 00:00:01\.000Z +n2 \(the oldest of 3 waits\)\nscrub +- +idle\n/);
+    expect(out).toMatch(/hinted handoff last failed at 1970-01-01 00:00:02\.000Z: "?n2 is down\\u001b/);
+    expect(out).toMatch(/n2 does not answer\n\nn3 does not report its jobs/);
+    expect(out).not.toContain("\u001b");
+    expect((await kvorum(["status", "--jobs", "--json"])).json).toEqual({ ...cluster, jobs: members });
+  });
+
+  test("status --jobs says so if the node that it asks has no such route, as one of 0.3", async () => {
+    fake.documents.set("/v1/cluster", cluster).delete("/v1/jobs");
+    const { exit, out } = await kvorum(["status", "--jobs"]);
+    expect(exit).toBe(0);
+    expect(out).toContain("n1 does not report its jobs");
+  });
+
   test("ring prints the owners of all partitions, or those of one key", async () => {
     fake.documents.set("/v1/ring", { version: "7", partitions: [{ partition: 0, owners: ["n1", "n2"] }] });
     expect((await kvorum(["ring"])).out).toMatch(/OWNERS +COUNT +PARTITIONS\nn1 n2 +1 +0\n/);

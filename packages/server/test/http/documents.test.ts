@@ -37,6 +37,7 @@ test.each([
   ["/v1/digests", "Digests"],
   ["/v1/repair", "Repair"],
   ["/v1/risk", "Risk"],
+  ["/v1/jobs", "Jobs"],
   ["/v1/traffic", "Traffic"],
   ["/v1/hot-keys?limit=3", "HotKeys"],
   ["/v1/slow-requests", "SlowRequests"],

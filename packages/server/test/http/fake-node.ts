@@ -1,5 +1,6 @@
 /** A fake node for tests of the HTTP server. It gives the test's answers and records what it was asked. */
 import type {
+  JobsView,
   BucketChange,
   BucketConfig,
   BucketCount,
@@ -316,6 +317,11 @@ export class FakeNode implements NodeApi {
     const counts = { exchanges: 1, keysRepaired: 2, bytesSent: 300, finishedAt: null, done: 0, total: 1 };
     const running = this.repairs > 0;
     reply(ok({ running, ...counts, members: [{ node: "n1", reached: true, running, ...counts }] }));
+  }
+
+  jobs(_timeoutMs: number, reply: Reply<JobsView>): void {
+    const job = { name: "reaper", waitsFor: "n2", since: 1, tasks: 1, lastFailure: { reason: "n2 is down", at: 1 } };
+    reply(ok({ members: [{ node: "n1", state: "reported", jobs: [job] }] }));
   }
 
   digests(): DigestsView {

@@ -9,6 +9,7 @@ import { LinkOperator } from "../sites/link-operator.js";
 import { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";
 import { calmShape } from "../world/shape.js";
+import { waitingJobs } from "../world/waiting-jobs.js";
 import type { Application } from "./application.js";
 import { cart } from "./cart.js";
 import { clientAt } from "./client.js";
@@ -44,7 +45,10 @@ export async function runApplications(seed: number, options: RunOptions): Promis
   const { timeline, ledger, sites } = world;
   const run = new ApplicationsRun(world, new Rng(seed).fork("applications"));
   if (!(await inVirtualTime({ timeline, seed, limitMs: LIMIT_MS }, () => run.play())))
-    ledger.report("settles", `the run still waits for ${run.waitsFor}`);
+    ledger.report(
+      "settles",
+      `the run still waits for ${run.waitsFor}${sites.map((site) => waitingJobs(site, `${site.name} `)).join("")}`,
+    );
   const faults: Record<string, number> = {};
   for (const [fault, count] of sites.flatMap((site) => [...site.faults])) faults[fault] = (faults[fault] ?? 0) + count;
   const writes = run.documents.flatMap(({ evidence }) => evidence.writes);

@@ -9,6 +9,7 @@ import { Client } from "../workload/client.js";
 import type { Clients } from "../workload/clients.js";
 import type { Step } from "../workload/workload.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
+import { waitingJobs } from "../world/waiting-jobs.js";
 
 export interface ProgressStage {
   readonly world: SimulatedWorld;
@@ -29,7 +30,10 @@ const DEPARTURES = ["wipe", "remove", "leave"];
 /** Every partition whose old and new owners are all up is at rest on its new ones, and all running members know it. */
 export function demandRingProgress({ world, report }: ProgressStage): void {
   if (!world.until(() => firstUnmoved(world) === undefined, MOVED_MS, LOOK_MS))
-    report("ring-changes-go-on", `${firstUnmoved(world)}, while ${absent(world).join(", ")} are down`);
+    report(
+      "ring-changes-go-on",
+      `${firstUnmoved(world)}, while ${absent(world).join(", ")} are down${waitingJobs(world)}`,
+    );
 }
 
 /** Deletes a key in each of some partitions of which no absent member can hold a copy. Their tombstones must go. */
@@ -46,7 +50,10 @@ export function demandReapingProgress(stage: ProgressStage): void {
     const [first = ""] = lens.owners(bucket, key);
     const why = `${first} says of its oldest tombstone: ${world.node(first)?.cluster().tombstones.oldest?.why}`;
     if (isKept(operation))
-      report("reaping-goes-on", `${bucket}/${key} stays while ${absent(world).join(", ")} are down; ${why}`);
+      report(
+        "reaping-goes-on",
+        `${bucket}/${key} stays while ${absent(world).join(", ")} are down; ${why}${waitingJobs(world)}`,
+      );
     else clients.taken.mark("a tombstone was reaped while a member was down");
   }
 }

@@ -25,6 +25,7 @@ import { startWatchers } from "../workload/watchers.js";
 import { Collections } from "../workload/ordered/collections.js";
 import { Collectors } from "../workload/ordered/collectors.js";
 import { SETTLED_LOOK_MS, SimulatedWorld } from "../world/simulated-world.js";
+import { waitingJobs } from "../world/waiting-jobs.js";
 import { REGISTERS } from "../world/world.js";
 import { Atlas } from "./atlas.js";
 import { ErringMember } from "./erring.js";
@@ -230,7 +231,7 @@ class Run {
     judge.judgeRegisters(this.#contenders.callers);
     judge.converge();
     if (!world.until(() => judge.converged, CONVERGE_MS)) {
-      this.violations.report("converges", "the healers that are on have not ended mending");
+      this.violations.report("converges", `the healers that are on have not ended mending${waitingJobs(world)}`);
     }
     const { report, skip } = this.violations;
     const { calls } = this.#contenders.callers;
@@ -272,5 +273,6 @@ function unsettled(world: SimulatedWorld): string {
       const down = members.filter(({ status }) => status !== "up").map((member) => `${member.name} ${member.status}`);
       return `${name}: ${settled ? "settled" : "unsettled"}, ${members.length} members (${down.join(", ")}), ${transfers.length} transfers, ${node.hints.queue.count} hints`;
     })
-    .join("; ");
+    .join("; ")
+    .concat(waitingJobs(world));
 }

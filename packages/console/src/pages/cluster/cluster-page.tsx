@@ -10,6 +10,7 @@ import { count } from "../../parts/text.js";
 import { Chart } from "../traffic/chart.js";
 import { hourOf } from "../traffic/hour.js";
 import type { TrafficDocument } from "../traffic/types.js";
+import { Jobs } from "./jobs.js";
 import { Links } from "./links.js";
 import { Members, type UsageDocument } from "./members.js";
 import { PlanChange } from "./plan.js";
@@ -51,7 +52,10 @@ export function ClusterPage() {
         {view === undefined ? (
           <Loading what="members" rows={3} />
         ) : (
-          <Members of={view} usage={usage.value} traffic={traffic} />
+          <>
+            <Members of={view} usage={usage.value} traffic={traffic} />
+            <Jobs members={view.members.map(({ name }) => name)} />
+          </>
         )}
       </section>
       <Links of={links} />

@@ -8,12 +8,15 @@ import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import { LINK_TOMBSTONES_TOPIC } from "../../replication/link-risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reply, Reports, ReportSource } from "../api/api.js";
+import type { Jobs } from "../jobs.js";
 import type { OwnOrder } from "../order/own-order.js";
 import { askMembers, reachable, type Members } from "./ask-members.js";
+import { JOBS_TOPIC } from "./jobs-report.js";
 import type { AdminRequests } from "./requests.js";
 
 export interface DoorReportsOptions extends Members {
   readonly requests: AdminRequests;
+  readonly jobs: Jobs;
   readonly order: Pick<OwnOrder, "progress">;
   readonly linkedWithDead: () => readonly string[];
 }
@@ -29,10 +32,15 @@ export class DoorReports implements Reports {
 
   /** This member's own report; empty if it has none on this topic. */
   own(topic: string): Message {
-    if (topic === LINK_TOMBSTONES_TOPIC)
-      return { kind: "report-said", json: JSON.stringify(this.#options.linkedWithDead()) };
-    const json = topic === BUILD_TOPIC ? JSON.stringify(this.#options.order.progress() ?? {}) : this.source(topic);
-    return { kind: "report-said", json: json ?? "" };
+    return { kind: "report-said", json: this.#jsonOf(topic) ?? "" };
+  }
+
+  /** The node knows some topics itself. */
+  #jsonOf(topic: string): string | undefined {
+    const { jobs, order, linkedWithDead } = this.#options;
+    if (topic === JOBS_TOPIC) return JSON.stringify(jobs.view());
+    if (topic === LINK_TOMBSTONES_TOPIC) return JSON.stringify(linkedWithDead());
+    return topic === BUILD_TOPIC ? JSON.stringify(order.progress() ?? {}) : this.source(topic);
   }
 
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void {

@@ -16,6 +16,7 @@ import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
 import type { CutApi } from "./cuts.js";
 import type { Functions } from "./functions.js";
+import type { JobsView } from "./jobs.js";
 import type { LinkAdminApi, LinkApi } from "./links.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
 import type { Names } from "./names.js";
@@ -178,6 +179,8 @@ export interface NodeApi {
   repair(reply: Reply<RepairView>): void;
   repairStatus(reply: Reply<RepairView>): void;
   cluster(): ClusterView;
+  /** What each member's background jobs wait for, and why they last failed. */
+  jobs(timeoutMs: number, reply: Reply<JobsView>): void;
   /** What could be lost right now in the whole cluster. It names keys only of the buckets that `mayList` allows. */
   risk(timeoutMs: number, reply: Reply<RiskView>, mayList?: MayList): void;
   /** What a change of the membership would move. Changes nothing. */

@@ -4,6 +4,7 @@ import type { ClusterView, MemberStatus } from "@kvorum/core";
 import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { usageError } from "../exit.js";
+import { askJobs, jobsText } from "../jobs-text.js";
 import { rememberMembers } from "../known-members.js";
 import { linkTable } from "../links/link-text.js";
 import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
@@ -14,18 +15,22 @@ import { refuseTable } from "../table-names.js";
 const RANGES_SHOWN = 12;
 
 export function addClusterCommands(program: Command, cli: Cli): void {
-  addClientCommand(program, "status", "the cluster at a glance").action((options: ClientOptions) =>
-    cli.client(options, async (api) => {
-      const cluster = await api.cluster();
-      rememberMembers(cli.io.env, api.http.url, cluster);
-      if (options.json === true) return await cli.printJson(cluster);
-      await cli.print(
-        `${summary(cluster)}\n\n${memberTable(cluster, cli.colours)}${transferTable(cluster, cli.colours)}`,
-      );
-      if (cluster.links !== undefined) await cli.print(`\n${linkTable(cli, cluster.links)}`);
-      await cli.print(resourcesText(cluster.node, cluster, cli.colours));
-    }),
-  );
+  addClientCommand(program, "status", "the cluster at a glance")
+    .option("--jobs", "also show what each member's background jobs wait for, and their last failures")
+    .action((options: ClientOptions & { readonly jobs?: boolean }) =>
+      cli.client(options, async (api) => {
+        const cluster = await api.cluster();
+        rememberMembers(cli.io.env, api.http.url, cluster);
+        const jobs = options.jobs === true ? await askJobs(api, cluster.node) : undefined;
+        if (options.json === true) return await cli.printJson({ ...cluster, ...(jobs && { jobs: jobs.members }) });
+        await cli.print(
+          `${summary(cluster)}\n\n${memberTable(cluster, cli.colours)}${transferTable(cluster, cli.colours)}`,
+        );
+        if (cluster.links !== undefined) await cli.print(`\n${linkTable(cli, cluster.links)}`);
+        await cli.print(resourcesText(cluster.node, cluster, cli.colours));
+        if (jobs !== undefined) await cli.print(jobsText(jobs, cli.colours));
+      }),
+    );
 
   addClientCommand(program, "members", "the members, where they are and how they are").action(
     (options: ClientOptions) =>

@@ -31,6 +31,7 @@ export type Operation =
   | "digests"
   | "repair"
   | "repair-status"
+  | "jobs"
   | "risk"
   | "plan"
   | "traffic"

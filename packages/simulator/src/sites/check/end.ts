@@ -1,6 +1,7 @@
 /** After the healing, the sites become equal, reap their tombstones, fall silent, and hold what the clients were told (I666). */
 import { limits, valued, type LinkMessage, type Sibling } from "@kvorum/core";
 import type { Excuse } from "../../excuses.js";
+import { waitingJobs } from "../../world/waiting-jobs.js";
 import { EPOCH_MS } from "../../world/wall-clock.js";
 import { described, tagIn, type SiteWrite } from "../ledger.js";
 import type { LinkedWorld } from "../linked-world.js";
@@ -34,10 +35,11 @@ export function judgeSites(world: LinkedWorld, limitMs = REST_MS): void {
   ];
   // The cheapest first.
   timeline.until(() => demands.toReversed().every(([, unmet]) => unmet() === undefined), limitMs, LOOK_MS);
-  for (const [invariant, unmet] of demands) {
-    const what = unmet();
-    if (what !== undefined) ledger.report(invariant, what);
-  }
+  const unmet = demands
+    .map(([invariant, find]) => ({ invariant, what: find() }))
+    .filter(({ what }) => what !== undefined);
+  const jobs = (): string => sites.map((site) => waitingJobs(site, `${site.name} `)).join("");
+  for (const [at, { invariant, what }] of unmet.entries()) ledger.report(invariant, `${what}${at === 0 ? jobs() : ""}`);
   for (const key of ledger.keys) {
     for (const site of sites.filter(hasLeapt))
       if (hasDead(site, key, false) && !hasDead(site, key, true))

@@ -102,6 +102,15 @@ export const clusterOperations: readonly OperationDescription[] = [
   },
   {
     method: "get",
+    path: "/v1/jobs",
+    operationId: "getJobs",
+    tags: ["cluster"],
+    summary: "What each member's background jobs wait for, and why they last failed",
+    parameters: [parameters.timeout],
+    responses: { "200": json("Jobs", "The jobs, by member"), ...problems("bad-parameter", "stopping") },
+  },
+  {
+    method: "get",
     path: "/v1/repair",
     operationId: "getRepair",
     tags: ["cluster"],

@@ -2,7 +2,14 @@
  * The cluster over HTTP: its members, its ring, its risks and repairs, and the state of one key on all replicas.
  * Changes of the membership are in member-changes.ts.
  */
-import { linkStatusOf, withKeyHidden, type Explanation, type RepairView, type RiskView } from "@kvorum/core";
+import {
+  linkStatusOf,
+  withKeyHidden,
+  type Explanation,
+  type JobsView,
+  type RepairView,
+  type RiskView,
+} from "@kvorum/core";
 import { asked } from "../../../node-failure.js";
 import { STATED_TOPIC, statedLines } from "../../../tables/unprovided.js";
 import type { Exchange } from "../exchange.js";
@@ -19,6 +26,7 @@ export const clusterRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/ring", needs: "observe", operation: "ring", handle: ring },
   { method: "GET", path: "/v1/digests", needs: "observe", operation: "digests", handle: digests },
   { method: "GET", path: "/v1/risk", needs: "observe", operation: "risk", handle: risk },
+  { method: "GET", path: "/v1/jobs", needs: "observe", operation: "jobs", handle: jobs },
   { method: "GET", path: "/v1/repair", needs: "observe", operation: "repair-status", handle: repairStatus },
   { method: "POST", path: "/v1/repair", needs: "operate", operation: "repair", handle: startRepair },
   { method: "GET", path: "/v1/cluster/plan", needs: "observe", operation: "plan", handle: plan },
@@ -86,6 +94,14 @@ function risk(exchange: Exchange, { query }: Target): void {
     const at = view.lines.length - (view.conflicts ? 1 : 0);
     return { ...view, lines: view.lines.toSpliced(at, 0, ...statedLines(tables.catalogue, up, reports)) };
   });
+}
+
+function jobs(exchange: Exchange, { query }: Target): void {
+  const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
+  exchange.ask<JobsView>(
+    (reply) => exchange.door.node.jobs(timeoutMs, reply),
+    (view) => exchange.json(200, view),
+  );
 }
 
 function repairStatus(exchange: Exchange, { query }: Target): void {

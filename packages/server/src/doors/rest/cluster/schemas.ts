@@ -5,6 +5,7 @@ import type {
   ClusterView,
   DigestsView,
   Explanation,
+  JobsView,
   PlaceView,
   RemovalView,
   RepairView,
@@ -184,6 +185,29 @@ export const repair = z.object({
     }),
   ),
 }) satisfies z.ZodType<RepairView>;
+
+const job = z.object({
+  name: z.string().meta({ description: "For people; names and texts may change with a release" }),
+  waitsFor: z.string().nullable().meta({ description: "Its oldest wait; null if the job is idle" }),
+  since: timestamp.nullable(),
+  tasks: count.meta({ description: "How many of its tasks wait" }),
+  lastFailure: z
+    .object({ reason: z.string(), at: timestamp })
+    .nullable()
+    .meta({ description: "The last one since the member started, even if the job has succeeded since" }),
+});
+
+export const jobs = z.object({
+  members: z.array(
+    z.object({
+      node: name,
+      state: z.enum(["reported", "unreachable", "unsupported"]).meta({
+        description: "`unsupported`: the member runs a release before 0.4. Unless it is `reported`, `jobs` is empty",
+      }),
+      jobs: z.array(job),
+    }),
+  ),
+}) satisfies z.ZodType<JobsView>;
 
 const changeCounts = {
   partitions: count,

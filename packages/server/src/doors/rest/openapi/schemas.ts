@@ -4,7 +4,19 @@
  */
 import { z } from "zod";
 import { bucketChange, bucketConfig, bucketList, emptied, emptyOrder, keyPage } from "../buckets/schemas.js";
-import { change, cluster, digests, explanation, place, removal, repair, ring, risk, stay } from "../cluster/schemas.js";
+import {
+  change,
+  cluster,
+  digests,
+  explanation,
+  jobs,
+  place,
+  removal,
+  repair,
+  ring,
+  risk,
+  stay,
+} from "../cluster/schemas.js";
 import { entryPage, envelope, explainedWrite, kvorumPatch, openPath, rangePage, trace } from "../keys/schemas.js";
 import { count } from "./schema-parts.js";
 
@@ -70,6 +82,7 @@ export const documents = {
   ExplainedWrite: explainedWrite,
   Explanation: explanation,
   Health: health,
+  Jobs: jobs,
   KeyPage: keyPage,
   KvorumPatch: kvorumPatch,
   Digests: digests,

@@ -1,0 +1,56 @@
+/** Operators see what the members' background jobs wait for (I933). */
+import { expect, test, vi } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import type { JobsView } from "../../../src/node/api/jobs.js";
+import { TestCluster } from "../cluster.js";
+
+const EXPIRY = "expiry of bucket deletions";
+
+function membersOf(cluster: TestCluster, through = "n1"): JobsView["members"] {
+  const outcome = cluster.wait<Outcome<JobsView>>((done) => cluster.node(through).jobs(1_000, done));
+  if (!outcome.ok) throw new Error(outcome.failure.detail);
+  return outcome.value.members;
+}
+
+const jobOf = (cluster: TestCluster, node: string, name: string) =>
+  membersOf(cluster)
+    .find((member) => member.node === node)
+    ?.jobs.find((job) => job.name === name);
+
+test("each member reports its jobs, and the report does not show itself", () => {
+  const cluster = TestCluster.of(3);
+  for (const node of ["n1", "n2", "n3"]) {
+    expect(jobOf(cluster, node, EXPIRY)).toMatchObject({ waitsFor: "the next round", tasks: 1, lastFailure: null });
+    expect(jobOf(cluster, node, "administrative requests")).toMatchObject({ waitsFor: null, since: null, tasks: 0 });
+  }
+});
+
+test("a change that is held up shows whom it waits for, and since when", () => {
+  const cluster = TestCluster.of(3);
+  for (const name of ["n1", "n3"]) cluster.member(name).storage.flushMs = 5_000;
+  const { now } = cluster.node("n2").ownJobs();
+  cluster.node("n2").setBucketConfig("b", { ttl: 5 }, () => {});
+  cluster.timeline.run(500);
+  const job = jobOf(cluster, "n2", "administrative requests");
+  expect(job?.waitsFor).toMatch(/majority|answer/);
+  expect((job?.since ?? 0) - now).toBeGreaterThanOrEqual(0);
+  expect((job?.since ?? 0) - now).toBeLessThan(100);
+});
+
+test("a member that is down is named as unreachable, and as the reason why a job has failed", () => {
+  const cluster = TestCluster.of(3);
+  cluster.kill("n3");
+  expect(cluster.wait<Outcome<unknown>>((done) => cluster.node("n2").deleteBucket("b", done)).ok).toBe(true);
+  cluster.timeline.run(60_000);
+  expect(membersOf(cluster).at(-1)).toEqual({ node: "n3", state: "unreachable", jobs: [] });
+  expect(jobOf(cluster, "n2", EXPIRY)?.lastFailure?.reason).toContain("n3");
+});
+
+test.each([
+  ["the empty report of 0.3", ""],
+  ["a report of another form", '[{"name":"scrub"}]'],
+])("a member that answers with %s is named as unsupported", (_, json) => {
+  const cluster = TestCluster.of(2);
+  vi.spyOn(cluster.node("n2").doorReports, "own").mockReturnValue({ kind: "report-said", json });
+  expect(membersOf(cluster).map(({ state }) => state)).toEqual(["reported", "unsupported"]);
+});
