@@ -2,14 +2,7 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import {
-  FOREIGN_CLUSTER,
-  refusalTexts,
-  UNAUTHORIZED,
-  type Failure,
-  type Message,
-  type PutCommand,
-} from "@kvorum/core/client";
+import { refusalTexts, type Failure, type Message, type RefusalKind, type PutCommand } from "@kvorum/core/client";
 import { laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,
@@ -22,7 +15,6 @@ import {
 } from "./errors.js";
 import { mayWrite } from "./may-write.js";
 import { isPassing } from "./passing.js";
-import { DISTRUSTED } from "./tls/certified.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
 import type { RequestTrace } from "./transports/trace.js";
@@ -85,6 +77,8 @@ export class Call<T> implements Waiter {
   /** Whether every member that was asked speaks another protocol. */
   #isForeign = true;
   #isUnauthorized = false;
+  /** Why a member has refused this client's certificate. */
+  #distrust: string | undefined;
   /** Set if a member was left out because its release does not know the request. */
   #refusal: Pick<Failure, "code" | "detail"> | undefined;
   /** Whether a member of another cluster has refused the request, and whether one of ours has answered. */
@@ -132,10 +126,11 @@ export class Call<T> implements Waiter {
     this.settle.resolve(value);
   }
 
-  lost(reason: string, sent: boolean, isForeign: boolean): void {
+  lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void {
     this.#isForeign &&= isForeign;
-    this.#isUnauthorized ||= reason.includes(UNAUTHORIZED);
-    this.#metOther ||= reason.includes(`: ${FOREIGN_CLUSTER}`);
+    this.#isUnauthorized ||= refusal === "unauthorized" || refusal === "distrusted";
+    if (refusal === "distrusted") this.#distrust ??= reason;
+    this.#metOther ||= refusal === "foreign-cluster";
     this.dispatcher.doubtRing();
     this.#askElsewhere(reason, sent, () => this.#unreachable());
   }
@@ -256,8 +251,7 @@ export class Call<T> implements Waiter {
       return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
     if (this.#isUnauthorized) {
-      const distrust = this.#reasons.split("; ").find((reason) => reason.includes(DISTRUSTED));
-      return new KvorumError("unauthorized", distrust ?? refusalTexts.unauthorized, { effect: this.#effect() });
+      return new KvorumError("unauthorized", this.#distrust ?? refusalTexts.unauthorized, { effect: this.#effect() });
     }
     const effect = this.#effect();
     return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {

@@ -14,6 +14,7 @@ import {
 } from "@kvorum/core/client";
 import { Call, type Asked, type Dispatcher, type Question, type Settle } from "./call.js";
 import { ClosedError, ValidationError } from "./errors.js";
+import type { ClientPeer } from "./member-connection.js";
 import { abortable, startHedged } from "./settle.js";
 import type { Member } from "./member.js";
 import { RingCache } from "./ring-cache.js";
@@ -163,6 +164,11 @@ export class ClientSession implements Dispatcher {
   /** {@link NO_CLUSTER} until the first member has greeted. */
   get clusterId(): bigint {
     return this.#router.peer.clusterId;
+  }
+
+  /** Replaces the listener for connections that end before a greeting. */
+  watchUnmet(listener: ClientPeer["onUnmet"]): void {
+    this.#router.peer.onUnmet = listener;
   }
 
   nowMs(): number {

@@ -2,7 +2,7 @@
  * The errors with which calls reject. Each has a class and a stable code; errors of writes also tell whether the write may have had an
  * effect.
  */
-import type { Effect, Failure, FailureCode, Trace } from "@kvorum/core/client";
+import type { Effect, Failure, FailureCode, FailureReason, Trace } from "@kvorum/core/client";
 import type { PartlyMerged, Question, UnmergedPath } from "./question.js";
 import type { Sibling } from "./sibling.js";
 
@@ -254,8 +254,18 @@ export function errorOf(failure: Failure): KvorumError {
     case "unpatchable":
     case "kind-fixed":
     case "idempotency-mismatch":
-      return new ValidationError(code, detail, { effect, trace });
+      return withReason(new ValidationError(code, detail, { effect, trace }), failure);
     default:
       return new KvorumError(code, detail, { effect, trace });
   }
 }
+
+/** The reasons are for this client's own decisions, so they are no field that programs could come to rely on. */
+const reasons = new WeakMap<object, FailureReason>();
+
+function withReason(error: KvorumError, { reason }: Failure): KvorumError {
+  if (reason !== undefined) reasons.set(error, reason);
+  return error;
+}
+
+export const failureReasonOf = (error: KvorumError): FailureReason | undefined => reasons.get(error);

@@ -60,6 +60,3 @@ export function runsFirstRelease(target: { readonly host: string; readonly port:
     socket.write(frameFor(1, HELLO, hello));
   });
 }
-
-/** Whether a connection ended, for this reason, as it does when the other side cannot read the greeting. */
-export const isCutOff = (reason: string): boolean => /closed by the other side|ECONNRESET|EPIPE/.test(reason);

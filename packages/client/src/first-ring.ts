@@ -2,14 +2,13 @@
 import { parseAddress } from "./address.js";
 import type { ClientSession } from "./client-session.js";
 import { KvorumError, TimeoutError, UnreachableError } from "./errors.js";
-import { FIRST_RELEASE, FULL_STOP, isCutOff, runsFirstRelease, THIS_RELEASE } from "./first-release.js";
+import { FIRST_RELEASE, FULL_STOP, runsFirstRelease, THIS_RELEASE } from "./first-release.js";
 import { isPassing } from "./passing.js";
 import { onAbort } from "./waits/aborts.js";
 
 /** Time between two attempts. The next one begins although the last may still be waiting. */
 const ASK_AGAIN_MS = 250;
-/** Matches a refused connection to this machine: no process listens on that port. */
-const LOOPBACK_REFUSED = /ECONNREFUSED (127\.|::1)/;
+const LOOPBACK = /^(127\.|::1$)/;
 
 /**
  * Asks the seeds for the ring until one answers or the timeout passes. Seeds may still be starting, and their names may not resolve yet.
@@ -27,6 +26,7 @@ export function firstRing(
     let timer: NodeJS.Timeout | undefined;
     const end = (settle: () => void): void => {
       clearTimeout(timer);
+      session.watchUnmet(undefined);
       forget?.();
       settle();
     };
@@ -40,17 +40,21 @@ export function firstRing(
       // Another seed may still answer.
       if (plainSeeds.every((each) => old.has(each))) end(() => reject(tooOld(old)));
     };
+    let isRefusedHere = false;
+    session.watchUnmet((seed, { isCutOff, error }) => {
+      isRefusedHere ||= error?.code === "ECONNREFUSED" && LOOPBACK.test(error.address ?? "");
+      if (isCutOff && plainSeeds.includes(seed) && !probed.has(seed)) void probe(seed);
+    });
     const ask = (): void => {
       const leftMs = endMs - performance.now();
-      if (leftMs <= 0) return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs)));
+      if (leftMs <= 0)
+        return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, isRefusedHere)));
       timer = setTimeout(ask, Math.min(ASK_AGAIN_MS, leftMs));
       session.refreshRing().then(
         () => end(resolve),
         (error: unknown) => {
           failure = error;
-          if (!(error instanceof KvorumError && isPassing(error))) return end(() => reject(error));
-          const cutOff = error.message.split("; ").filter(isCutOff).join();
-          for (const seed of plainSeeds) if (cutOff.includes(`${seed}: `) && !probed.has(seed)) void probe(seed);
+          if (!(error instanceof KvorumError && isPassing(error))) end(() => reject(error));
         },
       );
     };
@@ -63,10 +67,10 @@ function tooOld(seeds: ReadonlySet<string>): KvorumError {
   return new KvorumError("protocol", `${met}: ${FULL_STOP}`);
 }
 
-/** The error of the whole wait, made from that of the last attempt. */
-function afterAll(failure: unknown, timeoutMs: number): unknown {
+/** The error of the whole wait, made from that of the last attempt. `isRefusedHere`: no process listens at a seed on this machine. */
+function afterAll(failure: unknown, timeoutMs: number, isRefusedHere: boolean): unknown {
   if (failure instanceof TimeoutError) return new TimeoutError("read", timeoutMs);
   if (!(failure instanceof UnreachableError)) return failure;
-  const hint = LOOPBACK_REFUSED.test(failure.message) ? ". Is a cluster running? `npx kvorum dev` starts one here" : "";
+  const hint = isRefusedHere ? ". Is a cluster running? `npx kvorum dev` starts one here" : "";
   return new UnreachableError(`${failure.message}; tried for ${timeoutMs} ms${hint}`);
 }

@@ -88,6 +88,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #paused = false;
   #state: "open" | "ending" | "closed" = "open";
   #reason = "closed by the other side";
+  #isCutOff = false;
+  #error: NodeJS.ErrnoException | undefined;
   #reached = false;
   #certified: Certified | "nobody" | undefined;
   /** Deadline of the first request sent since the last byte arrived; 0 if no reply is expected. */
@@ -108,8 +110,15 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.#parser = new FrameParser(options.messages, options.slabs.text, options.frameBytesMax);
     this.#watch = new ProgressWatch(options);
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    socket.on("error", (error: NodeJS.ErrnoException) => (this.#reason = error.message + datesAdvice(error.code)));
-    socket.on("close", () => this.#close(this.#reason));
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      this.#error = error;
+      this.#reason = error.message + datesAdvice(error.code);
+    });
+    socket.on("close", () => {
+      const code = this.#error?.code;
+      this.#isCutOff = this.#state === "open" && (!this.#error || code === "ECONNRESET" || code === "EPIPE");
+      this.#close(this.#reason);
+    });
     if (socket.connecting) socket.once(readyEvent(socket), () => (this.#reached = true));
     else this.#reached = true;
   }
@@ -164,6 +173,16 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     if (!this.#paused && this.#queuedBytes > (this.options.queueBytesPause ?? Infinity)) this.#pause();
     if (this.memory !== undefined) this.#report(this.memory);
     return this.#state === "open" ? "taken" : "closed";
+  }
+
+  /** Whether the other side has closed or reset the connection, as it does when it cannot read the greeting. */
+  get isCutOff(): boolean {
+    return this.#isCutOff;
+  }
+
+  /** The socket's error, if one has ended the connection. */
+  get error(): (NodeJS.ErrnoException & { readonly address?: string }) | undefined {
+    return this.#error;
   }
 
   /** Sends the queue, then closes. Frames that still arrive are ignored. */

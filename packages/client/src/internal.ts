@@ -23,7 +23,7 @@ export type { RingCache } from "./ring-cache.js";
 export * from "./send-turn.js";
 export * from "./slab-pool.js";
 export * from "./system-clock.js";
-export { certifiedBy, datesAdvice, DISTRUSTED, distrustOf, namedIn } from "./tls/certified.js";
+export { certifiedBy, datesAdvice, distrustOf, namedIn } from "./tls/certified.js";
 export { dial } from "./tls/dial.js";
 export { ByteWindow } from "./waits/byte-window.js";
 export { WriteWindow } from "./waits/write-window.js";

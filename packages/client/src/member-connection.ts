@@ -11,6 +11,7 @@ import {
   type Frame,
   type Hello,
   type Message,
+  type RefusalKind,
 } from "@kvorum/core/client";
 import { parseAddress } from "./address.js";
 import { dial } from "./tls/dial.js";
@@ -25,6 +26,8 @@ export interface ClientPeer {
   readonly secure: SecureContext | undefined;
   /** {@link NO_CLUSTER} until the first member has greeted. After that the client refuses members of other clusters. */
   clusterId: bigint;
+  /** Hears of each connection that ends before the member has greeted. */
+  onUnmet?: ((address: Address, ending: Pick<FrameConnection, "isCutOff" | "error">) => void) | undefined;
 }
 
 /** Receives the outcome of one request: exactly one of its three functions is called, once. */
@@ -38,7 +41,7 @@ export interface Waiter {
    * The connection ended. `sent`: the request may have reached the member. `isForeign`: the process at that address speaks another
    * protocol.
    */
-  lost(reason: string, sent: boolean, isForeign: boolean): void;
+  lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void;
   expired(): void;
 }
 
@@ -198,10 +201,13 @@ export class MemberConnection {
     const waiters = this.#waiters.matching(() => true);
     const reached = this.#frames.reached && !this.#refused;
     const isForeign = malformed && !this.#greeted;
+    if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames);
     this.ended(this.#greeted, waiters.length > 0);
     for (const [requestId] of waiters) {
       const isUnread = this.#lastRead !== undefined && isLaterRequest(requestId, this.#lastRead);
-      this.#waiters.take(requestId)?.lost(`${this.address}: ${reason}`, reached && !isForeign && !isUnread, isForeign);
+      this.#waiters
+        .take(requestId)
+        ?.lost(`${this.address}: ${reason}`, reached && !isForeign && !isUnread, isForeign, this.#handshake.refusal);
     }
   }
 }

@@ -64,6 +64,7 @@ export * from "./wire/frame.js";
 export * from "./wire/handshake.js";
 export type * from "./wire/message-set.js";
 export { messagesOfClients } from "./wire/messages-of-clients.js";
+export * from "./wire/refusal.js";
 export type * from "./wire/messages.js";
 export * from "./wire/operation-tag.js";
 export type { DocumentWrite } from "./wire/put-messages.js";

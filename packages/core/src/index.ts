@@ -48,7 +48,6 @@ export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./
 export type * from "./node/api/streams.js";
 export type * from "./node/api/table-buckets.js";
 export { adminPrefixes, factProblem } from "./node/membership/facts.js";
-export { isNameRefusal } from "./node/membership/refusals.js";
 export { Format2Records } from "./node/migration/format-2.js";
 export { Node } from "./node/node.js";
 export { decodeMark } from "./node/order/build-marks.js";

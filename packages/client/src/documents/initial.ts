@@ -3,7 +3,7 @@ import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
-import { reasonOf, ValidationError } from "../errors.js";
+import { failureReasonOf, reasonOf, ValidationError } from "../errors.js";
 import type { Held, Initial } from "../updating/target.js";
 import { after } from "../waits/after.js";
 
@@ -29,9 +29,7 @@ export function initialOf<T>(codec: Codec<T>, value: T | undefined): Initial | u
 
 /** Release 0.3 takes a patch with an initial value for a remembered one, and refuses it (docs/formats/frame.md). */
 export function isRefusalOfInitial(error: unknown): boolean {
-  return (
-    error instanceof ValidationError && error.effect === "none" && error.message.includes("from a remembered value")
-  );
+  return error instanceof ValidationError && error.effect === "none" && failureReasonOf(error) === "not-an-update";
 }
 
 /** Throws the error of a patch, and names the cause of such a refusal. */

@@ -38,9 +38,6 @@ export function certifiedBy(socket: Socket): Certified | undefined {
   return namedIn(socket.getPeerCertificate().subjectaltname);
 }
 
-/** Begins the reason with which a member refuses a connection because of its certificate. */
-export const DISTRUSTED = "TLS refuses the certificate";
-
 /** Why TLS has refused the certificate that the other side has shown; undefined if that is valid, or if there is none. */
 export function distrustOf(socket: Socket): string | undefined {
   if (!isSecure(socket) || socket.authorized || socket.getPeerCertificate()?.raw === undefined) return undefined;

@@ -42,11 +42,26 @@ export type FailureCode = (typeof failureCodes)[number];
 /** `none`: the write did not take place. `unknown`: it may have been stored on some replicas, and may still appear. */
 export type Effect = "none" | "unknown";
 
+/**
+ * Tells failures with one code apart, where a program acts on the difference.
+ * `other-call`: two requests under one id have both claimed to be its first attempt.
+ * `needs-versions`: the write has a condition that only a consistent bucket can honour.
+ * `not-an-update`: the write starts from a remembered value, which only an update may do.
+ */
+export type FailureReason = "other-call" | "needs-versions" | "not-an-update";
+
+/** The wire has no field for the reason, so these texts stand for it there, and must not change (wire/failure-codec.ts). */
+export const reasonTexts = {
+  "other-call": "this idempotency key was used for another call",
+  "not-an-update": "only an update can start from a remembered value",
+} as const;
+
 export interface Failure {
   readonly code: FailureCode;
   /** What was wrong and what to do, for people. */
   readonly detail: string;
   readonly effect: Effect;
+  readonly reason?: FailureReason;
   /** The replies that the quorum needed, and those that it received. */
   readonly needed?: number;
   readonly received?: number;

@@ -74,6 +74,8 @@ export interface WaitingKey {
   namings: Naming[];
   failures: number;
   problem: string;
+  /** Whether the same state would fail again. */
+  isRefused: boolean;
   dueMs: number;
 }
 
@@ -100,7 +102,7 @@ export class Backlog {
   /** A single failure is usual while owners change. */
   get failing(): WaitingKey[] {
     return [...this.#waiting.values(), ...this.#crossing].filter(
-      ({ failures, problem }) => failures > 2 || isRefusal(problem),
+      ({ failures, isRefused }) => failures > 2 || isRefused,
     );
   }
 
@@ -117,6 +119,7 @@ export class Backlog {
         namings: [{ feed, page, number, digest }],
         failures: 0,
         problem: "",
+        isRefused: false,
         dueMs: 0,
       });
     }
@@ -166,7 +169,9 @@ export class Backlog {
     this.#land(key);
     if (problem !== undefined) {
       key.dueMs = nowMs + Math.min(RETRY_MS.last, RETRY_MS.first * 2 ** key.failures++);
-      if (isRefusal(problem)) key.dueMs = nowMs + Math.min(REFUSED_MS_MAX, RETRY_MS.last + key.bytes);
+      // The other site and the owners send only a text for each key. This is the one place that reads it.
+      key.isRefused = isRefusal(problem);
+      if (key.isRefused) key.dueMs = nowMs + Math.min(REFUSED_MS_MAX, RETRY_MS.last + key.bytes);
       key.problem = problem;
     }
     const later = this.#waiting.get(key.name);
@@ -180,7 +185,7 @@ export class Backlog {
     // The merge of the copies may be larger than the last one that was named. A refused key may have shrunk.
     known.bytes = known.failures > 0 ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
-      if (isRefusal(known.problem) && known.namings.every(({ digest }) => digest !== naming.digest)) known.dueMs = 0;
+      if (known.isRefused && known.namings.every(({ digest }) => digest !== naming.digest)) known.dueMs = 0;
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);
       else {

@@ -11,12 +11,12 @@ import { run } from "../base/task.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
 import type { Ring } from "../ring/ring.js";
-import { FOREIGN_CLUSTER, OWN_PROCESS } from "../wire/handshake.js";
 import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
 import type { Transact, Transacted } from "../wire/transaction-messages.js";
 import { writeKindOf } from "../wire/put-messages.js";
 import { operationTag } from "../wire/operation-tag.js";
+import type { RefusalKind } from "../wire/refusal.js";
 import { WriteNames } from "./access/write-names.js";
 import { composeAdmin, type AdminParts } from "./admin/compose.js";
 import type { DoorReports } from "./admin/door-reports.js";
@@ -46,7 +46,7 @@ import { composeLinks, type LinkingParts } from "./links/compose.js";
 import type { Membership } from "./membership/membership.js";
 import { oldMemberRefusal } from "./membership/old-members.js";
 import { settleOwnZone } from "./membership/own-zone.js";
-import { isCopyRefusal, isFinalRefusal, refusals } from "./membership/refusals.js";
+import { refusals } from "./membership/refusals.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { States } from "./replica/states.js";
 import type { Coordinator } from "./requests/coordinator.js";
@@ -496,20 +496,21 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.membership.admit(hello);
   }
 
-  refused(address: Address, reason: string): void {
+  refused(address: Address, reason: string, kind: RefusalKind): void {
     const { environment, rebalancing, boot, facts } = this.#parts;
     const { departure } = rebalancing;
     const { log, clock, settings, injectedBugs } = environment;
-    if (reason === OWN_PROCESS) {
+    if (kind === "own-process") {
       if (injectedBugs.has("own-echo-believed")) boot.disown(refusals.copied(this.self));
       return this.membership.metItself(address);
     }
     log("warn", "refused by a peer", { address, reason });
-    if (departure.isRemoved) return isFinalRefusal(reason) ? departure.refused() : undefined;
-    if (isCopyRefusal(reason)) return facts.options.proof.isAnswer(reason) ? boot.disown(reason) : undefined;
-    if (isFinalRefusal(reason)) return this.#parts.end("identity", reason);
+    const isFinal = kind === "removed" || kind === "replaced" || kind === "name-taken" || kind === "copied";
+    if (departure.isRemoved) return isFinal ? departure.refused() : undefined;
+    if (kind === "copied") return facts.options.proof.isAnswer(reason) ? boot.disown(reason) : undefined;
+    if (isFinal) return this.#parts.end("identity", reason);
     const isStart = clock.monotonicMs() - this.#startedAtMs < SEED_CHECK_MS;
-    if (isStart && reason.startsWith(FOREIGN_CLUSTER) && settings.seeds.includes(address)) {
+    if (isStart && kind === "foreign-cluster" && settings.seeds.includes(address)) {
       this.#parts.end("identity", `the seed ${address} is of another cluster than this data folder: ${reason}`);
     }
   }

@@ -4,6 +4,7 @@
  */
 import type { Certified } from "../wire/handshake.js";
 import type { Envelope, Hello, Message, Proof } from "../wire/messages.js";
+import type { RefusalKind } from "../wire/refusal.js";
 import type { Hangup } from "./hangup.js";
 
 /** `host:port` at which a node accepts connections of members and clients. */
@@ -42,8 +43,8 @@ export interface NetworkHandler {
    */
   markers?(): readonly Message[] | undefined;
   receive(envelope: Envelope, link: Link): void;
-  /** The other side accepted an outbound connection and then refused the greeting. */
-  refused(address: Address, reason: string): void;
+  /** The other side accepted an outbound connection and then refused the greeting. `reason` is for people. */
+  refused(address: Address, reason: string, kind: RefusalKind): void;
   /**
    * Frames to this address were lost. `sent` false: it could not be reached, and none of the waiting frames left this
    * node. `sent` true: the connection broke, and frames sent on it may or may not have arrived. `lastRead`: the other

@@ -99,7 +99,7 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
   refused(session: Session<P>, reason: string, byUs: boolean): void {
     if (session.side === "acceptor" || this.#closed) return;
     if (byUs) this.#lose(session);
-    else this.#identity.handler.refused(session.address, reason);
+    else this.#identity.handler.refused(session.address, reason, session.handshake.refusal);
   }
 
   replyLost(session: Session<P>, why: SendResult): void {

@@ -3,14 +3,13 @@
  * a ballot. That stays true whether or not the write survives, so it is the key's state that decides.
  */
 import { isFirstAttempt } from "../base/call-check.js";
-import { fail } from "../base/failure.js";
+import { fail, reasonTexts } from "../base/failure.js";
 
 const MISMATCH = fail(
   "idempotency-mismatch",
   "this idempotency key was used for another write; send a new key with a new write",
 );
-/** Two requests under one id have both claimed to be the first. Members recognise it by its words. */
-export const OTHER_CALL = fail("idempotency-mismatch", "this idempotency key was used for another call");
+const OTHER_CALL = fail("idempotency-mismatch", reasonTexts["other-call"], "none", { reason: "other-call" });
 
 /** What the rule must know about the receipts that were found under an operation's id. */
 export interface Evidence<Receipt> {

@@ -1,6 +1,6 @@
 /** Encodes a failure: its code, text, effect, and the numbers that explain it. */
 import type { Reader, Writer } from "../base/bytes.js";
-import { failureCodes, type Failure } from "../base/failure.js";
+import { failureCodes, reasonTexts, type Failure, type FailureReason } from "../base/failure.js";
 import { readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
 import { readTrace, writeTrace } from "./trace-codec.js";
 
@@ -25,16 +25,24 @@ export function writeFailure(writer: Writer, failure: Failure): void {
   if (trace !== undefined) writeTrace(writer, trace);
 }
 
+/** Released members send only the text. This is the one place where a failure's text becomes its `reason`. */
+function reasonOf(detail: string): FailureReason | undefined {
+  if (detail === reasonTexts["other-call"]) return "other-call";
+  return detail === reasonTexts["not-an-update"] ? "not-an-update" : undefined;
+}
+
 export function readFailure(reader: Reader): Failure {
   const code = readOneOf(reader, failureCodes);
   const detail = reader.string();
   const effect = readOneOf(reader, effects);
   const flag = readFlags(reader, 4);
   const isLinked = code === "bad-parameter" && detail.startsWith(LINKED);
+  const reason = reasonOf(detail);
   return {
     code: isLinked ? "bucket-linked" : code,
     detail: isLinked ? detail.slice(LINKED.length) : detail,
     effect,
+    ...(reason && { reason }),
     ...(flag(0) ? { needed: reader.u8(), received: reader.u8() } : {}),
     ...(flag(1) ? { retryAfterMs: reader.uvarint() } : {}),
     ...(flag(2) ? { members: reader.u8() } : {}),

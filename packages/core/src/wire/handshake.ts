@@ -9,18 +9,7 @@
 import { MalformedError } from "../base/bytes.js";
 import { NO_CLUSTER, type Frame } from "./frame.js";
 import type { Hello, Proof } from "./messages.js";
-
-/** The beginning of the reason when both sides belong to different clusters: the only refusal for which retrying is useless. */
-export const FOREIGN_CLUSTER = "cluster ";
-
-/** The beginning of the reason when the other side has not proven who it is. */
-export const UNAUTHORIZED = "unauthorized: ";
-
-/** Before a reason that came from a process which has not proven to be a member: nothing follows from it. */
-export const UNPROVEN = "unproven: ";
-
-/** The reason when a node connected to itself. It says nothing about other processes. */
-export const OWN_PROCESS = "itself: this address leads back to the node that dialled it";
+import { refusalKindOf, refusalWords, UNPROVEN, type RefusalKind } from "./refusal.js";
 
 /**
  * `greeted`: the greeting was accepted. `challenged`: the other side must prove it before it counts. `deliver`: handle the message. `refuse`: send the reason, then close.
@@ -57,6 +46,7 @@ export class Handshake {
   hello: Hello | undefined;
   /** The reason, after `refuse` and `refused`. */
   reason = "";
+  refusal: RefusalKind = "other";
   /** What this side must send after `greeted` and `challenged`, before anything else. */
   next: Hello | Proof | undefined;
   /** This side's greeting, if it has opened the connection or asked for a proof. */
@@ -80,7 +70,8 @@ export class Handshake {
   judge(frame: Frame): Verdict {
     const { message } = frame.envelope;
     if (message.kind === "refused") {
-      this.reason = this.#isUnproven(message.reason) ? `${UNPROVEN}${message.reason}` : message.reason;
+      const isBelieved = !this.#isUnproven || refusalKindOf(message.reason) === "own-process";
+      this.#refuse(isBelieved ? message.reason : `${UNPROVEN}${message.reason}`);
       return "refused";
     }
     this.next = undefined;
@@ -99,7 +90,7 @@ export class Handshake {
   #greet(frame: Frame, hello: Hello): Verdict {
     // Check this first. A node that connected to itself must not conclude that its data folder was copied, or that it
     // met another cluster.
-    const reason = this.#isOwn(hello) ? OWN_PROCESS : this.#foreign(frame.clusterId, hello);
+    const reason = this.#isOwn(hello) ? refusalWords["own-process"] : this.#foreign(frame.clusterId, hello);
     if (reason !== undefined) return this.#refuse(reason);
     if (this.side === "opener") return this.#judge(hello);
     this.#own = this.host.challenge?.(hello);
@@ -123,8 +114,8 @@ export class Handshake {
   }
 
   /** Any process at the address of a member could say so. Who proves itself says it only after that. */
-  #isUnproven(reason: string): boolean {
-    return this.hello === undefined && this.#own?.challenge !== undefined && reason !== OWN_PROCESS;
+  get #isUnproven(): boolean {
+    return this.hello === undefined && this.#own?.challenge !== undefined;
   }
 
   #isOwn({ process }: Hello): boolean {
@@ -133,6 +124,7 @@ export class Handshake {
 
   #refuse(reason: string): Verdict {
     this.reason = reason;
+    this.refusal = refusalKindOf(reason);
     return "refuse";
   }
 
@@ -143,7 +135,7 @@ export class Handshake {
     if (this.side === "opener" ? own === NO_CLUSTER : clusterId === NO_CLUSTER && from.role !== "member")
       return undefined;
     if (own === NO_CLUSTER) return "this node belongs to no cluster yet";
-    return `${FOREIGN_CLUSTER}${clusterText(clusterId)}: this node belongs to ${clusterText(own)}`;
+    return `${refusalWords["foreign-cluster"]}${clusterText(clusterId)}: this node belongs to ${clusterText(own)}`;
   }
 }
 

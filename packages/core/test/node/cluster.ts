@@ -220,7 +220,7 @@ export class TestCluster {
         prove: (own, answer) => starter.prove(own, answer),
         markers: () => starter.markers(),
         receive: guarded((envelope, link) => starter.receive(envelope, link)),
-        refused: guarded((address, reason) => starter.refused(address, reason)),
+        refused: guarded((address, reason, kind) => starter.refused(address, reason, kind)),
         lost: guarded((address, sent) => starter.lost(address, sent)),
       },
     });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { MalformedError } from "../../src/base/bytes.js";
 import { NO_CLUSTER, type Frame } from "../../src/wire/frame.js";
-import { clusterText, FOREIGN_CLUSTER, Handshake, OWN_PROCESS } from "../../src/wire/handshake.js";
+import { clusterText, Handshake } from "../../src/wire/handshake.js";
 import type { Hello, Message } from "../../src/wire/messages.js";
 
 const OURS = 0xabn;
@@ -46,7 +46,7 @@ describe("the side that accepted", () => {
     expect(member.judge(frame(OURS, { kind: "ring" }))).toBe("deliver");
     expect(member.judge(frame(NO_CLUSTER, { kind: "ring" }))).toBe("refuse");
     expect(member.judge(frame(THEIRS, { kind: "ring" }))).toBe("refuse");
-    expect(member.reason.startsWith(FOREIGN_CLUSTER)).toBe(true);
+    expect(member.refusal).toBe("foreign-cluster");
   });
 
   test("refuses with the reason that the host gives", () => {
@@ -87,7 +87,7 @@ describe("a node that receives its own greeting", () => {
     test(`as the ${side} refuses it as its own, also if there are other reasons`, () => {
       const one = handshake(side, OURS, "copied");
       expect(one.judge(frame(THEIRS, hello("member", OWN)))).toBe("refuse");
-      expect([one.reason, one.hello]).toEqual([OWN_PROCESS, undefined]);
+      expect([one.refusal, one.hello]).toEqual(["own-process", undefined]);
     });
   }
 

@@ -1,7 +1,7 @@
 /** Lists of the keys that wait for a decision, without those that merge by themselves. */
 import type { ConflictViews } from "@kvorum/core";
 import type { Cli } from "./cli.js";
-import { CliError } from "./exit.js";
+import { reasonOf } from "./exit.js";
 import { plural } from "./output.js";
 
 export type LeftOut = Pick<ConflictViews, "others" | "unchecked">;
@@ -9,8 +9,7 @@ export type LeftOut = Pick<ConflictViews, "others" | "unchecked">;
 /** Undefined if the node refuses the filter, as release 0.2 does. */
 export function ifFiltered<Page>(page: Promise<Page>): Promise<Page | undefined> {
   return page.catch((error: unknown) => {
-    if (error instanceof CliError && error.problem.status === 400 && /\bmerges\b/.test(error.problem.detail))
-      return undefined;
+    if (reasonOf(error) === "no-filter") return undefined;
     throw error;
   });
 }

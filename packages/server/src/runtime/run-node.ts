@@ -183,7 +183,7 @@ async function startOn(
       prove: (own, answer) => starter.prove(own, answer),
       markers: () => starter.markers(),
       receive: (envelope, link) => starter.receive(envelope, meter.link(envelope, link)),
-      refused: (address, reason) => starter.refused(address, reason),
+      refused: (address, reason, kind) => starter.refused(address, reason, kind),
       lost: (address, sent, lastRead) => starter.lost(address, sent, lastRead),
     },
   });

@@ -14,10 +14,8 @@
 import { createServer, type Server, type Socket } from "node:net";
 import {
   dial,
-  DISTRUSTED,
   distrustOf,
   frameStats,
-  isCutOff,
   SendTurn,
   SlabPool,
   systemClock,
@@ -28,9 +26,9 @@ import {
   Faults,
   ampleMemory,
   limits as defaultLimits,
+  refusalWords,
   Session,
   ThrottledLog,
-  UNAUTHORIZED,
   type Address,
   type Certified,
   type Clock,
@@ -244,16 +242,17 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   /** To the node, a certificate that TLS has refused looks like none. */
   causeOf(session: TcpSession, refusal: string): string {
-    const why = refusal.startsWith(UNAUTHORIZED) ? distrustOf(session.pipe.socket) : undefined;
-    return why === undefined ? refusal : `${UNAUTHORIZED}${DISTRUSTED} of the connecting side: ${why}`;
+    const why = session.handshake.refusal === "unauthorized" ? distrustOf(session.pipe.socket) : undefined;
+    return why === undefined ? refusal : `${refusalWords.distrusted} of the connecting side: ${why}`;
   }
 
   refused(session: TcpSession, reason: string, byUs: boolean): void {
     this.#counts.refused++;
     if (session.side === "acceptor" || this.#whenClosed !== undefined) return;
-    if (reason.includes(DISTRUSTED)) this.#obstacles.note(session.address, reason);
+    const kind = session.handshake.refusal;
+    if (kind === "distrusted") this.#obstacles.note(session.address, reason);
     if (byUs) this.#lose(session);
-    else this.#options.handler.refused(session.address, reason);
+    else this.#options.handler.refused(session.address, reason, kind);
   }
 
   replyLost(session: TcpSession, why: SendResult): void {
@@ -274,7 +273,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     }
     // The first release had no TLS.
     const mayBeOld = session.side === "opener" && !session.isGreeted && this.#options.tls?.isOptional !== false;
-    if (mayBeOld && isCutOff(reason) && this.#whenClosed === undefined) this.#otherReleases.cutOffBy(session.address);
+    if (mayBeOld && session.pipe.isCutOff && this.#whenClosed === undefined)
+      this.#otherReleases.cutOffBy(session.address);
     if (session.side === "acceptor") this.#counts.inbound--;
     else this.#lose(session);
     this.#finishClose();
@@ -291,7 +291,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const { tls } = this.#options;
     if (tls === undefined || role !== "member" || (tls.isOptional && certified === undefined)) return undefined;
     if (certified?.role === "member" && certified.names.includes(name)) return undefined;
-    return `${UNAUTHORIZED}${name} has no certificate as the member ${name}`;
+    return `${refusalWords.unauthorized}${name} has no certificate as the member ${name}`;
   }
 
   /**

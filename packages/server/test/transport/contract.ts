@@ -1,8 +1,7 @@
 /** The tests that every network must pass, over TCP or in memory. */
 import {
-  FOREIGN_CLUSTER,
   NO_CLUSTER,
-  OWN_PROCESS,
+  refusalWords,
   type Envelope,
   type Hello,
   type Link,
@@ -189,7 +188,10 @@ export function networkContract(
       a.admits = () => "this folder was copied";
       a.network.send(a.address, ask(1));
       await world.until(() => a.losses.length > 0);
-      expect([a.refusals, a.losses]).toEqual([[`${a.address}: ${OWN_PROCESS}`], [{ to: a.address, sent: false }]]);
+      expect([a.refusals, a.losses]).toEqual([
+        [`${a.address}: ${refusalWords["own-process"]}`],
+        [{ to: a.address, sent: false }],
+      ]);
       expect(a.received).toEqual([]);
     });
 
@@ -198,7 +200,7 @@ export function networkContract(
       a.clusterId = 0x99n;
       a.network.send(b.address, ask(1));
       await world.until(() => a.refusals.length > 0);
-      expect(a.refusals[0]?.slice(b.address.length + 2).startsWith(FOREIGN_CLUSTER)).toBe(true);
+      expect(a.refusals[0]?.slice(b.address.length + 2).startsWith(refusalWords["foreign-cluster"])).toBe(true);
       expect(a.refusals[0]).toContain("1122334455667788");
       expect(a.refusals[0]).toContain("0000000000000099");
       expect(b.received).toEqual([]);

@@ -1,7 +1,6 @@
 /** A member's machine. Its disk and wall clock persist while processes come and go; each process is the real node over simulated ports. */
 import {
-  isNameRefusal,
-  OWN_PROCESS,
+  refusalKindOf,
   Starter,
   type Envelope,
   type Link,
@@ -205,7 +204,7 @@ export class Member {
     // A node can only take its own current folder for a copy because of a bug.
     const ofWhom = kind === "copy" ? "identity" : kind;
     const isOfCopy = ofWhom === "identity" && this.#isOldCopy;
-    const isOfName = this.#wasWiped && isNameRefusal(reason);
+    const isOfName = this.#wasWiped && refusalKindOf(reason) === "name-taken";
     const cause = isOfDamage ? "damage" : isOfCopy ? "copy" : isOfName ? "name" : ofWhom;
     chronicle.tell({ kind: "fatal", node: this.name, cause, reason });
     this.#end("fatal", false);
@@ -320,9 +319,9 @@ export class Member {
       handler: {
         admit: (hello) => starter.admit(hello),
         receive: (envelope, link) => this.#receive(starter, envelope, link),
-        refused: (from, reason) => {
-          if (reason === OWN_PROCESS) world.chronicle.bit("met-itself");
-          starter.refused(from, reason);
+        refused: (from, reason, kind) => {
+          if (kind === "own-process") world.chronicle.bit("met-itself");
+          starter.refused(from, reason, kind);
         },
         lost: (to, sent, lastRead) => starter.lost(to, sent, lastRead),
       },

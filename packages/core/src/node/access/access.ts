@@ -15,8 +15,9 @@ import { operands } from "../../base/shell.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import { ThrottledLog, type Log } from "../../ports/log.js";
-import { UNAUTHORIZED, type Certified } from "../../wire/handshake.js";
+import type { Certified } from "../../wire/handshake.js";
 import type { Hello } from "../../wire/messages.js";
+import { refusalWords } from "../../wire/refusal.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "../membership/fact-store.js";
 import { accessPrefix, isKnownVersion, requiredKey, tokenPrefix, YES } from "../membership/facts.js";
@@ -140,7 +141,7 @@ export class Access implements AccessControl, TokenAdmin {
     this.denied({ door: "peer", name: hello.name, why: "no valid token" });
     if (this.isUnheardOf(credential) && this.seemsCutOff())
       return "this member does not know the token, and hears no majority";
-    return `${UNAUTHORIZED}a token that is valid here is needed`;
+    return `${refusalWords.unauthorized}a token that is valid here is needed`;
   }
 
   /** Why the side that has answered the greeting `own` is not believed to be a member of this cluster. */
@@ -151,7 +152,7 @@ export class Access implements AccessControl, TokenAdmin {
   #unproven(hello: Hello, isProven = true): string | undefined {
     if (isProven) return undefined;
     this.denied({ door: "peer", name: hello.name, role: hello.role, why: "no proof of a member" });
-    return `${UNAUTHORIZED}${hello.name} does not prove that it is a member; its data folder lacks the file member.key`;
+    return `${refusalWords.unauthorized}${hello.name} does not prove that it is a member; its data folder lacks the file member.key`;
   }
 
   joinProblem({ name, instance, token }: Joiner): { readonly why: string; readonly isFinal: boolean } | undefined {

@@ -1,17 +1,14 @@
 /**
- * The reasons for which a member refuses a connection from another (I25). They are sent as text. The first word tells
- * the refused node whether it must end.
+ * The reasons for which a member refuses a connection from another (I25). Their first words tell the refused node
+ * the kind (wire/refusal.ts), and after each of these it must end.
  */
 import { fail } from "../../base/failure.js";
+import { refusalWords } from "../../wire/refusal.js";
 
 /** What a member tells clients once it has left. The others still take its requests for one available key, and ignore the rest. */
 export const HAS_LEFT = fail("stopping", "this node has left the cluster; ask another node");
 
-const REPLACED = "replaced: ";
-const REMOVED = "removed: ";
-const COPIED = "copied: ";
-/** Begins like {@link REPLACED}, which earlier releases know. */
-const SECOND = `${REPLACED}another node has joined first`;
+const { replaced: REPLACED, removed: REMOVED, copied: COPIED, "name-taken": SECOND } = refusalWords;
 
 export const refusals = {
   replaced: (name: string): string =>
@@ -25,18 +22,3 @@ export const refusals = {
   copied: (name: string, proof = ""): string =>
     `${COPIED}another process lives, or was started later, as this very member ${name}; the data folder was copied or restored${proof && ` (${proof})`}`,
 } as const;
-
-/** Whether the refused node must end, because a later attempt would be refused as well. */
-export function isFinalRefusal(reason: string): boolean {
-  return [REPLACED, REMOVED, COPIED].some((word) => reason.startsWith(word));
-}
-
-/** Whether the refused node was admitted under a name that was taken already. */
-export function isNameRefusal(reason: string): boolean {
-  return reason.startsWith(SECOND);
-}
-
-/** Whether the refused node's data folder is a copy: another process runs as the same instance. */
-export function isCopyRefusal(reason: string): boolean {
-  return reason.startsWith(COPIED);
-}

@@ -36,7 +36,7 @@ import { Permits } from "./functions/permits.js";
 import { readQuorumOrOne } from "./functions/quorum-or-one.js";
 import { Rounds } from "./functions/rounds.js";
 import { RegisterRequests } from "./register-requests.js";
-import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan, NO_VERSIONS } from "./write-plan.js";
+import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan } from "./write-plan.js";
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
@@ -148,7 +148,7 @@ export class Coordinator {
     const plan = this.#plan(command);
     if (plan.path === "refuse") {
       const refused = { ok: false, failure: plan.failure } as const;
-      return done(plan.failure.detail === NO_VERSIONS ? denial(refused) : refused);
+      return done(plan.failure.reason === "needs-versions" ? denial(refused) : refused);
     }
     if (plan.path === "register") return this.#registers.put(request, command, plan, done);
     const context = this.node.states.openContext(key, command.context);

@@ -1,6 +1,6 @@
 /** Decides how a write is done. Every write passes here, alone or in a batch, through whichever door it came. */
 import { unreachable } from "../../base/assert.js";
-import { fail, type Failure } from "../../base/failure.js";
+import { fail, reasonTexts, type Failure } from "../../base/failure.js";
 import type { Handled } from "../../base/handled.js";
 import { isRegister, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -77,7 +77,8 @@ export function planWrite(
   }
   const isOfRegister = isRegister(command.id);
   const unmet = documentProblem(command) ?? (isOfRegister ? registerProblem(command) : conditionProblem(command));
-  if (unmet !== undefined) return { path: "refuse", failure: fail("bad-parameter", unmet).failure };
+  if (unmet !== undefined)
+    return { path: "refuse", failure: typeof unmet === "string" ? fail("bad-parameter", unmet).failure : unmet };
   const ttlSeconds = value === undefined || expiresAtMs !== undefined ? undefined : (command.ttlSeconds ?? bucket.ttl);
   if (isOfRegister) return { path: "register", ttlSeconds };
   const mode = bucket.conflicts;
@@ -114,13 +115,15 @@ export function keepsRecord({ conflicts, changes }: BucketConfig, { context }: P
 export const NO_VERSIONS =
   "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context";
 
-function documentProblem({ id, document, value, patch, ifAbsent }: PutCommand): string | undefined {
+const NEEDS_VERSIONS = fail("bad-parameter", NO_VERSIONS, "none", { reason: "needs-versions" }).failure;
+const NOT_AN_UPDATE = fail("bad-parameter", reasonTexts["not-an-update"], "none", { reason: "not-an-update" }).failure;
+
+function documentProblem({ id, document, value, patch, ifAbsent }: PutCommand): string | Failure | undefined {
   if (document === undefined) return undefined;
   if (isRegister(id)) return "documents are the values of an available bucket, and this one is consistent";
   if (value === undefined || patch !== undefined)
     return "a write of a document has a value, and says itself whether that is a patch";
-  if (document.isRemembered === true && document.action !== "update")
-    return "only an update can start from a remembered value";
+  if (document.isRemembered === true && document.action !== "update") return NOT_AN_UPDATE;
   if (document.initial !== undefined && document.action !== "update" && document.action !== "patch")
     return "only an update or a patch can start from an initial value";
   return ifAbsent && document.action !== "put"
@@ -136,8 +139,8 @@ function conditionProblem({
   ifMatch,
   ifNoneMatch,
   keepsValue,
-}: PutCommand): string | undefined {
-  if (ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true) return NO_VERSIONS;
+}: PutCommand): string | Failure | undefined {
+  if (ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true) return NEEDS_VERSIONS;
   if (!ifAbsent || (value !== undefined && patch === undefined)) return undefined;
   return "in an available bucket, only a put can have the condition that the key has no value";
 }

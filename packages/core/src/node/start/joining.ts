@@ -6,8 +6,8 @@ import { first, Signal, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import { PROTOCOL_VERSION } from "../../wire/frame.js";
-import { OWN_PROCESS } from "../../wire/handshake.js";
 import type { Message, Waiting, Welcome } from "../../wire/messages.js";
+import type { RefusalKind } from "../../wire/refusal.js";
 import type { NodeSettings } from "../api/settings.js";
 import type { Log } from "../environment.js";
 import { FounderElection, type Obstacle } from "./founder-election.js";
@@ -94,8 +94,8 @@ export class Joining {
   }
 
   /** The node at `address` has refused the connection. */
-  refused(address: Address, reason: string): void {
-    if (reason === OWN_PROCESS) this.#found(address, "this node", this.#options.clock.monotonicMs());
+  refused(address: Address, kind: RefusalKind): void {
+    if (kind === "own-process") this.#found(address, "this node", this.#options.clock.monotonicMs());
   }
 
   /** Takes an answer. It may be that to an earlier question, because a seed may answer after the next one was asked. */

@@ -10,6 +10,7 @@ import type { Losses } from "../../ports/storage.js";
 import { NO_CLUSTER, PROTOCOL_VERSION } from "../../wire/frame.js";
 import type { Certified } from "../../wire/handshake.js";
 import type { Envelope, Hello, Proof, Message } from "../../wire/messages.js";
+import type { RefusalKind } from "../../wire/refusal.js";
 import { Access } from "../access/access.js";
 import {
   decodeDisowned,
@@ -126,9 +127,9 @@ export class Starter implements NetworkHandler {
     if (answer !== undefined) link.reply(envelope.requestId, answer);
   }
 
-  refused(address: Address, reason: string): void {
-    if (this.#node === undefined) this.#joining?.refused(address, reason);
-    else this.#node.refused(address, reason);
+  refused(address: Address, reason: string, kind: RefusalKind): void {
+    if (this.#node === undefined) this.#joining?.refused(address, kind);
+    else this.#node.refused(address, reason, kind);
   }
 
   lost(address: Address, sent: boolean, lastRead?: number): void {

@@ -7,7 +7,6 @@ import { ANY_ATTEMPT, firstAttemptCheck } from "../../base/call-check.js";
 import { fail } from "../../base/failure.js";
 import type { Rng } from "../../base/rng.js";
 import type { OperationName } from "../../consensus/receipts.js";
-import { OTHER_CALL } from "../../receipts/earlier-attempt.js";
 import type { Reply } from "../api/api.js";
 
 /** No SDK waits for the answer to a delayed first attempt, so the words are for the sender of a new call. */
@@ -30,7 +29,7 @@ export function runAsOwnCall<O extends { readonly name?: OperationName | undefin
   if (id === undefined) return run(operation, reply);
   run(operation, (outcome) => {
     if (outcome.ok || outcome.failure.code !== "idempotency-mismatch") reply(outcome);
-    else if (outcome.failure.detail !== OTHER_CALL.failure.detail) reply(OVERTAKEN);
+    else if (outcome.failure.reason !== "other-call") reply(OVERTAKEN);
     else run({ ...operation, name: { id, check: ANY_ATTEMPT } }, reply);
   });
 }

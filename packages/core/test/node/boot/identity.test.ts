@@ -375,7 +375,7 @@ describe("a node that starts on an existing data folder", () => {
     const lost = cluster.launchAs("n2", "n2:7401", cluster.member("n2").storage, ["x1:7401"]);
     cluster.timeline.run(1_000);
     expect(lost.fatal).toMatch(/^identity: the seed x1:7401 is of another cluster/);
-    cluster.node("n1").refused("x1:7401", "cluster 0: another");
+    cluster.node("n1").refused("x1:7401", "cluster 0: another", "foreign-cluster");
     expect(cluster.member("n1").fatal).toBe(undefined);
   });
 });

@@ -26,6 +26,7 @@ import { EMPTY_STATE } from "../../../src/versions/key-state.js";
 import { encodeState } from "../../../src/versions/state-codec.js";
 import { write } from "../../../src/versions/write.js";
 import type { Message } from "../../../src/wire/messages.js";
+import { refusalKindOf } from "../../../src/wire/refusal.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 
@@ -311,7 +312,7 @@ describe("a false claim about another member", () => {
     const cluster = TestCluster.of(2);
     const hostile = new Hostile(cluster);
     hostile.refusal = refusals.copied("n2", "00".repeat(16));
-    cluster.node("n2").refused("evil:1", hostile.refusal);
+    cluster.node("n2").refused("evil:1", hostile.refusal, refusalKindOf(hostile.refusal));
     cluster.timeline.run(1_000);
     expect(cluster.member("n2").fatal).toBe(undefined);
   });

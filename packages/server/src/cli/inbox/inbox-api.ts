@@ -4,7 +4,7 @@ import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvor
 import type { TableName } from "../../inbox/table-items.js";
 import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
-import { CliError } from "../exit.js";
+import { CliError, reasonOf } from "../exit.js";
 import { query, segment } from "../http/paths.js";
 import { ifFiltered, type LeftOut } from "../waiting-list.js";
 
@@ -133,7 +133,7 @@ export class InboxApi {
       const { type, detail, paths } = error.problem;
       if (type === "urn:kvorum:siblings") return { why: detail, open: paths as Unmerged["open"] };
       // Release 0.1 refuses the field.
-      if (type !== "urn:kvorum:bad-parameter" || !detail.startsWith('there is no "merge" here')) throw error;
+      if (reasonOf(error) !== "no-merge") throw error;
     }
     const { decideHere } = await import("./earlier-node.js");
     const result = decideHere(prefer === undefined ? "merge" : "prefer-newest", shown);

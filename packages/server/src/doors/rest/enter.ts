@@ -3,8 +3,8 @@
  * without the right that the route needs (I156).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { DISTRUSTED, distrustOf } from "@kvorum/client/internal";
-import { everyone, refusalOf, refusalText } from "@kvorum/core";
+import { distrustOf } from "@kvorum/client/internal";
+import { DISTRUSTED, everyone, refusalOf, refusalText } from "@kvorum/core";
 import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
 import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";

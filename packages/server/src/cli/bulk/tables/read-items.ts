@@ -12,6 +12,8 @@ export interface InputItem {
   readonly line: number;
   readonly json: string;
   readonly problem?: string;
+  /** It is JSON, but not in DynamoDB's form. */
+  readonly isOtherJson?: true;
 }
 
 /** More than the JSON of any item of 400 KB, and it fits into a request. */
@@ -32,7 +34,7 @@ export async function* readItems(
     splitter ??= splitterFor(text, piece.isLast, onNote);
     const items: InputItem[] = [];
     splitter?.push(text, piece.isLast, (json, line) => items.push(itemOf(json, line)));
-    hasItem ||= items.some(({ problem }) => problem !== NO_ITEM);
+    hasItem ||= items.some(({ isOtherJson }) => !isOtherJson);
     if (splitter === undefined || (items.length > 0 && !hasItem))
       throw new InputError('has no items of DynamoDB: a table takes lines such as {"Item":{"id":{"S":"a"}}}');
     if (splitter.pending > 8 * ITEM_CHARS_MAX)
@@ -52,7 +54,7 @@ function itemOf(text: string, line: number): InputItem {
     return refused("is not JSON");
   }
   const item = isObject(record) ? (attributesOf(record) ?? record["Item"]) : undefined;
-  if (!isObject(item)) return refused(NO_ITEM);
+  if (!isObject(item)) return { ...refused(NO_ITEM), isOtherJson: true };
   const json = JSON.stringify(item);
   return json.length > ITEM_CHARS_MAX ? refused("is far larger than the 400 KB that an item may have") : { line, json };
 }

@@ -1,0 +1,39 @@
+/** Released members send a refusal or a failure as text. The decoder names its reason, so these texts must stay readable. */
+import { expect, test } from "vitest";
+import { Reader, Writer } from "../../src/base/bytes.js";
+import { fail } from "../../src/base/failure.js";
+import { refusals } from "../../src/node/membership/refusals.js";
+import { readFailure, writeFailure } from "../../src/wire/failure-codec.js";
+import { refusalKindOf } from "../../src/wire/refusal.js";
+import { testPrimitives } from "../primitives.js";
+
+test.each([
+  ["itself: this address leads back to the node that dialled it", "own-process"],
+  ["cluster 00000000000000ff: this node belongs to 0000000000000001", "foreign-cluster"],
+  ["unauthorized: a token that is valid here is needed", "unauthorized"],
+  ["unauthorized: TLS refuses the certificate of the connecting side: expired", "distrusted"],
+  ["unproven: unauthorized: TLS refuses the certificate of the connecting side: expired", "distrusted"],
+  ["replaced: another node has joined first as n1", "name-taken"],
+  ["replaced: the place of n1 was taken", "replaced"],
+  ["removed: n1 was removed", "removed"],
+  ["copied: another process lives", "copied"],
+  ["unproven: removed: n1 was removed", "other"],
+  ["this node is stopping", "other"],
+])("the refusal %j is of the kind %s", (text, kind) => {
+  expect(refusalKindOf(text)).toBe(kind);
+});
+
+test("a member's refusals have their kinds", () => {
+  const texts = [refusals.second, refusals.replaced, refusals.removed, refusals.copied].map((text) => text("n1"));
+  expect(texts.map(refusalKindOf)).toEqual(["name-taken", "replaced", "removed", "copied"]);
+});
+
+test.each([
+  ["idempotency-mismatch", "this idempotency key was used for another call", "other-call"],
+  ["idempotency-mismatch", "this idempotency key was used for another write", undefined],
+  ["bad-parameter", "only an update can start from a remembered value", "not-an-update"],
+] as const)("the failure %s with the text %j has the reason %s", (code, detail, reason) => {
+  const writer = new Writer(testPrimitives.text);
+  writeFailure(writer, fail(code, detail).failure);
+  expect(readFailure(new Reader(testPrimitives.text, writer.take())).reason).toBe(reason);
+});
