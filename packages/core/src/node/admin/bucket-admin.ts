@@ -58,8 +58,7 @@ export class BucketAdmin {
 
   /** The step of {@link set} on this member, without regard to the bucket's links. */
   *apply(bucket: string, change: BucketChange): Task<Outcome<true>> {
-    const refusal =
-      this.#kindRefusal(bucket, change) ?? (yield* this.#keysRefusal(bucket, change));
+    const refusal = this.#kindRefusal(bucket, change) ?? (yield* this.#keysRefusal(bucket, change));
     return refusal ?? (yield* wait<Outcome<true>>((done) => this.#options.buckets.set(bucket, change, done)));
   }
 

@@ -14,7 +14,14 @@ export class AdminRequests {
 
   /** `effect`: see {@link serve}. */
   run<T>(task: Task<Outcome<T>>, reply: Reply<T>, effect?: Effect): void {
-    serve(this.scope, task, reply, effect);
+    serve(this.scope, task, (outcome) => reply(this.scope.isStopped ? this.#withCause(outcome) : outcome), effect);
+  }
+
+  /** If a failed flush has ended the node, the caller is told that, and not only that the node stops (I73). */
+  #withCause<T>(outcome: Outcome<T>): Outcome<T> {
+    const cause = this.intake.refusal();
+    if (outcome.ok || cause?.ok !== false || cause.failure.code !== "storage-failed") return outcome;
+    return { ok: false, failure: { ...cause.failure, effect: outcome.failure.effect } };
   }
 
   /** Runs a change, unless this node is stopping or has left. */
