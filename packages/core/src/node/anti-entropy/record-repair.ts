@@ -193,8 +193,12 @@ export class RecordRepair {
    */
   *#remove(key: KeyId): Task<Setback> {
     const isRemoved = yield* wait<boolean>((done) => {
-      const decide = (held: Held): { remove: true } | undefined =>
-        isDamaged(held) && recordOf(held) === undefined ? { remove: true } : void done(false);
+      const decide = (held: Held): { remove: true } | undefined => {
+        if (isDamaged(held) && recordOf(held) === undefined) return { remove: true };
+        // `modify` does not call back if nothing is to be written.
+        done(false);
+        return undefined;
+      };
       this.#options.replica.modify(key, decide, (status) => done(status === "durable"));
     });
     return isRemoved ? this.#lose(key, NO_COPY) : "it has changed, or the store did not remove it";
