@@ -115,7 +115,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.tableBuckets = this.#admin.tableBuckets;
     this.doorReports = this.#admin.doorReports;
     this.valueHistory = this.#admin.valueHistory;
-    parts.bucketSweeper.deleteVersions = (command, done) =>
+    parts.tombstones.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const served = { ...requests, ...this.#rangeParts, ...this.#admin, functions };
     this.#linking = composeLinks(parts, {
@@ -132,7 +132,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
   start(addresses: AdvertisedAddresses): void {
-    const { environment, membership, keyCount, overwritten, reaper } = this.#parts;
+    const { environment, membership, keyCount, overwritten } = this.#parts;
     const { clock, identity } = environment;
     this.#startedAtMs = clock.monotonicMs();
     this.#parts.rebalancing.start();
@@ -151,12 +151,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     overwritten.start();
     this.#parts.journal.start();
     this.#parts.buckets.start();
-    this.#parts.bucketSweeper.start();
+    this.#parts.jobs.add("bucket deletion", this.#parts.tombstones.bucketSweeper.run());
     this.#admin.start();
     this.#parts.handoff.start();
     this.#parts.repair.start();
     this.#linking.start();
-    reaper.start();
+    this.#parts.tombstones.start();
     this.#parts.upkeep.start();
     this.#rangeParts.tombstones.expect();
   }
@@ -243,7 +243,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   get notes(): Pick<CopyNotes, "of"> {
-    return this.#parts.notes.copies;
+    return this.#parts.tombstones.notes.copies;
   }
 
   /** The number of damaged records that are not repaired yet. */

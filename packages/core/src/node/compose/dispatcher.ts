@@ -12,7 +12,8 @@ export function composeDispatcher(
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, membership, placements, assignments, fence, buckets, states } = parts;
-  const { outbidding, registers, changes, streams, reapService, notes, rebalancing } = parts;
+  const { outbidding, registers, changes, streams, rebalancing } = parts;
+  const { service: reapService, notes } = parts.tombstones;
   return new Dispatcher({
     boot: parts.boot,
     ...served,

@@ -50,16 +50,11 @@ import { Budget } from "../rpc/budget.js";
 import { Calls } from "../rpc/calls.js";
 import { Deadlines } from "../rpc/deadlines.js";
 import { Peers } from "../rpc/peers.js";
-import { BucketSweeper } from "../tombstones/bucket-sweeper.js";
-import { LinkHolds } from "../tombstones/link-holds.js";
-import { Notes } from "../tombstones/notes.js";
-import type { ReapService } from "../tombstones/reap-service.js";
-import type { Reaper } from "../tombstones/reaper.js";
+import { composeTombstones, type Tombstones } from "../tombstones/compose.js";
 import type { OwnChanges } from "../watch/own-changes.js";
 import type { NodeOptions } from "./node-options.js";
 import { composeOwnChanges } from "./own-changes.js";
 import * as reactions from "./reactions.js";
-import { composeReaping } from "./reaping.js";
 import { composeReceipts, type ReceiptParts } from "./receipts.js";
 import { composeRegisters } from "./registers.js";
 
@@ -90,11 +85,9 @@ export class NodeParts {
   readonly linkFacts: LinkFacts;
   readonly siteNames: SiteNames;
   readonly feedNumbers: FeedNumbers;
-  readonly linkHolds: LinkHolds;
   readonly linkLosses: LinkLosses;
   readonly catchUp: CatchUp;
   readonly deleted: DeletedBuckets;
-  readonly bucketSweeper: BucketSweeper;
   readonly actors: Actors;
   readonly states: States;
   readonly stats: PartitionStats;
@@ -113,9 +106,10 @@ export class NodeParts {
   readonly boot: Boot;
   readonly hints: Hints;
   readonly handoff: HandoffParts;
-  readonly notes: Notes;
-  readonly reapService: ReapService;
-  readonly reaper: Reaper;
+  readonly tombstones: Tombstones;
+  readonly linkHolds: Tombstones["linkHolds"];
+  readonly bucketSweeper: Tombstones["bucketSweeper"];
+  readonly reaper: Tombstones["reaper"];
   readonly repair: Repair;
   readonly rebalancing: Rebalancing;
   readonly readRepair: ReadRepair;
@@ -161,7 +155,7 @@ export class NodeParts {
       facts,
       stamp: (floor) => membership.stamp(floor),
       onDeleted: (bucket) => {
-        this.bucketSweeper.add(bucket);
+        this.tombstones.bucketSweeper.add(bucket);
         this.changes.invalidate(bucket);
         this.registers.dismissWrites(bucket);
       },
@@ -193,8 +187,6 @@ export class NodeParts {
     const { peers, placements } = this;
     this.fence = new Fence({ environment, peers, table: assignments, placements, synced: options.synced });
     const { boot } = options.boot;
-    this.notes = new Notes({ environment, storage, placements, epochs, boot, found: options.notes });
-    const { notes } = this;
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
@@ -310,17 +302,16 @@ export class NodeParts {
     });
     const hints = (this.hints = this.handoff.hints);
     this.linkLosses = new LinkLosses(environment, storage, this.linkFacts, memberTable);
-    this.linkHolds = new LinkHolds(environment, storage, this.linkFacts);
-    const reaping = composeReaping({
-      linkHolds: this.linkHolds,
+    this.tombstones = composeTombstones({
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
-      ...{ notes, boot, modeOf, entryCheck, hints: hints.queue },
+      ...{ boot, modeOf, entryCheck, order, tags, deleted, hints: hints.queue, found: options.notes },
+      ...{ jobs: this.jobs, linkFacts: this.linkFacts, overwritten: this.overwritten },
       sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
-    this.reapService = reaping.service;
-    this.reaper = reaping.reaper;
-    this.registers = composeRegisters(this, reaping.time);
+    const { notes } = this.tombstones;
+    ({ reaper: this.reaper, bucketSweeper: this.bucketSweeper, linkHolds: this.linkHolds } = this.tombstones);
+    this.registers = composeRegisters(this, this.tombstones.time);
     this.backups = composeBackups(this);
     this.streams = this.registers.outboxes = new Streams({
       environment,
@@ -333,8 +324,6 @@ export class NodeParts {
     });
     this.upkeep = new Upkeep(this, this.jobs.scope("register upkeep"));
 
-    const { overwritten } = this;
-    this.bucketSweeper = new BucketSweeper({ environment, storage, replica, order, stats, tags, deleted, overwritten });
     buckets.load();
 
     // anti-entropy
@@ -409,9 +398,6 @@ export class NodeParts {
     this.budget.stop();
     this.membership.stop();
     this.journal.stop();
-    this.reaper.stop();
-    this.notes.stop();
-    this.bucketSweeper.stop();
   }
 
   /**

@@ -196,7 +196,7 @@ function driversOf(
       hints,
       fence,
       ownersAtRest,
-      notes: parts.notes,
+      notes: parts.tombstones.notes,
       stores: sharedStores(clock, parts.calls),
     },
   };

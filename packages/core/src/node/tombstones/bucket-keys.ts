@@ -1,14 +1,14 @@
 /** Walks over the keys of which this node has a record in a bucket, dead or alive. A key may come more than once (I571). */
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, kindOfId, type KeyKind } from "../../base/key-id.js";
-import { inSeries } from "../../base/repeat.js";
+import { run, waitFor, type Task } from "../../base/task.js";
 import { idInPending, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { bucketEntry, idInBucketEntry, spaces } from "../../ordering/spaces.js";
-import { spanUnder, type Span } from "../../ordering/span.js";
+import { spanUnder } from "../../ordering/span.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import type { OwnOrder } from "../order/own-order.js";
-import type { EntryWalk, HashWalk, PacedScan } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 
@@ -19,17 +19,18 @@ export interface BucketKeysParts {
   readonly stats: PartitionStats;
 }
 
-export interface BucketWalk {
-  readonly paced: PacedScan;
+export interface KeyWalk {
+  readonly pacing: Pacing;
   readonly bucket: string;
   readonly kind: KeyKind;
-  readonly onStep: (ids: readonly Uint8Array[], goOn: (isWanted?: boolean) => void) => void;
+  /** Works on the ids of one step. The walk ends early if it gives false. */
+  readonly take: (ids: readonly Uint8Array[]) => Task<boolean | void>;
 }
 
-/** `done` gets whether damaged records were left out. */
-export function walkBucket(parts: BucketKeysParts, walk: BucketWalk, done: (hasDoubts: boolean) => void): void {
+/** Gives whether damaged records were left out. */
+export function* walkKeys(parts: BucketKeysParts, walk: KeyWalk): Task<boolean> {
   const { environment, order } = parts;
-  const { paced, bucket, kind, onStep } = walk;
+  const { pacing, bucket, kind, take } = walk;
   const prefix = idPrefixOf(environment.primitives, bucket, "", kind);
   const hasDoubts = order.doubts(order.base, countedAs(bucket, kind)).length > 0;
   const spans = [
@@ -39,15 +40,13 @@ export function walkBucket(parts: BucketKeysParts, walk: BucketWalk, done: (hasD
     openSpan(openKinds.unfinished, prefix),
   ];
   const isOwn = (id: Uint8Array): boolean => startsWith(id, prefix) && kindOfId(id) === kind;
-  const walkSpan = (span: Span, next: () => void): void => {
-    const entries: EntryWalk = {
-      span,
-      range: (rest, limit, read) => order.read(order.base, rest, limit, read),
-      onStep: (goOn, found) => onStep(found.map(idIn).filter(isOwn), goOn),
-    };
-    paced.inOrder(entries, (isRead) => (isRead ? next() : scanBucket(parts, walk, isOwn, done)));
-  };
-  inSeries(spans, walkSpan, () => done(hasDoubts));
+  for (const span of spans) {
+    const steps = pacing.inOrder(span, (rest, limit, read) => order.read(order.base, rest, limit, read));
+    for (let step; (step = yield* steps.next());)
+      if ((yield* take(step.entries.map(idIn).filter(isOwn))) === false) return hasDoubts;
+    if (!steps.isRead) return yield* scanRecords(parts, walk, prefix, isOwn);
+  }
+  return hasDoubts;
 }
 
 function idIn(entry: Uint8Array): Uint8Array {
@@ -55,28 +54,36 @@ function idIn(entry: Uint8Array): Uint8Array {
 }
 
 /** The walk cannot wait for the order: on a full disk, its build needs the space that deleting a bucket frees. */
-function scanBucket(
+function* scanRecords(
   { environment, replica, stats }: BucketKeysParts,
-  { paced, bucket, kind, onStep }: BucketWalk,
+  { pacing, bucket, kind, take }: KeyWalk,
+  prefix: Uint8Array,
   isOwn: (id: Uint8Array) => boolean,
-  done: (hasDoubts: boolean) => void,
-): void {
-  const prefix = idPrefixOf(environment.primitives, bucket, "", kind);
+): Task<boolean> {
   const only = new Set([countedAs(bucket, kind)]);
   const ids: Uint8Array[] = [];
   let hasDoubts = false;
-  const scan = (partition: number, next: () => void): void => {
-    if (!stats.mayHave(partition, only)) return next();
-    const records: HashWalk<StoredRecord> = {
-      scan: (from, visit, end) => replica.scan(partition, from, HASH_MAX, visit, end, prefix),
-      visit: ({ key }) => isOwn(key) && ids.push(key.slice()),
-      onStep: (goOn, { damage }) => {
-        hasDoubts ||= damage.damaged > 0;
-        onStep(ids.splice(0), goOn);
-      },
-    };
-    paced.byHash(records, next);
-  };
-  const partitions = Array.from({ length: environment.identity.partitions }, (_, partition) => partition);
-  inSeries(partitions, scan, () => done(hasDoubts));
+  for (let partition = 0; partition < environment.identity.partitions; partition++) {
+    if (!stats.mayHave(partition, only)) continue;
+    const steps = pacing.byHash<StoredRecord>(
+      (from, visit, end) => replica.scan(partition, from, HASH_MAX, visit, end, prefix),
+      ({ key }) => isOwn(key) && ids.push(key.slice()),
+    );
+    for (let step; (step = yield* steps.next());) {
+      hasDoubts ||= step.damage.damaged > 0;
+      if ((yield* take(ids.splice(0))) === false) return hasDoubts;
+    }
+  }
+  return hasDoubts;
+}
+
+export interface BucketWalk extends Pick<KeyWalk, "bucket" | "kind"> {
+  readonly paced: { readonly clock: Pick<Environment["clock"], "after"> };
+  readonly onStep: (ids: readonly Uint8Array[], goOn: (isWanted?: boolean) => void) => void;
+}
+
+/** {@link walkKeys} for a caller that is no task. */
+export function walkBucket(parts: BucketKeysParts, { paced, onStep, ...keys }: BucketWalk, done: () => void): void {
+  const take: KeyWalk["take"] = (ids) => waitFor(undefined, (goOn) => onStep(ids, goOn));
+  run(walkKeys(parts, { ...keys, pacing: new Pacing(paced.clock), take }), done);
 }

@@ -3,19 +3,20 @@
  * members. They need no tombstones: the deletion itself keeps old copies out (replica/deleted-buckets.ts).
  */
 import { stampMs } from "../../base/hlc.js";
-import { allCountedAs, isRegister, keyIdOfBytes, keyKinds, type KeyId } from "../../base/key-id.js";
+import { allCountedAs, isRegister, keyIdOfBytes, keyKinds, type KeyId, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
-import { inSeries, repeat } from "../../base/repeat.js";
+import { all, noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
 import type { Storage } from "../../ports/storage.js";
 import { valued } from "../../versions/key-state.js";
 import type { PutCommand } from "../../wire/messages.js";
+import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
-import { PacedScan } from "../replica/paced-scan.js";
-import { walkBucket, type BucketKeysParts, type BucketWalk } from "./bucket-keys.js";
+import { Pacing } from "../replica/pacing.js";
+import { walkKeys, type BucketKeysParts } from "./bucket-keys.js";
 import { loadSwept, sweptMark } from "./swept-marks.js";
 
 export interface BucketSweeperOptions extends BucketKeysParts {
@@ -27,7 +28,7 @@ export interface BucketSweeperOptions extends BucketKeysParts {
 
 /** So many removals share one flush. Requests are served between two such steps. */
 const PACE = { records: 512, bytes: Infinity };
-/** Values may be large, and only their reads tell. */
+/** Bounds the memory, since the size of a value is known only when it has been read. */
 const READS_AT_ONCE = 16;
 /** After a disk has refused a removal. */
 const RETRY_MS = 5_000;
@@ -36,8 +37,8 @@ export class BucketSweeper {
   readonly #options: BucketSweeperOptions;
   /** The deleted buckets that wait for the next pass. */
   #due = new Set<string>();
-  #isRunning = true;
-  readonly #paced: PacedScan;
+  readonly #added = new Signal();
+  readonly #pacing: Pacing;
   #hasFailed = false;
   /** Whether the pass has left out a damaged record. Then the next start repeats it. */
   #hasDoubts = false;
@@ -46,65 +47,56 @@ export class BucketSweeper {
 
   constructor(options: BucketSweeperOptions) {
     this.#options = options;
-    this.#paced = new PacedScan(options.environment.clock, PACE);
+    this.#pacing = new Pacing(options.environment.clock, PACE);
   }
 
-  start(): void {
-    loadSwept(this.#options.storage, this.#options.deleted, (buckets) => {
-      for (const bucket of buckets) {
-        this.#due.delete(bucket);
-        this.#finish(bucket);
+  *run(): Task {
+    for (const bucket of yield* loadSwept(this.#options.storage, this.#options.deleted)) {
+      this.#due.delete(bucket);
+      this.#finish(bucket);
+    }
+    for (;;) {
+      let pauseMs = 0;
+      if (this.#due.size === 0) yield* this.#added.wait(undefined);
+      else if (!(yield* this.#pass())) {
+        yield* noteFailure("not all removals have reached the disk");
+        pauseMs = RETRY_MS;
       }
-      this.#pass();
-    });
-  }
-
-  stop(): void {
-    this.#paced.stop();
+      yield* this.#pacing.rest(pauseMs, "the next pass");
+    }
   }
 
   add(bucket: string): void {
     this.#options.deleted.unswept.add(bucket);
     this.#due.add(bucket);
-    if (!this.#isRunning) this.#passAfter(0);
+    this.#added.wake();
   }
 
   isDue(bucket: string): boolean {
     return this.#options.deleted.unswept.has(bucket);
   }
 
-  #passAfter(delayMs: number): void {
-    this.#isRunning = true;
-    this.#paced.after(delayMs, () => this.#pass());
-  }
-
-  #pass(): void {
+  /** Sweeps all buckets that are due. Gives false if that must be repeated. */
+  *#pass(): Task<boolean> {
     const { storage, replica, deleted, overwritten } = this.#options;
     const buckets = [...this.#due];
-    this.#isRunning = buckets.length > 0;
-    if (buckets.length === 0) return;
     this.#due = new Set();
     this.#hasFailed = this.#hasDoubts = false;
     const marks = buckets.map((bucket) => sweptMark(deleted, bucket));
     const { setbacks } = replica.writer;
-    const end = (isKept: boolean): void => {
-      // A write that was undone may have put an old record back behind the walk.
-      const isDone = isKept && !this.#hasFailed && setbacks === replica.writer.setbacks;
-      if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
-      for (const bucket of buckets) {
-        if (!isDone) this.#due.add(bucket);
-        if (!this.#due.has(bucket)) this.#finish(bucket);
-      }
-      this.#passAfter(isDone ? 0 : RETRY_MS);
-    };
-    const walks = buckets.flatMap((bucket) => keyKinds.map((kind) => ({ bucket, kind })));
-    walks.push({ bucket: SYSTEM_BUCKET, kind: "plain" });
-    const flush = (isKept: boolean): void => storage.apply({}, (error) => end(isKept && error === undefined));
-    inSeries(
-      walks,
-      (walk, next) => this.#sweep(walk, next),
-      () => overwritten.removeDeleted(flush),
-    );
+    for (const bucket of buckets) for (const kind of keyKinds) yield* this.#sweep(bucket, kind);
+    yield* this.#sweep(SYSTEM_BUCKET, "plain");
+    const isHistoryGone = yield* wait<boolean>((done) => overwritten.removeDeleted(done));
+    const error = yield* wait((done) => storage.apply({}, done));
+    // A write that was undone may have put an old record back behind the walk.
+    const isDone = isHistoryGone && error === undefined && !this.#hasFailed && setbacks === replica.writer.setbacks;
+    if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
+    for (const bucket of buckets) {
+      if (!isDone) this.#due.add(bucket);
+      // A bucket that was deleted again during the pass is due again.
+      if (!this.#due.has(bucket)) this.#finish(bucket);
+    }
+    return isDone;
   }
 
   #finish(bucket: string): void {
@@ -112,12 +104,9 @@ export class BucketSweeper {
     for (const name of allCountedAs(bucket)) this.#releaseTag(name);
   }
 
-  #sweep({ bucket, kind }: Pick<BucketWalk, "bucket" | "kind">, done: () => void): void {
-    const onStep: BucketWalk["onStep"] = (ids, goOn) => this.#remove(bucket, [...ids], goOn);
-    walkBucket(this.#options, { paced: this.#paced, bucket, kind, onStep }, (hasDoubts) => {
-      this.#hasDoubts ||= hasDoubts;
-      done();
-    });
+  *#sweep(bucket: string, kind: KeyKind): Task {
+    const take = (ids: readonly Uint8Array[]): Task => this.#remove(bucket, ids);
+    if (yield* walkKeys(this.#options, { pacing: this.#pacing, bucket, kind, take })) this.#hasDoubts = true;
   }
 
   /**
@@ -137,39 +126,37 @@ export class BucketSweeper {
     return [{ kind: "put", id: key.id, value: undefined, contentType: "", context, ...manner }];
   }
 
-  #remove(bucket: string, ids: Uint8Array[], done: () => void): void {
-    let waiting = ids.length;
-    if (waiting === 0) return done();
-    const one = (): void => {
-      if (--waiting === 0) done();
-    };
-    for (let reader = 0; reader < READS_AT_ONCE; reader++) {
-      repeat((again) => {
-        const id = ids.shift();
-        if (id !== undefined) this.#removeOne(bucket, id, again, one);
-      });
-    }
+  /** The next removal begins as soon as a record has been read, so that the writes of all share a flush. */
+  *#remove(bucket: string, ids: readonly Uint8Array[]): Task {
+    const ended = new Signal();
+    let open = ids.length;
+    const end = (): void => void (--open === 0 && ended.wake());
+    const reads = ids.map((id) =>
+      waitFor(undefined, (onRead, owner) => owner.start(this.#removeOne(bucket, id, onRead), end)),
+    );
+    yield* all(reads, READS_AT_ONCE);
+    yield* ended.until("the disk", () => open === 0);
   }
 
   /** The replica shows a record without its deleted versions, so storing what it shows removes them. */
-  #removeOne(bucket: string, id: Uint8Array, onRead: () => void, done: () => void): void {
+  *#removeOne(bucket: string, id: Uint8Array, onRead: () => void): Task {
     const { environment, replica } = this.#options;
     const key = keyIdOfBytes(environment.primitives, environment.identity.partitions, id);
     let deletes: PutCommand[] = [];
-    const decide = (held: Held): Decided => {
-      onRead();
-      const left = recordOf(held);
-      if (left !== undefined && !isRegister(id)) deletes = this.#deleteIfAhead(bucket, key, left.body);
-      if (left !== undefined || held.kind !== "unknown" || !held.damaged) return left ?? { remove: true };
-      // It may have contained later writes. Its repair stores no deleted version.
-      this.#hasDoubts = true;
-      done();
-      return undefined;
-    };
-    replica.modify(key, decide, (status) => {
-      this.#hasFailed ||= status !== "durable";
-      inSeries(deletes, this.deleteVersions, done);
+    const status = yield* wait<StoredStatus | "left">((done) => {
+      const decide = (held: Held): Decided => {
+        onRead();
+        const left = recordOf(held);
+        if (left !== undefined && !isRegister(id)) deletes = this.#deleteIfAhead(bucket, key, left.body);
+        if (left !== undefined || held.kind !== "unknown" || !held.damaged) return left ?? { remove: true };
+        // A damaged record stays, since it may have contained later writes. Its repair stores no deleted version.
+        return void done("left");
+      };
+      replica.modify(key, decide, done);
     });
+    if (status === "left") this.#hasDoubts = true;
+    else if (status !== "durable") this.#hasFailed = true;
+    for (const each of deletes) yield* waitFor("the delete of a key", (done) => this.deleteVersions(each, done));
   }
 
   #releaseTag(bucket: string): void {

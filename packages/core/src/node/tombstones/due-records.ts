@@ -1,7 +1,7 @@
 /** Finds the dead records that may be reaped, by their entries in `due`. It reads no record before its time (I570). */
 import { stampMs } from "../../base/hlc.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
-import { inSeries } from "../../base/repeat.js";
+import { wait, type Task } from "../../base/task.js";
 import { expiryIn } from "../../consensus/register.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { ALL_DUE, cutInLane, dueIn, idInDue, lanes, reapDelayMs } from "../../ordering/due-entries.js";
@@ -16,10 +16,11 @@ import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import { recordOf } from "../replica/held.js";
-import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
+import { spend } from "../rpc/waits.js";
 import { HeldRecords } from "./held-records.js";
 import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
@@ -55,7 +56,7 @@ const ROUND = { records: 131_072, entries: 524_288 };
 
 export class DueRecords {
   readonly #options: DueRecordsOptions;
-  readonly #paced: PacedScan;
+  readonly #pacing: Pacing;
   /** What is left of a *pass* over all entries, which may take several rounds. */
   #rest = ALL_DUE;
   /** When the pass began. It leaves later entries to the next one, so that a busy bucket cannot hold it. */
@@ -64,7 +65,7 @@ export class DueRecords {
 
   constructor(options: DueRecordsOptions) {
     this.#options = options;
-    this.#paced = new PacedScan(options.environment.clock, PACE);
+    this.#pacing = new Pacing(options.environment.clock, PACE);
     this.held = new HeldRecords(options.environment, options.linkHolds);
   }
 
@@ -72,41 +73,32 @@ export class DueRecords {
     return this.#rest !== ALL_DUE;
   }
 
-  stop(): void {
-    this.#paced.stop();
-  }
-
   /** `quotas`: the partitions of which this node reaps, each with the number of records to read at most. They are used up. */
-  find(quotas: Map<number, number>, done: (found: FoundDead) => void): void {
+  *find(quotas: Map<number, number>): Task<FoundDead> {
     const { storage, budget, time } = this.#options;
     if (!this.isInPass) this.#untilMs = time.nowMs;
     const found: FoundDead = { due: new Map(), notYet: undefined };
     const left = { ...ROUND };
-    const walk: EntryWalk = {
-      span: this.#rest,
-      // Also of an order that is not built yet: on a full disk, the build waits for what the reaper frees.
-      range: (span, limit, read) => storage.range(span, limit, read),
-      skip: (last) => {
-        const { lane, atMs } = dueIn(last);
-        const isSkipped = atMs + reapDelayMs(lane) > this.#untilMs || this.held.isResting(idInDue(last));
-        return isSkipped ? cutInLane(last, Infinity) : undefined;
-      },
-      onStep: (goOn, entries, next) => {
-        const wanted = entries.filter((entry) => this.#isWanted(entry, quotas, found));
-        this.#rest = restOf(ALL_DUE, next);
-        left.entries -= entries.length;
-        left.records -= wanted.length;
-        const end = (): void => goOn(left.entries > 0 && left.records > 0);
-        if (wanted.length === 0) return end();
-        budget.spend("reaping", wanted.length * RECORD_BYTES, () =>
-          inSeries(wanted, (entry, read) => this.#read(entry, found, read), end),
-        );
-      },
-    };
-    this.#paced.inOrder(walk, () => {
-      if (isEmpty(this.#rest)) this.#rest = ALL_DUE;
-      done(found);
-    });
+    // The store is read directly, even while the order is being built: on a full disk, the build waits for what the reaper frees.
+    const walk = this.#pacing.inOrder(this.#rest, storage.range.bind(storage), (last) => this.#skipAfter(last));
+    for (let step; left.entries > 0 && left.records > 0 && (step = yield* walk.next());) {
+      const wanted = step.entries.filter((entry) => this.#isWanted(entry, quotas, found));
+      this.#rest = restOf(ALL_DUE, step.next);
+      left.entries -= step.entries.length;
+      left.records -= wanted.length;
+      if (wanted.length > 0) yield* spend(budget, "reaping", wanted.length * RECORD_BYTES);
+      for (const entry of wanted) yield* this.#read(entry, found);
+    }
+    yield* walk.end();
+    if (isEmpty(this.#rest)) this.#rest = ALL_DUE;
+    return found;
+  }
+
+  /** A lane is sorted by time, so after an entry that is not due, the rest of its lane is skipped. So is that of a resting bucket. */
+  #skipAfter(entry: Uint8Array): Uint8Array | undefined {
+    const { lane, atMs } = dueIn(entry);
+    const isSkipped = atMs + reapDelayMs(lane) > this.#untilMs || this.held.isResting(idInDue(entry));
+    return isSkipped ? cutInLane(entry, Infinity) : undefined;
   }
 
   #isWanted(entry: Uint8Array, quotas: Map<number, number>, found: FoundDead): boolean {
@@ -133,14 +125,16 @@ export class DueRecords {
     return quota > 0;
   }
 
-  #read(entry: Uint8Array, found: FoundDead, done: () => void): void {
+  *#read(entry: Uint8Array, found: FoundDead): Task {
     const { placements, replica, entryCheck } = this.#options;
     const key = placements.keyOf(idInDue(entry));
-    replica.readRaw(key, (held) => {
-      const record = recordOf(held);
-      if (record?.incomplete === false && this.#take(key, record, found)) done();
-      else entryCheck.suspect(key, entry, done);
-    });
+    const isDue = yield* wait<boolean>((done) =>
+      replica.readRaw(key, (held) => {
+        const record = recordOf(held);
+        done(record?.incomplete === false && this.#take(key, record, found));
+      }),
+    );
+    if (!isDue) yield* wait<void>((done) => entryCheck.suspect(key, entry, done));
   }
 
   /** The record decides, since it may have changed. Returns false if it is not due. */

@@ -2,6 +2,7 @@
  * Ends notes while the noted members are up, also in partitions without tombstones (I321). Otherwise a member that once
  * had a copy would hold up that partition's tombstones whenever it is away.
  */
+import { noteFailure, sleep, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
@@ -19,43 +20,35 @@ export interface NoteReviewOptions {
 
 export class NoteReview {
   readonly #options: NoteReviewOptions;
-  #cancel: (() => void) | undefined;
-  #isStopped = false;
 
   constructor(options: NoteReviewOptions) {
     this.#options = options;
   }
 
-  start(): void {
+  *run(): Task {
     const { clock, settings } = this.#options.environment;
-    if (!this.#isStopped) this.#cancel = clock.after(settings.reapIntervalMs, () => this.#review());
+    for (;;) {
+      yield* sleep(clock, settings.reapIntervalMs, "the next review");
+      const due = this.#due();
+      if (due.length > 0) yield* this.#review(due);
+    }
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
-  }
-
-  #review(): void {
+  /** A quiescence check shows that the noted members have no copies left. Those that have not confirmed stay noted. */
+  *#review(due: readonly number[]): Task {
     const { environment, placements, epochs, notes, quiescence } = this.#options;
-    const due = this.#due();
-    if (due.length === 0) return this.start();
     const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
     const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);
+    // The check does not cover the copies that this node sends from now on.
     const since = epochs.turn();
-    const isEarly = environment.injectedBugs.has("note-ends-early");
-    quiescence.prove({
-      partitions,
-      members,
-      done: (check) => {
-        for (const { partition, epoch } of partitions) {
-          if (check?.partitions.has(partition) !== true || placements.of(partition).epoch !== epoch) continue;
-          const left = isEarly ? [] : quiescence.left(check, partition);
-          if (left !== undefined) notes.end(partition, since, left);
-        }
-        this.start();
-      },
-    });
+    const check = yield* quiescence.prove(partitions, members);
+    if (check === undefined)
+      return yield* noteFailure("a member was removed, or this node has older messages in flight");
+    for (const { partition, epoch } of partitions) {
+      if (!check.partitions.has(partition) || placements.of(partition).epoch !== epoch) continue;
+      const left = environment.injectedBugs.has("note-ends-early") ? [] : quiescence.left(check, partition);
+      if (left !== undefined) notes.end(partition, since, left);
+    }
   }
 
   /** The partitions in which a check can end a note, or make up for the notes of members that have left. */

@@ -1,7 +1,9 @@
 /**
- * Keeps this node's notes on copies (replication/copy-notes.ts) on disk. A state goes to a member that is no owner only
- * when the note of that member is durable (I320). Only the first one waits for a flush.
+ * Keeps this node's notes on copies (replication/copy-notes.ts) on disk. A note names a member that is no owner and was sent a
+ * state, so that reapers know whether to wait for it while it is away. A crash must not lose that, so the state goes out only
+ * when the note is durable (I320). Only the first state for a member and partition waits for a flush.
  */
+import type { Scope } from "../../base/scope.js";
 import type { Storage } from "../../ports/storage.js";
 import { CopyNotes } from "../../replication/copy-notes.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -38,10 +40,12 @@ export class Notes {
   #waiting: Noted[] = [];
   #isDue = false;
   #cancel: (() => void) | undefined;
-  #isStopped = false;
   #departures: { readonly ring: Ring; readonly sum: number } | undefined;
 
-  constructor(options: NotesOptions) {
+  constructor(
+    options: NotesOptions,
+    private readonly scope: Scope,
+  ) {
     const { environment, placements, epochs, boot, found } = options;
     const placed = Array.from({ length: environment.identity.partitions }, (_, partition) => placements.of(partition));
     this.#options = options;
@@ -60,11 +64,6 @@ export class Notes {
       this.#departures = { ring, sum };
     }
     return this.#departures.sum;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
   }
 
   /** Must be called when partitions have new owners. */
@@ -121,10 +120,10 @@ export class Notes {
 
   /** Never at once: the caller may hold a record that is only valid until the store is used. */
   #writeAfter(delayMs: number): void {
-    if (this.#isStopped || this.#isDue) return;
+    if (this.#isDue) return;
     this.#isDue = delayMs === 0;
     this.#cancel?.();
-    this.#cancel = this.#options.environment.clock.after(delayMs, () => this.#write());
+    this.#cancel = this.scope.after(delayMs, () => this.#write());
   }
 
   #write(): void {
@@ -140,8 +139,12 @@ export class Notes {
       return encodeNotes(primitives, block, boot, notes);
     });
     storage.apply({ meta }, (error) => {
-      if (error !== undefined) this.#writeAfter(RETRY_MS);
-      else for (const [block, change] of blocks) if (this.#unstored.get(block) === change) this.#unstored.delete(block);
+      if (error === undefined) {
+        for (const [block, change] of blocks) if (this.#unstored.get(block) === change) this.#unstored.delete(block);
+      } else {
+        this.scope.noteFailure("the disk has refused the notes");
+        this.#writeAfter(RETRY_MS);
+      }
       for (const send of waiting) send(error === undefined);
     });
   }

@@ -1,4 +1,6 @@
 /** This node's answers in a quiescence check: whether older states are still in flight here, and where copies went. */
+import type { Scope } from "../../base/scope.js";
+import { all, wait, type Task } from "../../base/task.js";
 import { HASH_MAX, type Storage } from "../../ports/storage.js";
 import type { HintQueue } from "../../replication/hint-queue.js";
 import type { EpochState, InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -32,24 +34,36 @@ const reasons: Readonly<Record<EpochState, string>> = {
 export class QuiescenceService {
   readonly #options: QuiescenceServiceOptions;
 
-  constructor(options: QuiescenceServiceOptions) {
+  constructor(
+    options: QuiescenceServiceOptions,
+    private readonly scope: Scope,
+  ) {
     this.#options = options;
   }
 
-  handle({ boot: askedBoot, epoch: askedEpoch, about }: AskQuiescence, answer: (message: Message) => void): void {
+  handle(question: AskQuiescence, answer: (message: Message) => void): void {
+    this.scope.start(this.#replyTo(question), answer);
+  }
+
+  /** The first question ends this node's epoch of messages. Later ones name that epoch, and ask whether it has drained. */
+  *#replyTo({ boot: askedBoot, epoch: askedEpoch, about }: AskQuiescence): Task<Message> {
     const { environment, epochs, notes, boot } = this.#options;
     const epoch = askedBoot === boot ? askedEpoch : epochs.turn();
-    const say = (waitsFor: string, partitions?: readonly PartitionReply[]): void =>
-      answer({ kind: "quiescence-said", boot, epoch, isDrained: waitsFor === "", waitsFor, partitions });
+    const say = (waitsFor: string, partitions?: readonly PartitionReply[]): Message => ({
+      kind: "quiescence-said",
+      boot,
+      epoch,
+      isDrained: waitsFor === "",
+      waitsFor,
+      partitions,
+    });
     if (askedBoot !== boot) return say("was only asked just now");
     if (about !== undefined && about.departures !== notes.departures) return say("knows of other removals of members");
     const state = epochs.stateOf(epoch, environment.clock.monotonicMs());
     if (state !== "drained") return say(reasons[state]);
-    const scope = about ?? this.#everything();
-    this.#held(scope, epoch, (held) => {
-      if (about === undefined) return say(held.size > 0 ? HOLDS : "");
-      say("", this.#repliesTo(scope, held));
-    });
+    const held = yield* this.#held(about ?? this.#everything(), epoch);
+    if (about === undefined) return say(held.size > 0 ? HOLDS : "");
+    return say("", this.#repliesTo(about, held));
   }
 
   #everything(): QuiescenceScope {
@@ -72,8 +86,8 @@ export class QuiescenceService {
   }
 
   /** Finds the partitions of which this node has older hints, or may have copies that the sender does not expect here. */
-  #held({ partitions }: QuiescenceScope, upTo: number, done: (held: ReadonlySet<number>) => void): void {
-    const { storage, placements, hints, sweep, epochs } = this.#options;
+  *#held({ partitions }: QuiescenceScope, upTo: number): Task<ReadonlySet<number>> {
+    const { storage, placements, hints, epochs } = this.#options;
     const held = new Set<number>();
     const foreign: number[] = [];
     for (const { partition, epoch } of partitions) {
@@ -81,23 +95,20 @@ export class QuiescenceService {
       else if (!placements.isOwner(partition)) foreign.push(partition);
       else if (placements.of(partition).epoch !== epoch) held.add(partition);
     }
-    let waiting = foreign.length;
-    if (waiting === 0) return done(held);
-    const scanned = (): void => {
-      if (--waiting > 0) return;
-      // Removals that are not flushed yet would be undone by a crash. An empty batch becomes durable after them.
-      storage.apply({}, (error) => done(error === undefined ? held : new Set([...held, ...foreign])));
+    if (foreign.length === 0) return held;
+    yield* all(foreign.map((partition) => this.#lookForCopies(partition, held)));
+    // Removals that are not flushed yet would be undone by a crash. An empty batch becomes durable after them.
+    const error = yield* wait((done) => storage.apply({}, done));
+    return error === undefined ? held : new Set([...held, ...foreign]);
+  }
+
+  *#lookForCopies(partition: number, held: Set<number>): Task {
+    const found = (): boolean => {
+      held.add(partition);
+      return false;
     };
-    for (const partition of foreign) {
-      const found = (): boolean => {
-        held.add(partition);
-        return false;
-      };
-      storage.scan(partition, 0n, HASH_MAX, found, () => {
-        // The sweeper has passed over copies that hints needed at the time.
-        if (held.has(partition)) sweep(partition);
-        scanned();
-      });
-    }
+    yield* wait((done) => this.#options.storage.scan(partition, 0n, HASH_MAX, found, done));
+    // The sweeper has passed over copies that hints needed at the time.
+    if (held.has(partition)) this.#options.sweep(partition);
   }
 }

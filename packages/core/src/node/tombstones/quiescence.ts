@@ -1,14 +1,17 @@
-/** Runs quiescence checks (replication/quiescence-check.ts) among the members that can be reached. */
+/**
+ * Proves that no older state of some partitions is in flight: asks the reachable members, round after round, until each has
+ * finished all that it had begun before. The rounds and their rules are in replication/quiescence-check.ts (decision 23).
+ */
 import { limits } from "../../base/limits.js";
+import { all, sleep, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import { QuiescenceCheck } from "../../replication/quiescence-check.js";
 import type { AwayMember } from "../../replication/reaping.js";
-import type { Member } from "../../ring/members.js";
-import type { Message } from "../../wire/messages.js";
-import type { QuiescenceScope } from "../../wire/reap-messages.js";
+import type { AskQuiescence, QuiescenceScope } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
+import { gather } from "../rpc/waits.js";
 import type { Notes } from "./notes.js";
 import type { QuiescenceService } from "./quiescence-service.js";
 
@@ -28,36 +31,51 @@ export interface QuiescenceOptions {
   readonly service: QuiescenceService;
 }
 
-export interface QuiescenceOrder {
-  readonly partitions: QuiescenceScope["partitions"];
-  /** Whom to ask, beside this node and the members that the answers' notes name. May include EVERYONE. */
-  readonly members: readonly string[];
-  /** Called from time to time with what the check waits for, as text for people. */
-  readonly onWait?: (why: string) => void;
-  /** Undefined if a member was removed meanwhile, or if this node has not confirmed itself. */
-  readonly done: (passed: QuiescenceCheck | undefined) => void;
-}
-
-interface Run {
-  readonly order: QuiescenceOrder;
-  readonly check: QuiescenceCheck;
-  readonly departures: number;
-  /** For each member, the number of questions in a row that it has not answered. */
-  readonly silences: Map<string, number>;
-}
+/** For each member, the number of questions in a row that it has not answered. */
+type Silences = Map<string, number>;
 
 export class Quiescence {
   readonly #options: QuiescenceOptions;
-  readonly #cancels = new Map<Run, () => void>();
-  #isStopped = false;
 
   constructor(options: QuiescenceOptions) {
     this.#options = options;
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    for (const cancel of this.#cancels.values()) cancel();
+  /**
+   * Asks this node, `members`, which may include EVERYONE, and the members that their notes name. Gives undefined if a member
+   * was removed meanwhile, or if this node has not confirmed itself. `onWait` is told what holds the check up, as text for people.
+   */
+  *prove(
+    partitions: QuiescenceScope["partitions"],
+    members: readonly string[],
+    onWait?: (why: string) => void,
+  ): Task<QuiescenceCheck | undefined> {
+    const { environment, notes } = this.#options;
+    const { self, clock } = environment;
+    const { departures } = notes;
+    const numbers = partitions.map(({ partition }) => partition);
+    const check = new QuiescenceCheck(this.#reachable([self, ...members]), numbers, departures !== 0);
+    const silences: Silences = new Map();
+    let roundBeganMs = clock.monotonicMs();
+    while (notes.departures === departures && check.members.has(self)) {
+      if (check.isPassed || check.partitions.size === 0) return check;
+      const { round } = check;
+      yield* this.#askUnconfirmed(check, { departures, partitions }, silences);
+      const waitedMs = clock.monotonicMs() - roundBeganMs;
+      if (check.round === round) this.#waitLess(check, silences, waitedMs);
+      if (check.round === round) {
+        const [first] = check.waitingFor;
+        const why = first && `${first}: ${check.why(first)}`;
+        if (why !== undefined) onWait?.(why);
+        const pauseMs = Math.min(Math.max(PAUSE_MIN_MS, waitedMs), PAUSE_MAX_MS);
+        yield* sleep(clock, pauseMs, `older messages to drain (${why ?? "no member is left to ask"})`);
+      } else {
+        roundBeganMs = clock.monotonicMs();
+        this.#includeNoted(check);
+        yield* sleep(clock, 0, "the next round of its quiescence check");
+      }
+    }
+    return undefined;
   }
 
   /** The members that have not confirmed in this check. Without a check, those that seem down. */
@@ -88,15 +106,6 @@ export class Quiescence {
     return left.every((name) => this.#options.membership.memberTable.isMember(name)) ? left : undefined;
   }
 
-  prove(order: QuiescenceOrder): void {
-    const { environment, notes } = this.#options;
-    const { departures } = notes;
-    const partitions = order.partitions.map(({ partition }) => partition);
-    const members = this.#reachable([environment.self, ...order.members]);
-    const check = new QuiescenceCheck(members, partitions, departures !== 0);
-    this.#next({ order, check, departures, silences: new Map() }, environment.clock.monotonicMs());
-  }
-
   /** A fallback keeps a hint for each write that it coordinates, and members gossip the age of their oldest hint. */
   #handedOverUntilMs(name: string): number {
     const { environment, membership } = this.#options;
@@ -106,35 +115,12 @@ export class Quiescence {
   }
 
   #reachable(names: readonly string[]): string[] {
-    const all = names.includes(EVERYONE) ? this.#options.membership.memberTable.members().map(nameOf) : [];
-    return [...new Set([...names, ...all])].filter((name) => this.isUp(name));
-  }
-
-  /** `sinceMs`: when the round began, on the monotonic clock. */
-  #next(run: Run, sinceMs: number): void {
-    const { environment, notes } = this.#options;
-    const { order, check } = run;
-    this.#cancels.delete(run);
-    if (this.#isStopped) return;
-    if (notes.departures !== run.departures || !check.members.has(environment.self)) return order.done(undefined);
-    if (check.isPassed || check.partitions.size === 0) return order.done(check);
-    const { round } = check;
-    this.#ask(run, () => {
-      const nowMs = environment.clock.monotonicMs();
-      const waitedMs = nowMs - sinceMs;
-      if (check.round === round) this.#waitLess(run, waitedMs);
-      const isMoving = check.round !== round;
-      if (isMoving) this.#includeNoted(check);
-      const [first] = check.waitingFor;
-      if (first !== undefined && !isMoving) order.onWait?.(`${first}: ${check.why(first)}`);
-      const pauseMs = isMoving ? 0 : Math.min(Math.max(PAUSE_MIN_MS, waitedMs), PAUSE_MAX_MS);
-      const next = (): void => this.#next(run, isMoving ? nowMs : sinceMs);
-      if (!this.#isStopped) this.#cancels.set(run, environment.clock.after(pauseMs, next));
-    });
+    const members = names.includes(EVERYONE) ? this.#options.membership.memberTable.members() : [];
+    return [...new Set([...names, ...members.map(({ name }) => name)])].filter((name) => this.isUp(name));
   }
 
   /** Goes on without what keeps a round from ending: partitions that members hold, and members that do not confirm. */
-  #waitLess({ check, silences }: Run, waitedMs: number): void {
+  #waitLess(check: QuiescenceCheck, silences: Silences, waitedMs: number): void {
     const isLate = waitedMs > this.#options.environment.settings.messageLifeMs + PATIENCE_MS;
     const isSlow = waitedMs > limits.reapStepMs;
     const { round } = check;
@@ -146,33 +132,25 @@ export class Quiescence {
     }
   }
 
+  /** A member that was sent a copy may pass it on, so it must confirm too. */
   #includeNoted(check: QuiescenceCheck): void {
     const noted = this.#reachable([...check.partitions].flatMap((partition) => [...check.noted(partition)]));
     const further = noted.filter((name) => !check.members.has(name) && !check.skipped.has(name));
     if (further.length > 0) check.include(further);
   }
 
-  #ask({ order, check, departures, silences }: Run, done: () => void): void {
+  #askUnconfirmed(check: QuiescenceCheck, scope: QuiescenceScope, silences: Silences): Task<unknown> {
     const { environment, peers, service } = this.#options;
-    const partitions = order.partitions.filter((each) => check.partitions.has(each.partition));
-    const about = { departures, partitions };
+    const partitions = scope.partitions.filter((each) => check.partitions.has(each.partition));
+    const about = { ...scope, partitions };
     const deadlineAtMs = environment.clock.monotonicMs() + limits.reapStepMs;
-    const asked = check.waitingFor.map((name) => ({ name, mark: check.markOf(name) }));
-    let waiting = asked.length;
-    for (const { name, mark } of asked) {
-      const message = { kind: "quiescence", ...mark, about } as const;
-      const answerSelf = (answer: (reply: Message) => void): void => service.handle(message, answer);
-      peers.gather([name], message, deadlineAtMs, answerSelf, (replies) => {
-        const reply = replies.get(name);
-        const isAnswer = reply?.kind === "quiescence-said";
-        silences.set(name, isAnswer ? 0 : (silences.get(name) ?? 0) + 1);
-        if (isAnswer) check.take(name, reply);
-        if (--waiting === 0) done();
-      });
+    function* askOne(name: string, question: AskQuiescence): Task {
+      const replies = yield* gather(peers, [name], question, deadlineAtMs, (say) => service.handle(question, say));
+      const reply = replies.get(name);
+      const isAnswer = reply?.kind === "quiescence-said";
+      silences.set(name, isAnswer ? 0 : (silences.get(name) ?? 0) + 1);
+      if (isAnswer) check.take(name, reply);
     }
+    return all(check.waitingFor.map((name) => askOne(name, { kind: "quiescence", ...check.markOf(name), about })));
   }
-}
-
-function nameOf({ name }: Member): string {
-  return name;
 }

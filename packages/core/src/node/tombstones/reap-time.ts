@@ -8,6 +8,7 @@ import { durationText } from "../../base/duration-text.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
+import { wait, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Storage } from "../../ports/storage.js";
 import type { Log } from "../environment.js";
@@ -49,15 +50,17 @@ export class ReapTime {
   }
 
   /** Reads what the last start has stored. Nothing may be removed before that. */
-  load(done: () => void): void {
+  load(): Task {
     const { primitives, storage } = this.#options;
-    storage.getMeta(metaName, (outcome) => {
-      const bytes = outcome.kind === "found" ? unseal(primitives, metaName, outcome.value) : undefined;
-      const reader = bytes && new Reader(primitives.text, bytes);
-      this.#saved = reader && { wallMs: reader.uvarint(), leaptMs: reader.uvarint(), heldMs: reader.uvarint() };
-      this.#isLoaded = true;
-      done();
-    });
+    return wait((done) =>
+      storage.getMeta(metaName, (outcome) => {
+        const bytes = outcome.kind === "found" ? unseal(primitives, metaName, outcome.value) : undefined;
+        const reader = bytes && new Reader(primitives.text, bytes);
+        this.#saved = reader && { wallMs: reader.uvarint(), leaptMs: reader.uvarint(), heldMs: reader.uvarint() };
+        this.#isLoaded = true;
+        done();
+      }),
+    );
   }
 
   /** Must be called from time to time, as soon as the cluster's time is known. */

@@ -1,9 +1,7 @@
 /**
- * Removes tombstones and expired values (I50, decision 23). For the dead records that this node has as an owner, it
- * carries out four steps: all owners confirm that they have the same state, every member that can be reached confirms
- * that no older state is in flight (quiescence.ts), each owner marks the record, and each owner removes it. Where an
- * owner had nothing, the first step is repeated after the second. A record waits while a member is away that may hold
- * an older state. The rules are in replication/reaping.ts.
+ * Removes tombstones and expired values (decision 23). A tombstone keeps older states of its key from coming back, so it
+ * may go only when no member can still deliver one (I50). `#reap` has the steps that prove this, and
+ * replication/reaping.ts the rules that judge the answers.
  *
  * There is no queue. Dead records are found in the order, and the marks are in the records, so the work
  * continues after a restart. The first owner of a partition removes the records that it has. Later owners check less
@@ -11,19 +9,17 @@
  */
 import { limits } from "../../base/limits.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
+import { noteFailure, sleep, wait, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import type { QuiescenceCheck } from "../../replication/quiescence-check.js";
 import { awayHolders, ReapBatch, type DeadRecord } from "../../replication/reaping.js";
-import type { Message } from "../../wire/messages.js";
 import type { TombstonesView } from "../api/api.js";
-
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
-
 import type { Peers } from "../rpc/peers.js";
+import { gather, spend } from "../rpc/waits.js";
 import { DueRecords, type DueRecordsOptions } from "./due-records.js";
-import type { NoteReview } from "./note-review.js";
 import type { Notes } from "./notes.js";
 import type { Quiescence } from "./quiescence.js";
 import { ReapReport, reasons } from "./reap-report.js";
@@ -31,7 +27,7 @@ import type { ReapService } from "./reap-service.js";
 
 /** While an earlier owner of a partition seems alive, a later one checks the tombstones only once in this many passes. */
 const LATER_EVERY = 6;
-/** While an owner is away, nothing of its partitions can go. So many records of each are read, for the report. */
+/** While an owner is away, no record of its partitions can be removed. This many of each are read, to report the oldest. */
 const BLOCKED_READS = 16;
 /** The pause before the next round, if this one did not reach the end of the pass. */
 const AGAIN_MS = 100;
@@ -43,7 +39,6 @@ export interface ReaperOptions extends DueRecordsOptions {
   readonly stats: PartitionStats;
   readonly notes: Notes;
   readonly quiescence: Quiescence;
-  readonly review: NoteReview;
   /** Gives this node's own answers, as one of the owners. */
   readonly service: ReapService;
 }
@@ -53,28 +48,37 @@ export class Reaper {
   readonly #due: DueRecords;
   readonly #report = new ReapReport();
   #passes = 0;
-  /** Whether there are more dead records than one check can handle. */
-  #hasMore = false;
-  #cancel: (() => void) | undefined;
-  #stopped = false;
+  /** Why this round has last left a record out. */
+  #obstacle: string | undefined;
 
   constructor(options: ReaperOptions) {
     this.#options = options;
     this.#due = new DueRecords(options);
   }
 
-  start(): void {
-    const { environment, time, review } = this.#options;
-    review.start();
-    time.load(() => this.#later(environment.settings.reapIntervalMs, () => this.#begin()));
+  *run(): Task {
+    const { clock, settings } = this.#options.environment;
+    yield* this.#options.time.load();
+    for (let hasMore = false; ;) {
+      yield* sleep(clock, hasMore ? AGAIN_MS : settings.reapIntervalMs, "the next round");
+      const batches = yield* this.#find();
+      hasMore = this.#due.isInPass && batches.length > 0;
+      yield* this.#reap(batches);
+      if (this.#obstacle !== undefined) yield* noteFailure(this.#obstacle);
+      this.#obstacle = undefined;
+    }
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
-    this.#due.stop();
-    this.#options.review.stop();
-    this.#options.quiescence.stop();
+  /** A record that fails a step is taken out of its batch, and a later round finds it again. */
+  *#reap(batches: readonly ReapBatch[]): Task {
+    // Each owner has this very state on disk, or nothing.
+    yield* this.#step("ask", batches);
+    // No member has an older state in flight.
+    yield* this.#prove(batches);
+    // Each owner marks the record if it is unchanged. A state that arrives afterwards clears the mark.
+    yield* this.#step("mark", batches);
+    // Each owner removes the record if it is still marked.
+    yield* this.#step("remove", batches);
   }
 
   view(held = this.#due.held.oldest): TombstonesView {
@@ -96,12 +100,12 @@ export class Reaper {
 
   // ── Which records ──
 
-  #begin(): void {
+  /** The records that are due, in batches of one partition each. */
+  *#find(): Task<ReapBatch[]> {
     const { time, placements, stats } = this.#options;
     const { owned } = placements;
     const isNewPass = !this.#due.isInPass;
     if (isNewPass) this.#due.held.beginPass(++this.#passes % LATER_EVERY === 0);
-    this.#hasMore = false;
     time.look();
     this.#report.keepOnly(owned);
     const quotas = new Map<number, number>();
@@ -115,15 +119,11 @@ export class Reaper {
     }
     if (!hasDead) {
       this.#report.notYet = undefined;
-      return this.#end();
+      return [];
     }
-    this.#due.find(quotas, ({ due, notYet }) => {
-      this.#report.notYet = notYet && { record: notYet, why: this.#whyNotYet(notYet.dueMs) };
-      const batches = [...due].flatMap(([partition, records]) => this.#batchesOf(partition, records));
-      // Continue soon only if some of the records can be removed now.
-      this.#hasMore = this.#due.isInPass && batches.length > 0;
-      this.#step("ask", batches, () => this.#prove(batches));
-    });
+    const { due, notYet } = yield* this.#due.find(quotas);
+    this.#report.notYet = notYet && { record: notYet, why: this.#whyNotYet(notYet.dueMs) };
+    return [...due].flatMap(([partition, records]) => this.#batchesOf(partition, records));
   }
 
   /** How many of the partition's records this round may read. */
@@ -136,10 +136,7 @@ export class Reaper {
     return isBlocked ? BLOCKED_READS : Infinity;
   }
 
-  /**
-   * Whether this node removes the partition's records: no earlier owner is up to do it. It can then at least report why
-   * they must wait.
-   */
+  /** Whether it is this node's turn: all earlier owners seem down, or the pass looks for records that they lack. */
   #isMine(owners: readonly string[], place: number): boolean {
     if (place > 0 && this.#passes % LATER_EVERY === 0) return true;
     return owners.slice(0, place).every((owner) => !this.#options.membership.seemsAlive(owner));
@@ -155,7 +152,7 @@ export class Reaper {
       const some = records.splice(0, limits.reapBatchMax);
       const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), some);
       this.#withoutAwaited(batch, notes.copies.of(partition));
-      if (phase !== 3) this.#stop(batch, reasons.changing);
+      if (phase !== 3) this.#postponeAll(batch, reasons.changing);
       if (batch.records.length > 0) batches.push(batch);
     }
     return batches;
@@ -163,74 +160,64 @@ export class Reaper {
 
   // ── The steps ──
 
-  /**
-   * Carries out one step for all batches, one after the other. If an owner stops a record, this is reported, and the
-   * next steps leave it out.
-   */
-  #step(step: ReapStep, batches: readonly ReapBatch[], done: () => void, at = 0): void {
-    const batch = batches[at];
-    if (this.#stopped) return;
-    if (batch === undefined) return done();
-    const next = (): void => this.#step(step, batches, done, at + 1);
-    if (batch.records.length === 0) return next();
-    const bytes = batch.records.reduce((sum, { id }) => sum + id.length, 0) * batch.owners.length;
-    this.#options.budget.spend("reaping", bytes, () => this.#ask(step, batch, next));
+  *#step(step: ReapStep, batches: readonly ReapBatch[]): Task {
+    const { budget, service } = this.#options;
+    for (const batch of batches) {
+      if (batch.records.length === 0) continue;
+      yield* spend(budget, "reaping", batch.records.reduce((sum, { id }) => sum + id.length, 0) * batch.owners.length);
+      const answers = yield* this.#askOwners(step, batch);
+      for (const { record, wait: objection } of batch.take(step, answers)) {
+        if (objection.reason === "earlier-owner") this.#due.held.charge(record.id, "read");
+        if (objection.reason === "owner-unsure" && this.#due.held.note(record, undefined, "read")) continue;
+        const why = reasons.owner(objection);
+        if (why !== undefined) this.#postpone(batch, record, why);
+      }
+      // This node removes its own copy last. As long as it has it, it will ask the others again.
+      if (step === "remove" && batch.records.length > 0) yield* wait((done) => service.take(step, batch.records, done));
+    }
   }
 
-  #ask(step: ReapStep, batch: ReapBatch, done: () => void): void {
+  /** Gives each owner's answers, in the order of the records. Those of an owner that has not replied are undefined. */
+  *#askOwners(step: ReapStep, batch: ReapBatch): Task<Map<string, readonly ReapAnswer[] | undefined>> {
     const { environment, peers, service } = this.#options;
     const { self, clock, injectedBugs } = environment;
     const { partition, epoch, owners, records } = batch;
-    // This node removes its own copy last. As long as it has it, it will ask the others again.
     const asked = step === "remove" ? owners.filter((owner) => owner !== self) : owners;
     const named = records.map(({ id, digest }) => ({ id, digest }));
     const message = { kind: "reap", step, partition, epoch, records: named } as const;
-    const answerSelf = (answer: (reply: Message) => void): void => service.handle(message, answer);
-    peers.gather(asked, message, clock.monotonicMs() + limits.reapStepMs, answerSelf, (replies) => {
-      const answers = new Map<string, readonly ReapAnswer[] | undefined>();
-      for (const [owner, reply] of replies) answers.set(owner, reply.kind === "reaped" ? reply.answers : undefined);
-      if (injectedBugs.has("reaped-early"))
-        for (const owner of asked) answers.set(owner, answers.get(owner) ?? allGone(records));
-      if (step === "remove") answers.set(self, allGone(records));
-      for (const { record, wait } of batch.take(step, answers)) {
-        if (wait.reason === "earlier-owner") this.#due.held.charge(record.id, "read");
-        if (wait.reason === "owner-unsure" && this.#due.held.note(record, undefined, "read")) continue;
-        const why = reasons.owner(wait);
-        if (why !== undefined) this.#report.waits(partition, record, why);
-      }
-      if (step !== "remove" || batch.records.length === 0) return done();
-      service.take("remove", batch.records, done);
-    });
+    const deadlineAtMs = clock.monotonicMs() + limits.reapStepMs;
+    const replies = yield* gather(peers, asked, message, deadlineAtMs, (answer) => service.handle(message, answer));
+    const answers = new Map<string, readonly ReapAnswer[] | undefined>();
+    for (const [owner, reply] of replies) answers.set(owner, reply.kind === "reaped" ? reply.answers : undefined);
+    if (injectedBugs.has("reaped-early"))
+      for (const owner of asked) answers.set(owner, answers.get(owner) ?? allGone(records));
+    if (step === "remove") answers.set(self, allGone(records));
+    return answers;
   }
 
-  // ── The proof ──
-
-  #prove(asked: readonly ReapBatch[]): void {
+  /** One quiescence check serves all batches. */
+  *#prove(asked: readonly ReapBatch[]): Task {
     const { environment, quiescence } = this.#options;
     const batches = asked.filter(({ records }) => records.length > 0);
-    const remove = (): void => this.#step("mark", batches, () => this.#step("remove", batches, () => this.#end()));
-    if (batches.length === 0 || environment.injectedBugs.has("reaped-early")) return remove();
+    if (batches.length === 0 || environment.injectedBugs.has("reaped-early")) return;
     const epochs = new Map(batches.map(({ partition, epoch }) => [partition, epoch]));
-    quiescence.prove({
-      partitions: [...epochs].map(([partition, epoch]) => ({ partition, epoch })),
-      members: [EVERYONE],
-      onWait: (why) => {
-        for (const batch of batches) this.#wait(batch, why);
-      },
-      done: (check) => {
-        for (const batch of batches) this.#afterCheck(batch, check);
-        const doubtful = batches.filter(({ hasLackingOwner }) => hasLackingOwner);
-        this.#step("ask", doubtful, remove);
-      },
+    const partitions = [...epochs].map(([partition, epoch]) => ({ partition, epoch }));
+    const check = yield* quiescence.prove(partitions, [EVERYONE], (why) => {
+      for (const { partition, records } of batches)
+        for (const each of records) this.#report.waits(partition, each, why);
     });
+    for (const batch of batches) this.#keepProven(batch, check);
+    // An owner that had nothing may have received an older state while the check was running.
+    const doubtful = batches.filter(({ hasLackingOwner }) => hasLackingOwner);
+    yield* this.#step("ask", doubtful);
   }
 
-  #afterCheck(batch: ReapBatch, check: QuiescenceCheck | undefined): void {
+  #keepProven(batch: ReapBatch, check: QuiescenceCheck | undefined): void {
     const { partition } = batch;
-    if (check === undefined) return this.#stop(batch, reasons.again);
+    if (check === undefined) return this.#postponeAll(batch, reasons.again);
     const holder = check.leftOut.get(partition);
-    if (holder !== undefined) return this.#stop(batch, reasons.held(holder));
-    if (this.#options.quiescence.left(check, partition) === undefined) return this.#stop(batch, reasons.again);
+    if (holder !== undefined) return this.#postponeAll(batch, reasons.held(holder));
+    if (this.#options.quiescence.left(check, partition) === undefined) return this.#postponeAll(batch, reasons.again);
     this.#withoutAwaited(batch, check.noted(partition), check);
   }
 
@@ -247,12 +234,12 @@ export class Reaper {
     batch.keep((record) => {
       const known = injectedBugs.has("actors-not-asked") ? { ...record, actors: [] } : record;
       const holders = awayHolders(known, away, batch.owners, noted);
-      if (holders !== undefined) this.#report.waits(batch.partition, record, reasons.away(holders, check?.skipped));
+      if (holders !== undefined) this.#postpone(batch, record, reasons.away(holders, check?.skipped));
       return holders === undefined;
     });
   }
 
-  // ── The end of a round ──
+  // ── Why records wait ──
 
   #whyNotYet(dueMs: number): string {
     const { environment, time } = this.#options;
@@ -260,21 +247,14 @@ export class Reaper {
     return (leftMs <= 0 ? time.doubt : undefined) ?? reasons.tooEarly(leftMs);
   }
 
-  #wait({ partition, records }: ReapBatch, why: string): void {
-    for (const record of records) this.#report.waits(partition, record, why);
+  #postpone({ partition }: ReapBatch, record: DeadRecord, why: string): void {
+    this.#report.waits(partition, record, why);
+    this.#obstacle = why;
   }
 
-  #stop(batch: ReapBatch, why: string): void {
-    this.#wait(batch, why);
+  #postponeAll(batch: ReapBatch, why: string): void {
+    for (const record of batch.records) this.#postpone(batch, record, why);
     batch.keep(() => false);
-  }
-
-  #end(): void {
-    this.#later(this.#hasMore ? AGAIN_MS : this.#options.environment.settings.reapIntervalMs, () => this.#begin());
-  }
-
-  #later(delayMs: number, run: () => void): void {
-    if (!this.#stopped) this.#cancel = this.#options.environment.clock.after(delayMs, run);
   }
 }
 

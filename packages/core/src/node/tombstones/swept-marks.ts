@@ -4,6 +4,7 @@
  */
 import { Writer } from "../../base/bytes.js";
 import { idOf } from "../../base/key-id.js";
+import { wait, type Task } from "../../base/task.js";
 import { openKinds, openSpan } from "../../ordering/open-entries.js";
 import { entryText, spaces } from "../../ordering/spaces.js";
 import type { Storage } from "../../ports/storage.js";
@@ -21,11 +22,11 @@ export function sweptMark({ states, deletions }: DeletedBuckets, bucket: string)
 }
 
 /** At a start: gives the deleted buckets that need no sweep, and removes the marks of all other deletions. */
-export function loadSwept(storage: Storage, deleted: DeletedBuckets, done: (buckets: string[]) => void): void {
-  storage.range(openSpan(openKinds.swept), Infinity, (marks = []) => {
-    const unused = new Map(marks.map((mark) => [entryText(mark), mark]));
-    const swept = [...deleted.unswept].filter((bucket) => unused.delete(entryText(sweptMark(deleted, bucket))));
-    if (unused.size > 0) storage.apply({ entries: { removed: [...unused.values()], added: [] } }, () => {});
-    done(swept);
-  });
+export function* loadSwept(storage: Storage, deleted: DeletedBuckets): Task<string[]> {
+  const span = openSpan(openKinds.swept);
+  const marks = yield* wait<readonly Uint8Array[]>((done) => storage.range(span, Infinity, (all = []) => done(all)));
+  const unused = new Map(marks.map((mark) => [entryText(mark), mark]));
+  const swept = [...deleted.unswept].filter((bucket) => unused.delete(entryText(sweptMark(deleted, bucket))));
+  if (unused.size > 0) storage.apply({ entries: { removed: [...unused.values()], added: [] } }, () => {});
+  return swept;
 }

@@ -1,0 +1,50 @@
+/** Creates the parts of a node that remove tombstones and deleted buckets, and starts their jobs. */
+import type { Jobs } from "../jobs.js";
+import type { LinkFacts } from "../membership/link-facts.js";
+import { BucketSweeper, type BucketSweeperOptions } from "./bucket-sweeper.js";
+import { LinkHolds } from "./link-holds.js";
+import { NoteReview, type NoteReviewOptions } from "./note-review.js";
+import { Notes, type NotesOptions } from "./notes.js";
+import { QuiescenceService, type QuiescenceServiceOptions } from "./quiescence-service.js";
+import { Quiescence } from "./quiescence.js";
+import { ReapService } from "./reap-service.js";
+import { ReapTime } from "./reap-time.js";
+import { Reaper, type ReaperOptions } from "./reaper.js";
+
+type Needed = ReaperOptions & NotesOptions & NoteReviewOptions & QuiescenceServiceOptions & BucketSweeperOptions;
+
+export interface TombstonesOptions extends Omit<Needed, "notes" | "linkHolds" | "time" | "service" | "quiescence"> {
+  readonly jobs: Jobs;
+  readonly linkFacts: LinkFacts;
+}
+
+export interface Tombstones {
+  readonly notes: Notes;
+  readonly linkHolds: LinkHolds;
+  readonly time: ReapTime;
+  /** Answers the reapers of other members. */
+  readonly service: ReapService;
+  readonly reaper: Reaper;
+  readonly bucketSweeper: BucketSweeper;
+  start(): void;
+}
+
+export function composeTombstones(options: TombstonesOptions): Tombstones {
+  const { environment, jobs, storage, membership } = options;
+  const { primitives, clock, log } = environment;
+  const notes = new Notes(options, jobs.scope("notes on copies"));
+  const linkHolds = new LinkHolds(environment, storage, options.linkFacts);
+  const time = new ReapTime({ primitives, clock, storage, log, wasTold: () => membership.wasTimeTold });
+  const parts = { ...options, notes, linkHolds, time };
+  const quiescenceService = new QuiescenceService(parts, jobs.scope("tombstone removal"));
+  const quiescence = new Quiescence({ ...parts, service: quiescenceService });
+  const review = new NoteReview({ ...parts, quiescence });
+  const service = new ReapService({ ...parts, quiescenceService });
+  const reaper = new Reaper({ ...parts, service, quiescence });
+  const bucketSweeper = new BucketSweeper(options);
+  const start = (): void => {
+    jobs.add("notes on copies", review.run());
+    jobs.add("tombstone removal", reaper.run());
+  };
+  return { notes, linkHolds, time, service, reaper, bucketSweeper, start };
+}
