@@ -158,7 +158,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#linking.start();
     this.#parts.tombstones.start();
     this.#parts.upkeep.start();
-    this.#rangeParts.tombstones.expect();
+    this.#rangeParts.start();
   }
 
   /** Refuses new requests, waits for running ones, delivers hints, and records on disk whether the stop was clean. */
@@ -183,8 +183,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   #end(done: () => void): void {
     const { storage, environment } = this.#parts;
     this.#parts.quiet();
-    this.#rangeParts.tombstones.stop();
-    this.#rangeParts.expired.stop();
     // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
     // that.
     storage.apply({}, () => {

@@ -18,9 +18,8 @@ export interface RangeParts {
   readonly hashLists: HashLists;
   readonly indexes: Indexes;
   readonly rangeService: RangeService;
-  readonly tombstones: ChosenTombstones;
-  readonly expired: ExpiredValues;
   readonly ownIndexes: OwnIndexes;
+  start(): void;
 }
 
 export function composeRanges(
@@ -31,7 +30,7 @@ export function composeRanges(
   const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
   const { replica, states, stats, deleted, registers, suffrage } = parts;
   const tombstones = new ChosenTombstones(parts);
-  const expired = new ExpiredValues(parts);
+  const expired = new ExpiredValues(parts, parts.jobs.scope("expired keys in the sorted index"));
   replica.writer.onTombstone = () => tombstones.expect();
   const own = new OwnIndexes(parts);
   const service = new RangeService({
@@ -83,8 +82,7 @@ export function composeRanges(
     lister: new KeyLister(reading),
     hashLists: reading.hashLists,
     rangeService: service,
-    tombstones,
-    expired,
     ownIndexes: own,
+    start: () => parts.jobs.add("deleted keys in the sorted index", tombstones.run()),
   };
 }

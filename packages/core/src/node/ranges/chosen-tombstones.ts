@@ -4,11 +4,13 @@
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { all, first, noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { compareBallots, type Ballot } from "../../consensus/ballot.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import { versionIn } from "../../consensus/register.js";
 import { keyAt, spanOfPart } from "../../ordering/item-positions.js";
 import { concat, cutBehind, isEmpty, restOf, type Span } from "../../ordering/span.js";
+import type { LocalRecord } from "../../replication/record.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -41,15 +43,28 @@ const REFUSED_PAUSE_MS = 30_000;
 
 export class ChosenTombstones {
   #dueAtMs = Infinity;
-  #notBeforeMs = 0;
-  #cancel: (() => void) | undefined;
-  #isPassing = false;
+  readonly #dueSooner = new Signal();
   #wasRefused = false;
-  #isStopped = false;
 
   constructor(readonly parts: ChosenTombstonesParts) {}
 
-  /** To be called at the start, and when a tombstone is stored. */
+  *run(): Task {
+    const { clock } = this.parts.environment;
+    // Tombstones may be left from before the start.
+    this.expect();
+    for (let notBeforeMs = 0; ;) {
+      yield* this.#untilDue(notBeforeMs);
+      this.#dueAtMs = Infinity;
+      this.#wasRefused = false;
+      const left = yield* this.#pass();
+      notBeforeMs = clock.monotonicMs() + (this.#wasRefused ? REFUSED_PAUSE_MS : Math.min(RETRY_MS, left * PAUSE_MS));
+      if (left === 0) continue;
+      yield* noteFailure(this.#wasRefused ? "the disk has refused a write" : "some deletes could not be confirmed yet");
+      this.#passIn(RETRY_MS);
+    }
+  }
+
+  /** To be called when a tombstone is stored. */
   expect(): void {
     this.#passIn(GATHER_MS);
   }
@@ -59,59 +74,48 @@ export class ChosenTombstones {
     this.#passIn(0);
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
-  }
-
   #passIn(delayMs: number): void {
     const atMs = this.parts.environment.clock.monotonicMs() + delayMs;
     if (atMs >= this.#dueAtMs) return;
     this.#dueAtMs = atMs;
-    this.#schedule();
+    this.#dueSooner.wake();
   }
 
-  #schedule(): void {
+  /** The sleep begins again whenever the pass becomes due sooner. */
+  *#untilDue(notBeforeMs: number): Task {
     const { clock } = this.parts.environment;
-    if (this.#isPassing || this.#isStopped || this.#dueAtMs === Infinity) return;
-    this.#cancel?.();
-    this.#cancel = clock.after(Math.max(0, Math.max(this.#dueAtMs, this.#notBeforeMs) - clock.monotonicMs()), () => {
-      this.#dueAtMs = Infinity;
-      this.#isPassing = true;
-      this.#step(ALL, 0);
-    });
+    if (this.#dueAtMs === Infinity) yield* this.#dueSooner.wait(undefined);
+    for (let atMs; atMs !== this.#dueAtMs;) {
+      atMs = this.#dueAtMs;
+      const delayMs = Math.max(0, Math.max(atMs, notBeforeMs) - clock.monotonicMs());
+      yield* first(sleep(clock, delayMs, "the next pass"), this.#dueSooner.wait(undefined));
+    }
   }
 
-  #endPass(left: number): void {
-    const pauseMs = this.#wasRefused ? REFUSED_PAUSE_MS : Math.min(RETRY_MS, left * PAUSE_MS);
-    this.#notBeforeMs = this.parts.environment.clock.monotonicMs() + pauseMs;
-    this.#wasRefused = false;
-    if (left > 0) this.#passIn(RETRY_MS);
-    this.#isPassing = false;
-    this.#schedule();
-  }
-
-  #step(rest: Span, left: number): void {
+  /** Gives the number of tombstones that are still listed. */
+  *#pass(): Task<number> {
     const { environment, order } = this.parts;
     const { clock, primitives, identity } = environment;
     const keyOf = (entry: Uint8Array): KeyId => keyAt(primitives, identity.partitions, entry.slice(UNCONFIRMED.length));
-    if (this.#isStopped || this.#wasRefused || isEmpty(rest)) return this.#endPass(left);
-    order.read(order.base, rest, READS_AT_ONCE, (entries) => {
-      const last = entries?.at(-1);
-      if (entries === undefined || last === undefined) return this.#endPass(entries === undefined ? 1 : left);
+    let left = 0;
+    for (let rest = ALL; !this.#wasRefused && !isEmpty(rest);) {
+      const entries = yield* wait<readonly Uint8Array[] | undefined>((done) =>
+        order.read(order.base, rest, READS_AT_ONCE, done),
+      );
+      if (entries === undefined) return 1;
+      const last = entries.at(-1);
+      if (last === undefined) break;
       const { partition } = keyOf(last);
       const cut = this.#canRead(partition)
         ? cutBehind(rest, last)
         : concat(UNCONFIRMED, spanOfPart(partition, identity.partitions).to);
-      let open = entries.length;
-      const one = (isGone: boolean): void => {
-        if (!isGone) left++;
-        if (--open > 0) return;
-        if (entries.length < READS_AT_ONCE) this.#endPass(left);
-        else clock.after(0, () => this.#step(restOf(rest, cut), left));
-      };
-      for (const entry of entries) this.#confirm(keyOf(entry), entry, one);
-    });
+      const areGone = yield* all(entries.map((entry) => this.#confirm(keyOf(entry), entry)));
+      left += areGone.filter((isGone) => !isGone).length;
+      if (entries.length < READS_AT_ONCE) break;
+      rest = restOf(rest, cut);
+      yield* sleep(clock, 0, "the next step of its scan");
+    }
+    return left;
   }
 
   /** A read that waits for its timeout would hold up the other partitions. */
@@ -123,33 +127,45 @@ export class ChosenTombstones {
     return alive.length >= majorityOf(named.reads);
   }
 
-  #confirm(key: KeyId, entry: Uint8Array, done: (isGone: boolean) => void): void {
+  /** Gives whether the entry is gone. */
+  *#confirm(key: KeyId, entry: Uint8Array): Task<boolean> {
     const { environment, replica, deleted, registers, order } = this.parts;
-    if (this.#isStopped || !this.#canRead(key.partition) || deleted.isUnswept(key.id)) return done(false);
-    replica.read(key, (held) => {
-      if (held.kind === "unknown" || this.#isStopped) return done(false);
-      if (held.kind === "absent" || !isUnconfirmed(key, held.record)) return order.mend(key, [entry], () => done(true));
-      if (environment.injectedBugs.has("unchosen-tombstone-unlisted"))
-        return this.#unlist(key, versionIn(held.record.body), done);
-      registers.read(key.id, environment.clock.monotonicMs() + limits.requestTimeoutMs, (seen) =>
-        seen.ok && seen.value.content.value === undefined && !this.#isStopped
-          ? this.#unlist(key, seen.value.content.version, done)
-          : done(false),
-      );
-    });
+    if (!this.#canRead(key.partition) || deleted.isUnswept(key.id)) return false;
+    const own = yield* wait<Ballot | "unreadable" | undefined>((done) =>
+      replica.read(key, (held) => done(held.kind === "unknown" ? "unreadable" : unconfirmedIn(key, held)?.version)),
+    );
+    if (own === "unreadable") return false;
+    if (own === undefined) {
+      yield* wait<void>((done) => order.mend(key, [entry], done));
+      return true;
+    }
+    if (environment.injectedBugs.has("unchosen-tombstone-unlisted")) return yield* this.#unlist(key, own);
+    const deadlineAtMs = environment.clock.monotonicMs() + limits.requestTimeoutMs;
+    const chosen = yield* waitFor<Ballot | undefined>("the owners of a deleted key", (done) =>
+      registers.read(key.id, deadlineAtMs, (seen) =>
+        done(seen.ok && seen.value.content.value === undefined ? seen.value.content.version : undefined),
+      ),
+    );
+    return chosen !== undefined && (yield* this.#unlist(key, chosen));
   }
 
-  #unlist(key: KeyId, chosen: Ballot, done: (isGone: boolean) => void): void {
-    const decide = (held: Held): Decided => {
-      const record = held.kind === "state" && isUnconfirmed(key, held.record) ? held.record : undefined;
-      if (record !== undefined && compareBallots(versionIn(record.body), chosen) === 0)
-        return { ...record, unlisted: true };
-      done(false);
-      return undefined;
-    };
-    this.parts.replica.modify(key, decide, (status) => {
-      this.#wasRefused ||= status !== "durable";
-      done(status === "durable");
+  /** The record may have changed during the read, so its version is compared again. */
+  #unlist(key: KeyId, chosen: Ballot): Task<boolean> {
+    return wait((done) => {
+      const decide = (held: Held): Decided => {
+        const own = unconfirmedIn(key, held);
+        if (own !== undefined && compareBallots(own.version, chosen) === 0) return { ...own.record, unlisted: true };
+        return void done(false);
+      };
+      this.parts.replica.modify(key, decide, (status) => {
+        this.#wasRefused ||= status !== "durable";
+        done(status === "durable");
+      });
     });
   }
+}
+
+function unconfirmedIn(key: KeyId, held: Held): { readonly record: LocalRecord; readonly version: Ballot } | undefined {
+  if (held.kind !== "state" || !isUnconfirmed(key, held.record)) return undefined;
+  return { record: held.record, version: versionIn(held.record.body) };
 }

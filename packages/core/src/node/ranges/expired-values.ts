@@ -4,6 +4,8 @@
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { all, sleep, wait, type Task } from "../../base/task.js";
 import type { Storage } from "../../ports/storage.js";
 import { itemEntries } from "../../ordering/item-entries.js";
 import { restOf, spanUnder } from "../../ordering/span.js";
@@ -43,13 +45,12 @@ export class ExpiredValues {
   #writingBytes = 0;
   #pausedUntilMs = 0;
 
-  constructor(readonly parts: ExpiredValuesParts) {}
+  constructor(
+    readonly parts: ExpiredValuesParts,
+    private readonly scope: Scope,
+  ) {}
 
-  stop(): void {
-    this.#pausedUntilMs = Infinity;
-  }
-
-  /** Tells whether all values that may be alive now are listed. If not, that is being mended. */
+  /** Tells whether all values that may be alive now are listed. If not, a task lists them again. */
   check(done: (isListed: boolean) => void): void {
     const { order } = this.parts;
     const nowMs = this.#earliestMs;
@@ -60,7 +61,7 @@ export class ExpiredValues {
     order.read(order.base, restOf(spanUnder(EXPIRED), from), RELISTED_AT_ONCE, (entries) => {
       this.#waiting = undefined;
       if (entries?.length === 0) this.#latestMs = nowMs;
-      else if (entries !== undefined && !this.#isPaused) this.#relistAll(entries, from.length);
+      else if (entries !== undefined && !this.#isPaused) this.scope.start(this.#relistAll(entries, from.length));
       for (const each of waiting) each(entries?.length === 0);
     });
   }
@@ -90,11 +91,12 @@ export class ExpiredValues {
   }
 
   get #isPaused(): boolean {
-    return this.parts.environment.clock.monotonicMs() < this.#pausedUntilMs;
+    return this.scope.isStopped || this.parts.environment.clock.monotonicMs() < this.#pausedUntilMs;
   }
 
   #pause(): void {
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.parts.environment.clock.monotonicMs() + PAUSE_MS);
+    this.#pausedUntilMs = this.parts.environment.clock.monotonicMs() + PAUSE_MS;
+    this.scope.noteFailure("the disk has refused a write");
   }
 
   /** A running look at the order might miss the new entry. */
@@ -102,28 +104,28 @@ export class ExpiredValues {
     return expiryMs <= this.#earliestMs && this.#waiting === undefined && !this.#isRelisting && !this.#isPaused;
   }
 
-  #relistAll(entries: readonly Uint8Array[], idStart: number): void {
+  /** Lists one batch again. The check at its end finds the next. */
+  *#relistAll(entries: readonly Uint8Array[], idStart: number): Task {
     const { environment, placements } = this.parts;
-    let open = entries.length;
     this.#isRelisting = true;
-    const one = (isStored: boolean): void => {
-      if (!isStored) this.#pause();
-      if (--open > 0) return;
-      this.#isRelisting = false;
-      environment.clock.after(0, () => void (this.#isPaused || this.check(() => {})));
-    };
-    for (const entry of entries) this.#relist(placements.keyOf(entry.slice(idStart)), entry, one);
+    yield* all(entries.map((entry) => this.#relist(placements.keyOf(entry.slice(idStart)), entry)));
+    this.#isRelisting = false;
+    yield* sleep(environment.clock, 0, "the next step of its scan");
+    if (!this.#isPaused) this.check(() => {});
   }
 
-  #relist(key: KeyId, entry: Uint8Array, done: (isStored: boolean) => void): void {
+  *#relist(key: KeyId, entry: Uint8Array): Task {
     const { storage, replica } = this.parts;
-    const decide = (held: Held): Decided => {
-      const record = recordOf(held);
-      if (record?.unlisted === true) return { ...record, unlisted: false };
-      // The record is damaged, or has replaced a damaged one. A reader removes these entries if they are too many.
-      storage.apply({ entries: { removed: [entry], added: itemEntries(key) } }, (error) => done(error === undefined));
-      return undefined;
-    };
-    replica.modify(key, decide, (status) => done(status === "durable"));
+    const isStored = yield* wait<boolean>((done) => {
+      const decide = (held: Held): Decided => {
+        const record = recordOf(held);
+        if (record?.unlisted === true) return { ...record, unlisted: false };
+        // The record is damaged, or has replaced a damaged one. A reader removes these entries if they are too many.
+        storage.apply({ entries: { removed: [entry], added: itemEntries(key) } }, (error) => done(error === undefined));
+        return undefined;
+      };
+      replica.modify(key, decide, (status) => done(status === "durable"));
+    });
+    if (!isStored) this.#pause();
   }
 }
