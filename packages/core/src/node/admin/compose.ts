@@ -38,7 +38,6 @@ export function composeAdmin(parts: NodeParts, { intake, replicaService }: Reque
   const { environment, jobs, membership, placements, linkFacts, stats } = parts;
   const requests = new AdminRequests(jobs.scope("administrative requests"), intake);
   const { scope } = requests;
-  scope.onStop(() => replicaService.verdicts.stop());
   const { antiEntropy, recordRepair } = parts.repair;
   const node = { ...parts, ...ofNode, antiEntropy, recordRepair, intake, replicaService, requests, scope };
 

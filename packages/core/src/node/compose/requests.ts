@@ -26,7 +26,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const { self, settings, primitives, log, faults } = parts.environment;
   const { clock, storage, deadlines, budget, placements, fence } = parts;
   const { replica, states, stats, hints, overwritten } = parts;
-  const replicaService = new ReplicaService({
+  const serving = {
     releases: parts.releases,
     journalCopies: parts.receipts.journalCopies,
     order: parts.order,
@@ -42,7 +42,8 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     stats,
     hints,
     overwritten,
-  });
+  };
+  const replicaService = new ReplicaService(serving, parts.jobs.scope("conflict lists"));
   const sharedService = new SharedService({ placements, fence, replica, states });
   const coordinator = coordinatorOf(parts, sharedService, replicaService);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });

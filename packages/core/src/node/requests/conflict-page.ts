@@ -2,14 +2,15 @@
 import { compareBytes } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { BucketNames, hashOfId, idOf, namesOf } from "../../base/key-id.js";
+import { all, wait, type Task } from "../../base/task.js";
 import { isConflict, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { restOf } from "../../ordering/span.js";
 import { conflictStory, contentKindOf } from "../../versions/reading/conflict.js";
 import type { ConflictEntry, ListedConflicts, Message, MessageOf } from "../../wire/messages.js";
 import { recordOf } from "../replica/held.js";
-import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { ServiceParts } from "./collaborators.js";
-import { disputedIn, type ConflictVerdicts, type Disputed, type Verdict } from "./conflict-verdicts.js";
+import { disputedIn, type ConflictVerdicts, type Disputed } from "./conflict-verdicts.js";
 
 type Request = MessageOf<"conflicts">;
 type Place = Pick<ConflictEntry, "sinceMs" | "id">;
@@ -24,29 +25,14 @@ export function placesInOrder(order: Request["order"]): (a: Place, b: Place) => 
   return (a, b) => sign * (a.sinceMs - b.sinceMs) || compareBytes(a.id, b.id);
 }
 
-export function listConflicts(
-  node: ServiceParts,
-  verdicts: ConflictVerdicts,
-  request: Request,
-  answer: (message: Message) => void,
-): void {
-  select(node, verdicts, request, (selected) => {
-    if (selected === undefined) return answer({ kind: "failed", failure: UNBUILT });
-    const { page, ...numbers } = selected;
-    const conflicts: (ConflictEntry | undefined)[] = [];
-    let waiting = page.length + 1;
-    const one = (): void => {
-      if (--waiting > 0) return;
-      answer({ kind: "conflicts-listed", ...numbers, conflicts: conflicts.filter((each) => each !== undefined) });
-    };
-    for (const [at, candidate] of page.entries()) {
-      describe(node, candidate, (conflict) => {
-        conflicts[at] = conflict;
-        one();
-      });
-    }
-    one();
-  });
+export function* listConflicts(node: ServiceParts, verdicts: ConflictVerdicts, request: Request): Task<Message> {
+  const selected = yield* select(node, verdicts, request);
+  if (selected === undefined) return { kind: "failed", failure: UNBUILT };
+  const { page, ...numbers } = selected;
+  const described = yield* all(
+    page.map((each) => wait<ConflictEntry | undefined>((done) => describe(node, each, done))),
+  );
+  return { kind: "conflicts-listed", ...numbers, conflicts: described.filter((each) => each !== undefined) };
 }
 
 interface Candidate extends Place {
@@ -61,12 +47,7 @@ interface Selected extends Pick<ListedConflicts, "more" | "counts" | "leftOut"> 
  * The entries lie in the order of keys, and the counts know their total. For another order, or with a filter, this looks at
  * each entry of the bucket once. Only those that may be on the page are sorted.
  */
-function select(
-  node: ServiceParts,
-  verdicts: ConflictVerdicts,
-  request: Request,
-  done: (selected: Selected | undefined) => void,
-): void {
+function* select(node: ServiceParts, verdicts: ConflictVerdicts, request: Request): Task<Selected | undefined> {
   const { primitives, stats, clock, order, placements } = node;
   const { bucket, limit, afterId, afterMs, deletes, scope, hashes, untilMs, merges } = request;
   const isFiltered = merges !== undefined || scope === "only" || hashes.length > 0 || untilMs < Number.MAX_SAFE_INTEGER;
@@ -78,40 +59,33 @@ function select(
   const [others, unchecked] = [new Map<number, number>(), new Map<number, number>()];
   // One more than the page, which tells that there are more.
   let page: Candidate[] = [];
-  const all = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
-  const walk: EntryWalk = {
-    span: isDirect ? restOf(all, openSpan(openKinds.conflict, afterId).from) : all,
-    range: (span, most, read) => order.read(order.base, span, most, read),
-    onStep: (goOn, entries) => {
-      const keys = entries.map((entry) => disputedIn(entry, nowMs)).filter(isWanted);
-      const take = (judged?: readonly Verdict[]): void => {
-        const last = page[limit];
-        for (const [at, { entry, open, conflict }] of keys.entries()) {
-          const verdict = judged?.[at];
-          const each = { id: open.id, sinceMs: verdict ?? conflict.sinceMs, entry };
-          if (judged && verdict === undefined) addOne(unchecked, open.partition);
-          else if (each.sinceMs > untilMs) continue;
-          else if (judged && (verdict === null) !== merges) addOne(others, open.partition);
-          else {
-            addOne(counts, open.partition);
-            if ((!after || compare(each, after) > 0) && (!last || compare(each, last) < 0)) page.push(each);
-          }
-        }
-        page = page.sort(compare).slice(0, limit + 1);
-        goOn(!isDirect || page.length <= limit);
-      };
-      if (merges === undefined) take();
-      else judge(keys, take);
-    },
-  };
-  new PacedScan(clock).inOrder(walk, (isRead) => {
-    if (!isRead) return done(undefined);
-    const more = page.length > limit;
-    const hasSeenAll = !isDirect || (after === undefined && !more);
-    const totals = hasSeenAll ? counts : stats.conflicts((each) => placements.isOwner(each), deletes, bucket);
-    const rest = merges !== undefined && { leftOut: { others: listOf(others), unchecked: listOf(unchecked) } };
-    done({ page: page.slice(0, limit), more, counts: listOf(totals), ...rest });
-  });
+  const whole = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
+  const span = isDirect ? restOf(whole, openSpan(openKinds.conflict, afterId).from) : whole;
+  const walk = new Pacing(clock).inOrder(span, (rest, most, read) => order.read(order.base, rest, most, read));
+  for (let step; (!isDirect || page.length <= limit) && (step = yield* walk.next());) {
+    const keys = step.entries.map((entry) => disputedIn(entry, nowMs)).filter(isWanted);
+    const judged = merges === undefined ? undefined : yield* judge(keys);
+    const last = page[limit];
+    for (const [at, { entry, open, conflict }] of keys.entries()) {
+      const verdict = judged?.[at];
+      const each = { id: open.id, sinceMs: verdict ?? conflict.sinceMs, entry };
+      if (judged && verdict === undefined) addOne(unchecked, open.partition);
+      else if (each.sinceMs > untilMs) continue;
+      else if (judged && (verdict === null) !== merges) addOne(others, open.partition);
+      else {
+        addOne(counts, open.partition);
+        if ((!after || compare(each, after) > 0) && (!last || compare(each, last) < 0)) page.push(each);
+      }
+    }
+    page = page.sort(compare).slice(0, limit + 1);
+  }
+  yield* walk.end();
+  if (!walk.isRead) return undefined;
+  const more = page.length > limit;
+  const hasSeenAll = !isDirect || (after === undefined && !more);
+  const totals = hasSeenAll ? counts : stats.conflicts((each) => placements.isOwner(each), deletes, bucket);
+  const rest = merges !== undefined && { leftOut: { others: listOf(others), unchecked: listOf(unchecked) } };
+  return { page: page.slice(0, limit), more, counts: listOf(totals), ...rest };
 }
 
 function addOne(counts: Map<number, number>, partition: number): void {

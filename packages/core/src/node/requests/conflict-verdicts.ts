@@ -4,6 +4,8 @@
  */
 import { compute, NOT_COMPUTED } from "../../base/computation.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { first, sleep, waitFor, type Task } from "../../base/task.js";
 import { withReleases } from "../../merging/release-0.2.js";
 import type { MergeRules } from "../../merging/rules.js";
 import { bytesOfText } from "../../merging/values.js";
@@ -11,7 +13,7 @@ import { WAITING_SINCE } from "../../merging/waiting.js";
 import { conflictAt, openIn, openKinds, openSpan, type Conflict, type Open } from "../../ordering/open-entries.js";
 import { live } from "../../versions/key-state.js";
 import { recordOf } from "../replica/held.js";
-import { PacedScan, type EntryWalk } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { ServiceParts } from "./collaborators.js";
 
 /** Since when a key waits, in milliseconds since the epoch; null if it merges; undefined if that is not known yet. */
@@ -45,85 +47,69 @@ export class ConflictVerdicts {
   #kept: Map<number, number | null> | undefined;
   #sweptSize = 0;
   readonly #seeds = new WeakMap<MergeRules, bigint>();
-  readonly #scan: PacedScan;
+  readonly #pacing: Pacing;
 
-  constructor(readonly node: ServiceParts) {
-    this.#scan = new PacedScan(node.clock);
-  }
-
-  stop(): void {
-    this.#scan.stop();
+  constructor(
+    readonly node: ServiceParts,
+    private readonly scope: Scope,
+  ) {
+    this.#pacing = new Pacing(node.clock);
   }
 
   /** Returns the function that gives one list its verdicts, a step at a time. */
-  forList(): (keys: readonly Disputed[], done: (verdicts: readonly Verdict[]) => void) => void {
+  forList(): (keys: readonly Disputed[]) => Task<readonly Verdict[]> {
     const budget = { ...LIST_BUDGET };
-    const { clock } = this.node;
-    return (keys, done) => {
-      const verdicts = keys.map((each) => this.#recall(each));
-      if (!verdicts.includes(undefined)) return done(verdicts);
-      const begunMs = clock.monotonicMs();
-      let isOver = false;
-      const end = (): void => {
-        if (isOver) return;
-        isOver = true;
-        budget.ms -= clock.monotonicMs() - begunMs;
-        if (verdicts.includes(undefined) || this.#known.size > 2 * (this.#sweptSize + LIST_BUDGET.merges))
-          this.#sweep();
-        done(verdicts);
-      };
-      if (budget.ms <= 0 || budget.merges <= 0) return end();
-      // A large value may wait long for a worker. Its verdict then serves the next list.
-      const cancel = clock.after(budget.ms, end);
-      this.#fill(keys, verdicts, { rest: 0, mayMerge: () => !isOver && budget.merges-- > 0 }, () => {
-        cancel();
-        end();
-      });
-    };
+    return (keys) => this.#judge(keys, budget);
   }
 
-  #sweep(): void {
-    if (this.#kept !== undefined) return;
+  *#judge(keys: readonly Disputed[], budget: Budget): Task<readonly Verdict[]> {
+    const { clock } = this.node;
+    const verdicts = keys.map((each) => this.#recall(each));
+    if (!verdicts.includes(undefined)) return verdicts;
+    const begunMs = clock.monotonicMs();
+    // A large value may wait long for a worker. Its verdict then serves the next list.
+    if (budget.ms > 0 && budget.merges > 0)
+      yield* first(
+        sleep(clock, budget.ms, "the merges of a list"),
+        this.#fill(keys, verdicts, 0, () => budget.merges-- > 0),
+      );
+    budget.ms -= clock.monotonicMs() - begunMs;
+    const hasManyUnused = this.#known.size > 2 * (this.#sweptSize + LIST_BUDGET.merges);
+    if ((verdicts.includes(undefined) || hasManyUnused) && this.#kept === undefined) this.scope.start(this.#sweep());
+    return verdicts;
+  }
+
+  /** Judges all conflicts of which this node is an owner, and forgets the verdicts on those that have ended. */
+  *#sweep(): Task {
     const { order, placements, clock } = this.node;
     const kept = (this.#kept = new Map<number, number | null>());
-    const pace = { rest: REST_FACTOR, mayMerge: () => this.#known.size < limits.conflictVerdictsMax };
-    const walk: EntryWalk = {
-      span: openSpan(openKinds.conflict),
-      range: (span, most, read) => order.read(order.base, span, most, read),
-      onStep: (goOn, entries) => {
-        const nowMs = clock.wallMs();
-        const all = entries.map((entry) => disputedIn(entry, nowMs));
-        const keys = all.filter(({ open, conflict }) => conflict.live > 1 && placements.isOwner(open.partition));
-        const verdicts = keys.map((each) => this.#recall(each));
-        this.#fill(keys, verdicts, pace, goOn);
-      },
-    };
-    this.#scan.after(SETTLED_MS, () =>
-      this.#scan.inOrder(walk, () => {
-        [this.#known, this.#kept, this.#sweptSize] = [kept, undefined, kept.size];
-      }),
+    yield* this.#pacing.rest(SETTLED_MS, "the latest writes to settle");
+    const walk = this.#pacing.inOrder(openSpan(openKinds.conflict), (span, most, read) =>
+      order.read(order.base, span, most, read),
     );
+    for (let step; (step = yield* walk.next());) {
+      const nowMs = clock.wallMs();
+      const all = step.entries.map((entry) => disputedIn(entry, nowMs));
+      const keys = all.filter(({ open, conflict }) => conflict.live > 1 && placements.isOwner(open.partition));
+      const verdicts = keys.map((each) => this.#recall(each));
+      yield* this.#fill(keys, verdicts, REST_FACTOR, () => this.#known.size < limits.conflictVerdictsMax);
+    }
+    [this.#known, this.#kept, this.#sweptSize] = [kept, undefined, kept.size];
   }
 
   /** Merges the keys that have no verdict, one after the other. */
-  #fill(
-    keys: readonly Disputed[],
-    verdicts: Verdict[],
-    { rest, mayMerge }: { readonly rest: number; readonly mayMerge: () => boolean },
-    done: () => void,
-  ): void {
+  *#fill(keys: readonly Disputed[], verdicts: Verdict[], restFactor: number, mayMerge: () => boolean): Task {
     const { clock } = this.node;
-    const next = (from: number, merges = 1, begunMs = clock.monotonicMs()): void => {
-      const at = verdicts.indexOf(undefined, from);
-      if (at < 0 || !mayMerge()) return done();
-      this.#merge(keys[at] as Disputed, (verdict) => {
-        verdicts[at] = verdict;
-        const tookMs = clock.monotonicMs() - begunMs;
-        if (merges < TURN.merges && tookMs < TURN.ms) next(at + 1, merges + 1, begunMs);
-        else this.#scan.after(Math.ceil(rest * Math.max(1, tookMs)), () => next(at + 1));
-      });
-    };
-    next(0);
+    let [merges, begunMs] = [0, clock.monotonicMs()];
+    for (const [at, key] of keys.entries()) {
+      if (verdicts[at] !== undefined) continue;
+      if (!mayMerge()) return;
+      verdicts[at] = yield* waitFor<Verdict>("a merge", (done) => this.#merge(key, done));
+      const tookMs = clock.monotonicMs() - begunMs;
+      if (++merges < TURN.merges && tookMs < TURN.ms) continue;
+      yield* this.#pacing.rest(Math.ceil(restFactor * Math.max(1, tookMs)), "the end of a pause between merges");
+      [merges, begunMs] = [0, clock.monotonicMs()];
+    }
   }
 
   #recall(key: Disputed): Verdict {
@@ -135,6 +121,7 @@ export class ConflictVerdicts {
     return verdict;
   }
 
+  /** The verdict is remembered even if the list that wanted it has stopped waiting. */
   #merge(disputed: Disputed, done: (verdict: Verdict) => void): void {
     const { primitives, placements, replica, states, clock, entryCheck, releases } = this.node;
     const { entry, open, conflict } = disputed;

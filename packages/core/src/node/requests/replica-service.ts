@@ -2,6 +2,7 @@
 import { countedAs, isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
+import type { Scope } from "../../base/scope.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
@@ -20,10 +21,14 @@ export type ReplicaRequest = MessageOf<
 >;
 
 export class ReplicaService {
-  readonly verdicts: ConflictVerdicts;
+  readonly #verdicts: ConflictVerdicts;
 
-  constructor(readonly node: ServiceParts) {
-    this.verdicts = new ConflictVerdicts(node);
+  /** `lists` owns the tasks that list conflicts. */
+  constructor(
+    readonly node: ServiceParts,
+    private readonly lists: Scope,
+  ) {
+    this.#verdicts = new ConflictVerdicts(node, lists);
   }
 
   /** `from`: the member that has sent the request. */
@@ -38,7 +43,7 @@ export class ReplicaService {
       case "inventory":
         return answer(this.#inventory());
       case "conflicts":
-        return listConflicts(this.node, this.verdicts, request, answer);
+        return void this.lists.start(listConflicts(this.node, this.#verdicts, request), answer);
       case "store-hint":
         return this.#storeHint(request, answer);
       case "peek":
