@@ -151,12 +151,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     overwritten.start();
     this.#parts.journal.start();
     this.#parts.buckets.start();
-    this.#parts.jobs.add("bucket deletion", this.#parts.tombstones.bucketSweeper.run());
+    this.#parts.tombstones.start();
     this.#admin.start();
     this.#parts.handoff.start();
     this.#parts.repair.start();
     this.#linking.start();
-    this.#parts.tombstones.start();
     this.#parts.upkeep.start();
     this.#rangeParts.start();
   }

@@ -43,6 +43,7 @@ export function composeTombstones(options: TombstonesOptions): Tombstones {
   const reaper = new Reaper({ ...parts, service, quiescence });
   const bucketSweeper = new BucketSweeper(options);
   const start = (): void => {
+    jobs.add("bucket deletion", bucketSweeper.run());
     jobs.add("notes on copies", review.run());
     jobs.add("tombstone removal", reaper.run());
   };
