@@ -1,17 +1,19 @@
 /** Finds the keys of another kind that this node has in consistent and ordered buckets (requests/stray-fence.ts), for the risk report. */
 import { countedAs, keyIdOfBytes, keyKinds, namesOf, type KeyKind } from "../../base/key-id.js";
-import { inSeries } from "../../base/repeat.js";
+import type { Scope } from "../../base/scope.js";
+import { wait, type Task } from "../../base/task.js";
 import { entryText } from "../../ordering/spaces.js";
 import type { RiskSaid } from "../../wire/report-messages.js";
 import type { Buckets } from "../membership/buckets.js";
 import { recordOf } from "../replica/held.js";
-import { PacedScan } from "../replica/paced-scan.js";
+import { Pacing } from "../replica/pacing.js";
 import type { States } from "../replica/states.js";
-import { walkBucket, type BucketKeysParts, type BucketWalk } from "../tombstones/bucket-keys.js";
+import { walkKeys, type BucketKeysParts } from "../tombstones/bucket-keys.js";
 
 export interface StraysOptions extends BucketKeysParts {
   readonly buckets: Pick<Buckets, "kinds" | "isStray">;
   readonly states: States;
+  readonly scope: Scope;
 }
 
 const LOGGED_MAX = 1_000;
@@ -27,7 +29,7 @@ export class Strays {
 
   /** Counts them by bucket, and logs their names if there are new ones. */
   count(): RiskSaid["strays"] {
-    const { buckets, stats } = this.#options;
+    const { buckets, stats, scope } = this.#options;
     if (buckets.kinds.size === 0) return [];
     const live = stats.liveByBucket(() => true);
     const counts = [...buckets.kinds].map(([bucket, kind]) => {
@@ -35,28 +37,32 @@ export class Strays {
       return { bucket, kinds, keys: kinds.reduce((sum, other) => sum + (live.get(countedAs(bucket, other)) ?? 0), 0) };
     });
     for (const { bucket, kinds, keys } of counts) {
-      if (keys > (this.#logged.get(bucket) ?? 0)) this.#log(bucket, kinds);
+      if (keys > (this.#logged.get(bucket) ?? 0)) scope.start(this.#log(bucket, kinds));
       this.#logged.set(bucket, keys);
     }
     return counts.filter(({ keys }) => keys > 0).map(({ bucket, keys }) => ({ bucket, keys }));
   }
 
-  #log(bucket: string, kinds: readonly KeyKind[]): void {
+  *#log(bucket: string, kinds: readonly KeyKind[]): Task {
     const { environment, buckets, replica, states } = this.#options;
     const { primitives, identity, clock, log } = environment;
     const logged = new Set<string>();
-    const take = (id: Uint8Array, next: () => void): void => {
-      if (!buckets.isStray(id) || logged.size >= LOGGED_MAX || logged.has(entryText(id))) return next();
-      replica.read(keyIdOfBytes(primitives, identity.partitions, id), (held) => {
-        const body = recordOf(held)?.body;
-        if (body === undefined || states.liveCount(body, clock.wallMs()) === 0) return next();
+    function* take(ids: readonly Uint8Array[]): Task<boolean> {
+      for (const id of ids) {
+        if (!buckets.isStray(id) || logged.size >= LOGGED_MAX || logged.has(entryText(id))) continue;
+        const isLive = yield* wait<boolean>((done) =>
+          replica.read(keyIdOfBytes(primitives, identity.partitions, id), (held) => {
+            const body = recordOf(held)?.body;
+            done(body !== undefined && states.liveCount(body, clock.wallMs()) > 0);
+          }),
+        );
+        if (!isLive) continue;
         logged.add(entryText(id));
         log("warn", "stray key", { ...namesOf(primitives, id) });
-        next();
-      });
-    };
-    const paced = new PacedScan(clock);
-    const onStep: BucketWalk["onStep"] = (ids, goOn) => inSeries(ids, take, () => goOn(logged.size < LOGGED_MAX));
-    for (const kind of kinds) walkBucket(this.#options, { paced, bucket, kind, onStep }, () => {});
+      }
+      return logged.size < LOGGED_MAX;
+    }
+    const pacing = new Pacing(clock);
+    for (const kind of kinds) yield* walkKeys(this.#options, { pacing, bucket, kind, take });
   }
 }

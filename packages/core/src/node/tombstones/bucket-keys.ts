@@ -1,14 +1,14 @@
 /** Walks over the keys of which this node has a record in a bucket, dead or alive. A key may come more than once (I571). */
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, kindOfId, type KeyKind } from "../../base/key-id.js";
-import { run, waitFor, type Task } from "../../base/task.js";
+import type { Task } from "../../base/task.js";
 import { idInPending, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { bucketEntry, idInBucketEntry, spaces } from "../../ordering/spaces.js";
 import { spanUnder } from "../../ordering/span.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import type { OwnOrder } from "../order/own-order.js";
-import { Pacing } from "../replica/pacing.js";
+import type { Pacing } from "../replica/pacing.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 
@@ -75,15 +75,4 @@ function* scanRecords(
     }
   }
   return hasDoubts;
-}
-
-export interface BucketWalk extends Pick<KeyWalk, "bucket" | "kind"> {
-  readonly paced: { readonly clock: Pick<Environment["clock"], "after"> };
-  readonly onStep: (ids: readonly Uint8Array[], goOn: (isWanted?: boolean) => void) => void;
-}
-
-/** {@link walkKeys} for a caller that is no task. */
-export function walkBucket(parts: BucketKeysParts, { paced, onStep, ...keys }: BucketWalk, done: () => void): void {
-  const take: KeyWalk["take"] = (ids) => waitFor(undefined, (goOn) => onStep(ids, goOn));
-  run(walkKeys(parts, { ...keys, pacing: new Pacing(paced.clock), take }), done);
 }
