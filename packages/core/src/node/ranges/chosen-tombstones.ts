@@ -155,7 +155,8 @@ export class ChosenTombstones {
       const decide = (held: Held): Decided => {
         const own = unconfirmedIn(key, held);
         if (own !== undefined && compareBallots(own.version, chosen) === 0) return { ...own.record, unlisted: true };
-        return void done(false);
+        done(false);
+        return undefined;
       };
       this.parts.replica.modify(key, decide, (status) => {
         this.#wasRefused ||= status !== "durable";

@@ -150,7 +150,8 @@ export class BucketSweeper {
         if (left !== undefined && !isRegister(id)) deletes = this.#deleteIfAhead(bucket, key, left.body);
         if (left !== undefined || held.kind !== "unknown" || !held.damaged) return left ?? { remove: true };
         // A damaged record stays, since it may have contained later writes. Its repair stores no deleted version.
-        return void done("left");
+        done("left");
+        return undefined;
       };
       replica.modify(key, decide, done);
     });
