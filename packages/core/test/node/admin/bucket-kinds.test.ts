@@ -59,7 +59,7 @@ test("many members may be asked for the kind at once, also while one is down", (
   expect(new Set(codes)).toEqual(new Set(["ok"]));
 });
 
-test("while a member joins, a request for the kind may have to be repeated, but is not refused for good", () => {
+test("while a member joins, no request for the kind is refused", () => {
   const { cluster } = clusterOf(3);
   const codes = new Set<string>();
   let [asked, answered] = [0, 0];
@@ -72,7 +72,7 @@ test("while a member joins, a request for the kind may have to be repeated, but 
     cluster.timeline.run(1);
   }
   cluster.timeline.until(() => answered === asked, 20_000, "all answers");
-  expect(codes).toEqual(new Set(["ok", "overloaded"]));
+  expect(codes).toEqual(new Set(["ok"]));
 });
 
 test.each<BucketChange>([{ r: 1 }, { w: "all" }, { conflicts: "lww" }, { merge: { "/n": "sum" } }, { changes: "off" }])(
