@@ -111,4 +111,3 @@ export * from "./node/api/link-status.js";
 export * from "./node/api/links.js";
 export type * from "./ports/link-transport.js";
 export { all, run, wait, type Task } from "./base/task.js";
-export type { JobView } from "./node/jobs.js";

@@ -2,17 +2,7 @@
 import { Scope } from "../base/scope.js";
 import type { Task } from "../base/task.js";
 import type { Clock } from "../ports/clock.js";
-
-/** Times are in milliseconds since the epoch. */
-export interface JobView {
-  readonly name: string;
-  /** The wait that has lasted longest. Null if the job has nothing to do. */
-  readonly waitsFor: string | null;
-  readonly since: number | null;
-  /** How many of its tasks wait. */
-  readonly tasks: number;
-  readonly lastFailure: { readonly reason: string; readonly at: number } | null;
-}
+import type { JobView } from "./api/jobs.js";
 
 export class Jobs {
   readonly #scopes = new Map<string, Scope>();

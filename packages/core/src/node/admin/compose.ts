@@ -1,30 +1,62 @@
 /** Creates the parts of a node that serve operators: settings, changes of the membership, and reports about the whole cluster. */
 import { waitFor } from "../../base/task.js";
 import type { Reply } from "../api/api.js";
-import type { NodeParts } from "../compose/parts.js";
-import type { RequestParts } from "../compose/requests.js";
 import type { LinkingParts } from "../links/compose.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import { healthyFallbacks } from "../requests/fallbacks.js";
-import { AdminQuorum } from "./admin-quorum.js";
-import { Admission } from "./admission.js";
-import { BucketAdmin } from "./bucket-admin.js";
-import { Collections } from "./collections.js";
-import { Confirmations } from "./confirmations.js";
+import { AdminQuorum, type AdminQuorumOptions } from "./admin-quorum.js";
+import { Admission, type AdmissionOptions } from "./admission.js";
+import { BucketAdmin, type BucketAdminOptions } from "./bucket-admin.js";
+import { Collections, type CollectionsOptions } from "./collections.js";
+import { Confirmations, type ConfirmationsOptions } from "./confirmations.js";
 import { DeletionExpiry } from "./deletion-expiry.js";
-import { DoorReports } from "./door-reports.js";
-import { Explainer } from "./explainer.js";
-import { LinkAdmin } from "./link-admin.js";
+import { DoorReports, type DoorReportsOptions } from "./door-reports.js";
+import { Explainer, type ExplainerOptions } from "./explainer.js";
+import { LinkAdmin, type LinkAdminOptions } from "./link-admin.js";
 import { LinkAdoption } from "./link-adoption.js";
-import { MembershipAdmin } from "./membership-admin.js";
-import { Overview } from "./overview.js";
+import { MembershipAdmin, type MembershipAdminOptions } from "./membership-admin.js";
+import { Overview, type OverviewOptions } from "./overview.js";
 import { RepairAdmin } from "./repair-admin.js";
 import { AdminRequests } from "./requests.js";
-import { RiskReport } from "./risk-report.js";
-import { RoomWatch } from "./room-watch.js";
-import { Strays } from "./strays.js";
+import { RiskReport, type RiskReportOptions } from "./risk-report.js";
+import { RoomWatch, type RoomWatchOptions } from "./room-watch.js";
+import { Strays, type StraysOptions } from "./strays.js";
 import { TableAdmin } from "./table-admin.js";
-import { MembersHistory } from "./value-history.js";
+import { MembersHistory, type MembersHistoryOptions } from "./value-history.js";
+
+type Options = AdminQuorumOptions &
+  AdmissionOptions &
+  BucketAdminOptions &
+  CollectionsOptions &
+  ConfirmationsOptions &
+  DoorReportsOptions &
+  ExplainerOptions &
+  LinkAdminOptions &
+  MembershipAdminOptions &
+  OverviewOptions &
+  RiskReportOptions &
+  RoomWatchOptions &
+  StraysOptions &
+  MembersHistoryOptions;
+type MadeHere =
+  | "scope"
+  | "requests"
+  | "quorum"
+  | "hearMajority"
+  | "linkedWithDead"
+  | "fallbacksOf"
+  | "overview"
+  | "doorReports"
+  | "strays"
+  | "collections"
+  | "riskReport"
+  | "adoption";
+type OfLinks = "links" | "reports" | "positions";
+type OfRequests = Pick<Options, "intake" | "replicaService">;
+type OfRepair = Pick<Options, "antiEntropy" | "recordRepair">;
+
+/** What administration needs of the node's other parts. */
+type Parts = Omit<Options, MadeHere | OfLinks | keyof (OfRequests & OfRepair & OfNode)> & { readonly repair: OfRepair };
 
 interface OfNode {
   /** Runs before the deletion of a bucket is answered. */
@@ -34,7 +66,7 @@ interface OfNode {
 
 export type AdminParts = ReturnType<typeof composeAdmin>;
 
-export function composeAdmin(parts: NodeParts, { intake, replicaService }: RequestParts, ofNode: OfNode) {
+export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequests, ofNode: OfNode) {
   const { environment, jobs, membership, placements, linkFacts, stats } = parts;
   const requests = new AdminRequests(jobs.scope("administrative requests"), intake);
   const { scope } = requests;

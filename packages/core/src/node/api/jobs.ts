@@ -1,7 +1,15 @@
 /** What operators see of the members' background jobs. */
-import type { JobView } from "../jobs.js";
 
-export type { JobView };
+/** Times are in milliseconds since the epoch. */
+export interface JobView {
+  readonly name: string;
+  /** The wait that has lasted longest. Null if the job has nothing to do. */
+  readonly waitsFor: string | null;
+  readonly since: number | null;
+  /** How many of its tasks wait. */
+  readonly tasks: number;
+  readonly lastFailure: { readonly reason: string; readonly at: number } | null;
+}
 
 export interface MemberJobs {
   readonly node: string;
