@@ -134,6 +134,9 @@ class Oracle {
   #judgeExpiry(sight: Sight): void {
     const hasSet = (write: Write): boolean => {
       const isLate = latestMs(write) > (write.opened?.expiresMs ?? Infinity) - EXPIRY_SLACK_MS;
+      // Without a TTL of the bucket, it lives as long as the old one did, which the users cannot know exactly.
+      if (isLate && write.ttlMs === undefined && !Number.isFinite(this.evidence.bucketTtlMs))
+        return write.startMs < sight.endMs && sight.expiresMs > write.startMs;
       const ttlMs = write.ttlMs ?? (isLate ? this.evidence.bucketTtlMs : undefined);
       if (ttlMs === undefined) return false;
       const [leastMs, mostMs] = [write.startMs + ttlMs - EXPIRY_SLACK_MS, latestMs(write) + ttlMs + EXPIRY_SLACK_MS];
