@@ -9,6 +9,8 @@ import { showDocument, type ShownDocument } from "./document.js";
 import { canonicalJson, isJsonList, isJsonObject, parseJson, printJson, sameJson, type Json } from "./json.js";
 import { pointerOf, type Step } from "./paths.js";
 import { RulesAt, type MergeRules } from "./rules.js";
+import { contentsOf, keysOfItems } from "./sequences/sequence.js";
+import { takeApart } from "./shapes.js";
 import type { Candidate, MergeVersion, OpenPath, Place } from "./types.js";
 import { bytesOfText } from "./values.js";
 
@@ -40,7 +42,7 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     // Another candidate may have taken the place of the lost one.
     const shrunk = questions.filter(({ path, candidates }) => {
       const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
-      return candidates.some(({ stamp }) => !stamps.has(stamp));
+      return candidates.some((each) => !stamps.has(each.stamp) || hasLostItems(each, candidates, open.get(path)));
     });
     if (shrunk.length === 0) return ok(undefined);
     const read = input.read === input.before ? before : show(input.read);
@@ -58,7 +60,8 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
         (candidate) =>
           !finder.has(after?.value, question, candidate) &&
           !(read !== undefined && finder.has(read.value, question, candidate)) &&
-          !isStillAsked(finder, open, question, candidate),
+          (!isStillAsked(finder, open, question, candidate) ||
+            hasLostItems(candidate, question.candidates, open.get(path))),
       );
       if (lost.length === 0) continue;
       const depth = finder.depthLacking(after?.value, question);
@@ -96,6 +99,14 @@ function wholeOf(value: Json, versions: readonly MergeVersion[]): OpenPath {
   const newest = versions.filter(({ deleted }) => deleted !== true).reduce((a, b) => (b.stamp > a.stamp ? b : a));
   const candidates = [{ value, stamp: newest.stamp, versions: [versions.indexOf(newest)] }];
   return { path: "", steps: [], kind: "conflict", ancestor: undefined, candidates };
+}
+
+/** A write may decide one dispute of a list or a text, and leave the question open for another. */
+function hasLostItems({ value }: Candidate, all: readonly Candidate[], after: OpenPath | undefined): boolean {
+  if (after === undefined || (typeof value !== "string" && takeApart([value], undefined) !== undefined)) return false;
+  const keysIn = (each: Json | undefined): string[] => keysOfItems(contentsOf(each));
+  const kept = new Set([...all.slice(-1), ...after.candidates].flatMap((each) => keysIn(each.value)));
+  return keysIn(value).some((key) => !kept.has(key));
 }
 
 /** An edit changes a carried candidate, but not its stamp. A removal that races the question moves it up to what was removed. */

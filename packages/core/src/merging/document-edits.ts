@@ -25,6 +25,7 @@ import { RulesAt } from "./rules.js";
 import type { OpenPath } from "./types.js";
 import { bytesOfText, contentOf } from "./values.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
+import { areCarried } from "./waiting.js";
 
 export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
   readonly action: DocumentAction;
@@ -256,7 +257,12 @@ class Editor {
   }
 
   #seenBase(): Base | undefined {
-    const { seen } = this.input;
+    const { seen, versions } = this.input;
+    const { text } = this.#options;
+    // The context of a repeated write covers only its own candidate. An edit of that alone would pass for a decision.
+    const read = valuesOf(seen?.versions ?? []);
+    const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
+    if (areCarried(others, text) && areCarried(read, text)) return undefined;
     return seen?.versions && this.#baseOf(seen.versions, seen.context);
   }
 

@@ -13,7 +13,8 @@ import type { Trail } from "./record/trail.js";
 import { isWholeRule, type PathRule } from "./rules.js";
 import { afterDispute } from "./sequences/disputes.js";
 import { isTupleChange } from "./sequences/following.js";
-import { contentsOf, sequenceKind } from "./sequences/sequence.js";
+import { matched } from "./sequences/matching.js";
+import { contentsOf, keysOfItems, sequenceKind } from "./sequences/sequence.js";
 import { takeApart } from "./shapes.js";
 import type { OpenPath, RecordOptions } from "./types.js";
 
@@ -114,7 +115,8 @@ function replaces(trail: Trail, rule: PathRule | undefined, question: Question, 
   const { candidates, order } = question;
   const shown = candidates.at(-1)?.value;
   if (order !== undefined || isWholeRule(rule)) return true;
-  if (!intent.isRelative && candidates.some(({ value }) => sameJson(value, next))) return true;
+  const isChosen = !intent.isRelative && candidates.some(({ value }) => sameJson(value, next));
+  if (isChosen && !(sequenceKind(next, rule) && onlyRemoves(shown, next))) return true;
   const amount = amountIn(next, rule);
   if (amount !== undefined) {
     if (!intent.isCounted(trail) || (shown !== undefined && amountIn(shown, rule) === undefined)) return true;
@@ -127,6 +129,11 @@ function replaces(trail: Trail, rule: PathRule | undefined, question: Question, 
   return isJsonObject(next)
     ? takeApart([old, next], rule) === undefined
     : rule !== "set" && isTupleChange(contentsOf(old), contentsOf(next));
+}
+
+/** Such an edit often leaves what an older candidate has, and says nothing about a third. */
+function onlyRemoves(shown: Json | undefined, next: Json): boolean {
+  return !matched(keysOfItems(contentsOf(shown)), keysOfItems(contentsOf(next))).includes(-1);
 }
 
 function withAllChanges({ ancestor, candidates }: Question, rule: PathRule | undefined): Decimal | undefined {

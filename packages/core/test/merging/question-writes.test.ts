@@ -115,7 +115,7 @@ describe("a text of which two writers have changed one line", () => {
     ["a removal of another line", "ycde", "xcde ycde"],
     ["a line before the disputed one", "zybcde", "zxbcde zybcde"],
     ["a rewrite of the line", "zbcde", "zbcde"],
-    ["a removal of the line", "bcde", "bcde"],
+    ["a removal of the line", "bcde", "xbcde bcde"],
     ["the other candidate", "xbcde", "xbcde"],
     ["both lines", "xybcde", "xybcde"],
     ["a new text", "new", "new"],
@@ -123,6 +123,17 @@ describe("a text of which two writers have changed one line", () => {
     expect(candidates(note()[1].save({ t: lines(saved) }))).toBe(result);
     if (saved[0] !== "z")
       expect(candidates(note(undefined, undefined, "off")[1].save({ t: lines(saved) }))).toBe(result);
+  });
+
+  it("loses no line to a save whose context covers only the candidate that was shown", () => {
+    const [a] = note();
+    const own = a.save({ t: lines("ybcdef") }).state.siblings.reduce((x, y) => (y.stamp > x.stamp ? y : x));
+    a.edit(
+      "put",
+      { t: lines("ybcdefg") },
+      { read: { versions: [own], context: { vector: own.clock, stamp: own.stamp } } },
+    );
+    expect(candidates(a)).toMatch(/xbcde.* ybcdefg/);
   });
 
   it("closes one dispute and leaves the other", () => {
@@ -209,6 +220,12 @@ describe("two lists that have no common start", () => {
         ["book", "lamp", "ink"],
       ],
     });
+  });
+
+  it("keep a third candidate when a removal leaves the second", () => {
+    const [a, b, c] = sites(undefined);
+    meet(a.replace({ l: ["pen"] }), b.replace({ l: ["ink"] }), c.replace({ l: ["ink", "cup"] }));
+    expect(a.update(({ l }) => l.pop()).questions).toEqual({ "/l": [["pen"], ["ink"]] });
   });
 
   it("are decided by a new point", () => {

@@ -59,8 +59,8 @@ export function afterDispute(
     (each.get(place) ?? []).length !== left(place).length;
   const isOpen = (place: number): boolean => {
     const own = mine.get(place) ?? [];
-    // To remove an element says nothing about the elements of others.
-    const isRewritten = own.length > 0 && !own.some(isUntouched) && (kind === "text" || left(place).length > 0);
+    // To remove an item says nothing about those of others.
+    const isRewritten = left(place).length > 0 && !own.some(isUntouched);
     if ((mayClose && isRewritten) || !staying.some((each) => differs(each, place))) return false;
     return !isAdopted(
       own,

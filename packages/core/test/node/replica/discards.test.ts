@@ -73,6 +73,15 @@ test("a candidate is kept although the write adds one in its place", () => {
   expect(lines()).toEqual([ROME]);
 });
 
+test("a text is kept when one of its two disputes is decided", () => {
+  const edits = { ada: { t: "x\nb\nX" }, bob: { t: "y\nb\nY" } };
+  const { write, read, lines } = disputed(clusterWith({ merge: { "/t": "text" } }), { t: "a\nb\nc" }, edits);
+  write("put", { t: "y\nB\nY" }, read());
+  expect(lines()).toEqual([]);
+  write("put", { t: "z\nB\nY" }, read());
+  expect(lines()).toEqual([`/t ${JSON.stringify("x\nB\nX")}`]);
+});
+
 test("only the question that the write closes loses a candidate", () => {
   const edits = { ada: trip("Rome", { n: 1 }), bob: trip("Paris", { n: 2 }) };
   const { write, read, lines } = disputed(clusterWith(), trip("Trip", { n: 0 }), edits);
