@@ -21,6 +21,7 @@ import type {
   Question,
   Tally,
 } from "./record/record.js";
+import { withName } from "./record/provenance.js";
 import { recordBytesMax } from "./record/room.js";
 import { seal } from "./record/sealing.js";
 import { bounded } from "./record/tally.js";
@@ -128,7 +129,7 @@ export class Recorder {
       stamp: OWN_STAMP,
       earlier,
       tally,
-      provenance,
+      provenance: withName(provenance, this.options.receipt),
     });
     return kept === ABSENT && tally === undefined ? created(trail, node, next, this.options) : node;
   }
@@ -139,7 +140,12 @@ export class Recorder {
     const { origin, edited, parts, stamp } = candidate;
     const { rule } = trail.rules;
     const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);
-    const entry = carriedEntry(candidate, next, kind, kept);
+    const entry = carriedEntry(
+      { ...candidate, provenance: withName(candidate.provenance, this.options.receipt) },
+      next,
+      kind,
+      kept,
+    );
     const from = edited === undefined ? next : edited.from;
     const [before, after] = [from === undefined ? 0 : amountIn(from, rule), amountIn(next, rule)];
     if (before !== undefined && after !== undefined) {

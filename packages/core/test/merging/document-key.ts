@@ -17,6 +17,8 @@ export interface Editing {
   readonly contentType?: string;
   readonly node?: number;
   readonly writer?: string;
+  /** Equal for the attempts of one write. */
+  readonly receipt?: Uint8Array;
   readonly attempt?: "first" | "done";
 }
 
@@ -51,7 +53,7 @@ export class DocumentKey extends Key {
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
       ...{ attempt, isFromQuorum: true, isPrepared: false, nowMs: 0 },
-      ...{ operation: undefined, receipt: undefined, settled: undefined, valueBytesMax: 2 ** 20 },
+      ...{ operation: undefined, receipt: how.receipt, settled: undefined, valueBytesMax: 2 ** 20 },
     };
     const made = EDIT_DOCUMENT.run(input, hashing);
     if (!made.ok) return made.failure.code;

@@ -143,6 +143,20 @@ describe("a text", () => {
   });
 });
 
+it.each([
+  ["a list", {}, words, "ax", "a", "axy", "ay"],
+  ["a text", { "/v": "text" }, lines, "ax", "az", "axy", "azy"],
+])(
+  "brings nothing back into %s from a write that both sides have applied",
+  (_, rules, make, twice, one, other, result) => {
+    const [a, b] = sites({ v: make("a") }, rules);
+    const receipt = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
+    for (const site of [a, b]) site.edit("put", { v: make(twice) }, { read: site.read(), node: site.node, receipt });
+    const { value } = meet(a.save({ v: make(one) }), b.save({ v: make(other) }));
+    expect([...value.v].sort()).toEqual([...make(result)].sort());
+  },
+);
+
 it("keeps a record that does not grow with the saves, and nothing of what they have replaced", () => {
   const [site] = sites({ text: "", list: [] }, { "/text": "text" });
   const sizes = [];

@@ -8,7 +8,7 @@ import { checksumOf } from "./checksum.js";
 import { check, Decoder } from "./decoder.js";
 import { Encoder } from "./encoder.js";
 import { NO_MARKS } from "./marks.js";
-import type { Provenance, Run } from "./provenance.js";
+import { GONE_MAX, type Provenance, type Run } from "./provenance.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
 import { ORDER } from "./trail.js";
@@ -24,6 +24,7 @@ const TAIL_BYTES = 9;
 const MARKED = ["born", "changed", "gap", "disputed"] as const;
 const INDEX = 16;
 const COUNT = 32;
+const NAME = 64;
 
 /** The writer of the entries whose stamps are up to `stamp`, and above that of the span before. */
 export interface WriterSpan {
@@ -150,23 +151,27 @@ function readSpans(reader: Reader): WriterSpan[] {
   return spans;
 }
 
-function writeProvenance(writer: Writer, encoder: Encoder, { since, isExact, lineEnds, runs }: Provenance): void {
+function writeProvenance(writer: Writer, encoder: Encoder, { since, isExact, lineEnds, gone, runs }: Provenance): void {
   writer.u8(Number(isExact));
   encoder.marks(since);
   encoder.marks(lineEnds);
+  writer.uvarint(gone.length);
+  for (const tag of gone) writer.u32(tag);
   writer.uvarint(runs.length);
   for (const run of runs) {
     const { index, count } = run;
     const marked = MARKED.reduce((flags, name, bit) => flags | (run[name].length > 0 ? 1 << bit : 0), 0);
-    writer.u8(marked | (index === 0 ? 0 : INDEX) | (count === 1 ? 0 : COUNT));
+    writer.u8(marked | (index === 0 ? 0 : INDEX) | (count === 1 ? 0 : COUNT) | (run.name === 0 ? 0 : NAME));
     for (const name of MARKED) if (run[name].length > 0) encoder.marks(run[name]);
     if (index !== 0) writer.uvarint(index);
     if (count !== 1) writer.uvarint(count);
+    if (run.name !== 0) writer.u32(run.name);
   }
 }
 
 function readProvenance(reader: Reader, decoder: Decoder): Provenance {
   const [isExact, since, lineEnds] = [reader.u8() === 1, decoder.marks(), decoder.marks()];
+  const gone = Array.from({ length: reader.count(4, GONE_MAX) }, () => reader.u32());
   const runs: Run[] = [];
   for (let left = reader.count(); left > 0; left--) {
     const flags = reader.u8();
@@ -174,7 +179,7 @@ function readProvenance(reader: Reader, decoder: Decoder): Provenance {
     const [born, changed, gap, disputed] = [marks(0), marks(1), marks(2), marks(3)];
     const [index, count] = [flags & INDEX ? reader.uvarint() : 0, flags & COUNT ? reader.uvarint() : 1];
     check(count > 0);
-    runs.push({ born, index, changed, gap, disputed, count });
+    runs.push({ born, index, name: flags & NAME ? reader.u32() : 0, changed, gap, disputed, count });
   }
-  return { since, isExact, lineEnds, runs };
+  return { since, isExact, lineEnds, gone, runs };
 }

@@ -2,7 +2,7 @@
 import { isJsonNumber, type Json } from "../json.js";
 import type { Cursor } from "../record/cursor.js";
 import { NO_MARKS, OWN, type Marks } from "../record/marks.js";
-import { originOf, type Provenance } from "../record/provenance.js";
+import { GONE_MAX, originOf, tagOf, type Provenance } from "../record/provenance.js";
 import type { PathRule } from "../rules.js";
 import { matched } from "./matching.js";
 import {
@@ -50,6 +50,7 @@ export function provenanceOfAppended(list: Json, since: Marks): Provenance {
 export function followed(old: Sequence, next: readonly Content[], kind: SequenceKind): Followed {
   const places = matched(keysOfItems(old.items), keysOfItems(next));
   const items: Item[] = [];
+  const gone = [...old.gone];
   let [inserted, from] = [0, 0];
   for (const [end, to] of places.entries()) {
     if (to < 0) continue;
@@ -60,13 +61,14 @@ export function followed(old: Sequence, next: readonly Content[], kind: Sequence
       items.push(itemOf(content, replaced ? { ...replaced, changed: OWN } : originOf(OWN, inserted++)));
     }
     const kept = old.items[to] as Item;
+    for (const item of old.items.slice(from, to)) if (item.name !== 0) gone.push(tagOf(item));
     // Different elements may follow one removal, but different lines would be two replacements of it.
     items.push(itemOf(next[end] as Content, from < to && kind === "text" ? { ...kept, gap: OWN } : kept));
     from = to + 1;
   }
   const [before, after] = kind === "text" ? [lineEndOf(old.items), lineEndOf(next)] : [];
   const lineEnds = before === after || before === undefined || after === undefined ? old.lineEnds : OWN;
-  return { since: old.since, isExact: old.isExact, lineEnds, items, places };
+  return { since: old.since, isExact: old.isExact, lineEnds, gone: gone.slice(-GONE_MAX), items, places };
 }
 
 /** Whether a write has done more to a list than to insert and remove. Its places may then have a meaning, as in the point `[3, 4]`. */

@@ -37,32 +37,32 @@ export function contentsOf(value: Json | undefined): Content[] {
   return [...contents, END];
 }
 
-export function itemOf({ key, value }: Content, { born, index, changed, gap, disputed }: Origin): Item {
-  return { key, value, born, index, changed, gap, disputed };
+export function itemOf({ key, value }: Content, { born, index, name, changed, gap, disputed }: Origin): Item {
+  return { key, value, born, index, name, changed, gap, disputed };
 }
 
 /** Undefined unless the provenance fits the contents. */
 export function sequenceOf(contents: readonly Content[], provenance: Provenance | undefined): Sequence | undefined {
   if (provenance === undefined || itemCount(provenance) !== contents.length) return undefined;
-  const { since, isExact, lineEnds, runs } = provenance;
+  const { since, isExact, lineEnds, gone, runs } = provenance;
   const items: Item[] = [];
-  for (const { born, index, changed, gap, disputed, count } of runs) {
+  for (const { born, index, name, changed, gap, disputed, count } of runs) {
     for (let at = 0; at < count; at++) {
       const { key, value } = contents[items.length] as Content;
-      items.push({ key, value, born, index: index + at, changed, gap, disputed });
+      items.push({ key, value, born, index: index + at, name, changed, gap, disputed });
     }
   }
-  return { since, isExact, lineEnds, items };
+  return { since, isExact, lineEnds, gone, items };
 }
 
 /** A value with which a provenance begins. */
 export function firstSequence(contents: readonly Content[], since: Marks, isExact: boolean): Sequence {
   const items = contents.map((content, index) => itemOf(content, originOf(NO_MARKS, index)));
-  return { since, isExact, lineEnds: NO_MARKS, items };
+  return { since, isExact, lineEnds: NO_MARKS, gone: [], items };
 }
 
-export function provenanceOf({ since, isExact, lineEnds, items }: Sequence): Provenance {
-  return { since, isExact, lineEnds, runs: runsOf(items) };
+export function provenanceOf({ since, isExact, lineEnds, gone, items }: Sequence): Provenance {
+  return { since, isExact, lineEnds, gone, runs: runsOf(items) };
 }
 
 /** How all lines of a text end: `mixed` if they differ, and undefined if it has only one. */

@@ -1,5 +1,6 @@
 /** The merge of lists without ids and of texts, after any number of writes on each side (I905). */
 import { coversAll, NO_MARKS, sameMarks } from "../record/marks.js";
+import { GONE_MAX, tagOf } from "../record/provenance.js";
 import { undisputed } from "./following.js";
 import { keysOfItems, lineEndOf, valueOf, type Item, type Sequence, type SequenceKind } from "./sequence.js";
 import { knows, marksOf, sinceOf, slotsOf, type Slot, type Strand } from "./slots.js";
@@ -25,6 +26,7 @@ interface Alternative {
 export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[] | undefined {
   const slots = slotsOf(strands);
   if (slots === undefined) return undefined;
+  dropRepeats(slots, strands);
   const insertions = insertionsIn(slots, strands);
   for (const near of kind === "text" ? insertions : [insertions.flat()]) dropTwins(near, strands);
   for (const near of insertions) if (areRivals(near, strands)) for (const slot of near) slot.isDisputed = true;
@@ -46,6 +48,7 @@ export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[]
   const ended = strands.filter(({ items }) => kind === "text" && lineEndOf(items) !== undefined);
   const styled =
     ended.findLast(({ lineEnds }) => strands.some(({ clock }) => !coversAll(clock, lineEnds))) ?? ended.at(-1);
+  const gone = [...new Set(strands.flatMap((strand) => strand.gone))].slice(-GONE_MAX);
   const variants = new Map<string, Variant>();
   const disputes = parts.filter((part) => Array.isArray(part));
   for (const { holder, chosen } of choicesIn(disputes, strands.length)) {
@@ -53,9 +56,22 @@ export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[]
     const value = valueOf(items, kind, styled && lineEndOf(styled.items));
     const name = disputes.length === 0 ? "" : keysOfItems(items).join("\n");
     variants.delete(name);
-    variants.set(name, { since, isExact, lineEnds: styled?.lineEnds ?? NO_MARKS, items, value, holder });
+    variants.set(name, { since, isExact, lineEnds: styled?.lineEnds ?? NO_MARKS, gone, items, value, holder });
   }
   return [...variants.values()];
+}
+
+/** A write may have been applied on both sides of a split. Its item does not return where one side has removed or replaced it since. */
+function dropRepeats(slots: readonly Slot[], strands: readonly Strand[]): void {
+  const past = strands.map(
+    ({ gone, items }) => new Set([...gone, ...items.flatMap((item) => (item.changed.length > 0 ? tagOf(item) : []))]),
+  );
+  for (const slot of slots) {
+    const { item, items, isDisputed } = slot;
+    if (item === undefined || item.name === 0 || item.changed.length > 0 || isDisputed) continue;
+    if (past.some((tags, at) => items[at] === undefined && tags.has(tagOf(item))))
+      Object.assign(slot, { item: undefined, items: items.map(() => undefined), standing: [] });
+  }
 }
 
 /** The series of neighbouring items that some strand has not seen. */
