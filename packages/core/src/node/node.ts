@@ -7,7 +7,7 @@ import type { Sibling } from "../versions/sibling.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
-import { run } from "../base/task.js";
+import { run, sleep, wait, type Task } from "../base/task.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
 import type { Ring } from "../ring/ring.js";
@@ -160,33 +160,33 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#rangeParts.start();
   }
 
-  /** Refuses new requests, waits for running ones, delivers hints, and records on disk whether the stop was clean. */
+  /** Calls `done` when the node has stopped. It then has no timer left, and sends nothing (I930). */
   stop(done: () => void): void {
-    const { clock } = this.#parts.environment;
+    run(this.#stop(), done);
+  }
+
+  /** The stages of a stop: requests, hints, jobs, and the last flush. */
+  *#stop(): Task {
+    const parts = this.#parts;
+    const { clock, storage, environment } = parts;
     this.#stopping = true;
     this.#linking.disconnect();
     this.#watch.watches.stop(STOPPING);
     this.#transactions.stop(STOPPING);
-    let busyAtMs = clock.monotonicMs();
-    const look = (): void => {
+    for (let busyAtMs = clock.monotonicMs(); ; yield* sleep(clock, STOP_LOOK_MS, "the running requests")) {
       const isBusy = this.#intake.count > 0;
       if (isBusy) busyAtMs = clock.monotonicMs();
       // Without a majority, finishing takes whole timeouts and fails. Other members finish what is left (I374).
       const mayFinish = this.#transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
-      if ((isBusy || mayFinish) && !this.#parts.failed) clock.after(STOP_LOOK_MS, look);
-      else run(this.#parts.handoff.finish(limits.handoffStopMs), () => this.#end(done));
-    };
-    look();
-  }
-
-  #end(done: () => void): void {
-    const { storage, environment } = this.#parts;
-    this.#parts.quiet();
-    // Wait for all flushes first. If the disk had no space for a write, actors are retired, and the record must contain
-    // that.
-    storage.apply({}, () => {
-      storage.apply({ meta: [encodeBoot(environment.primitives, this.#parts.shutdownRecord())] }, () => done());
-    });
+      if (!(isBusy || mayFinish) || parts.failed) break;
+    }
+    yield* parts.handoff.finish(limits.handoffStopMs);
+    parts.quiet();
+    // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
+    yield* wait((done) => storage.apply({}, done));
+    yield* wait((done) => storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())] }, done));
+    // Requests that a failed store has left behind still need their deadlines.
+    if (this.#intake.count === 0) clock.timers.stop();
   }
 
   /** Tells `observer` of all reads and writes from now on. */

@@ -40,6 +40,10 @@ export interface Member {
   /** Whether it has left the cluster on request. */
   departed?: boolean;
   alive: boolean;
+  /** The timers that it has set, and that have neither fired nor been cancelled. */
+  readonly timers: Set<() => void>;
+  /** How many messages it has sent of its own accord. */
+  sent: number;
 }
 
 export class TestCluster {
@@ -111,6 +115,8 @@ export class TestCluster {
       node: undefined,
       fatal: undefined,
       alive: true,
+      timers: new Set(),
+      sent: 0,
     };
     this.members.set(name, member);
     this.#launch(member, zone, name === "n1" ? [] : ["n1:7401"]);
@@ -130,6 +136,8 @@ export class TestCluster {
       node: undefined,
       fatal: undefined,
       alive: true,
+      timers: new Set(),
+      sent: 0,
     };
     this.#launch(member, "default", seeds);
     return member;
@@ -150,10 +158,14 @@ export class TestCluster {
     const clock: Clock = {
       monotonicMs: () => timeline.nowMs,
       wallMs: () => 1_700_000_000_000 + timeline.nowMs + member.skewMs,
-      after: (delayMs, run) =>
-        timeline.after(delayMs, () => {
+      after: (delayMs, run) => {
+        const cancel = timeline.after(delayMs, () => {
+          member.timers.delete(cancel);
           if (member.alive) run();
-        }),
+        });
+        member.timers.add(cancel);
+        return () => void (member.timers.delete(cancel) && cancel());
+      },
     };
     const rng = this.#rng.fork(`${member.name}/${member.address}/${timeline.nowMs}`);
     const starter: Starter = new Starter({
@@ -165,7 +177,7 @@ export class TestCluster {
       storage: member.storage,
       network: {
         obstacleAt: (address) => this.obstacles.get(address),
-        send: (to, envelope) => (member.alive && member.endpoint?.send(to, envelope)) || "closed",
+        send: (to, envelope) => (member.alive && ++member.sent && member.endpoint?.send(to, envelope)) || "closed",
         atTurnsEnd: (run) => void clock.after(0, run),
         close: (done) => done(),
       },

@@ -9,7 +9,7 @@ import { hashesUnder, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { Clock } from "../../ports/clock.js";
 import type { IndexEntry, Storage } from "../../ports/storage.js";
 import type { Log } from "../environment.js";
-import { INDEX_PACE } from "../replica/paced-scan.js";
+import { INDEX_PACE } from "../replica/scan-step.js";
 import { Pacing } from "../replica/pacing.js";
 import type { TreesToKeep } from "../replica/trees-to-keep.js";
 

@@ -5,6 +5,7 @@
  * the machine's wall clock.
  */
 import { limits } from "../../base/limits.js";
+import { Scope } from "../../base/scope.js";
 import { agreedOffset, middleOffset, type ClockReading } from "../../gossip/clock-agreement.js";
 import type { Clock } from "../../ports/clock.js";
 import type { ClockSaid } from "../../wire/messages.js";
@@ -66,6 +67,9 @@ export class ClusterClock implements Clock {
   /** Whether no majority of the live members' clocks agrees. A clock that differs from the cluster's time may then be the right one. */
   isTied = false;
 
+  /** All timers of the node, so that none outlives it. */
+  readonly timers: Scope;
+
   constructor(
     readonly machine: Clock,
     /** Called when the time goes back by a large step: values that had expired may be valid again. */
@@ -73,6 +77,7 @@ export class ClusterClock implements Clock {
     /** An injected bug: the clocks of other members are ignored. */
     readonly believesMachine = false,
   ) {
+    this.timers = new Scope(machine);
     this.#startedMs = machine.monotonicMs();
     this.#agreedSinceMs = this.#startedMs;
   }
@@ -82,7 +87,7 @@ export class ClusterClock implements Clock {
   }
 
   after(delayMs: number, run: () => void): () => void {
-    return this.machine.after(delayMs, run);
+    return this.timers.after(delayMs, run);
   }
 
   /**

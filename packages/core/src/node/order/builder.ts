@@ -9,7 +9,7 @@ import { spanUnder } from "../../ordering/span.js";
 import { HASH_MAX, type Scanned, type Storage, type StorageError, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import { NO_TAG, type BucketTags } from "../replica/bucket-tags.js";
-import { scanStep } from "../replica/paced-scan.js";
+import { scanStep } from "../replica/scan-step.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import { encodeMark, type BuildMark } from "./build-marks.js";

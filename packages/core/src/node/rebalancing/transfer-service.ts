@@ -9,7 +9,7 @@ import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
-import { scanStep, type Scan } from "../replica/paced-scan.js";
+import { scanStep, type Scan } from "../replica/scan-step.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import { weighPartitions } from "./weights.js";

@@ -7,7 +7,7 @@ import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../.
 import type { MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
-import { INDEX_PACE } from "../replica/paced-scan.js";
+import { INDEX_PACE } from "../replica/scan-step.js";
 import { Pacing } from "../replica/pacing.js";
 import type { Replica } from "../replica/replica.js";
 

@@ -7,7 +7,7 @@ import { Signal, wait, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { BucketTags } from "./bucket-tags.js";
-import { INDEX_PACE } from "./paced-scan.js";
+import { INDEX_PACE } from "./scan-step.js";
 import { Pacing } from "./pacing.js";
 import { isTombstone, type CountedKey, type PartitionStats } from "./partition-stats.js";
 import type { Replica } from "./replica.js";

@@ -3,7 +3,7 @@ import { sleep, wait, type Task } from "../../base/task.js";
 import { cutBehind, isEmpty, restOf, type Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Scanned, Storage } from "../../ports/storage.js";
-import { scanStep, STEP, type HashStep, type ScanPace, type Visited } from "./paced-scan.js";
+import { scanStep, STEP, type HashStep, type ScanPace, type Visited } from "./scan-step.js";
 
 /** `for (let step; (step = yield* walk.next()); ) …` visits all steps. The pause after a step comes before the next. */
 export interface Steps<Step> {
