@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { limits } from "../../src/base/limits.js";
+import { BASE_PROTOCOL } from "../../src/wire/descriptor.js";
 import { messagesOfClients } from "../../src/wire/messages-of-clients.js";
 import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
@@ -20,7 +21,8 @@ function encode(message: Message): { readonly number: number; readonly bytes: Ui
 
 function decode(number: number, bytes: Uint8Array): Message {
   const reader = new Reader(text, bytes);
-  const message = allMessages.decode(number, reader);
+  // A greeting notes the protocol of its frame, which these bytes lack.
+  const message = allMessages.decode(number, reader, number === descriptors.hello.number ? BASE_PROTOCOL : undefined);
   reader.finish();
   return message;
 }

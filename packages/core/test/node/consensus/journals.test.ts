@@ -2,7 +2,6 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { ReceiptService } from "../../../src/node/receipts/receipt-service.js";
-import { Volume } from "../../../src/receipts/volume.js";
 import type { OperationTag, PutDone } from "../../../src/wire/messages.js";
 import { AS_PATCH, codeOf, INCREMENT, RegisterCluster, tag, valueOf } from "./register-cluster.js";
 

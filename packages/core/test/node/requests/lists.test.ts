@@ -196,10 +196,9 @@ describe("the list of keys", () => {
     const lying = vi.spyOn(RangeService.prototype, "handle").mockImplementation(function (
       this: RangeService,
       ask,
-      from,
       answer,
     ) {
-      if (this.parts.environment.self !== "n2") return handle.call(this, ask, from, answer);
+      if (this.parts.environment.self !== "n2") return handle.call(this, ask, answer);
       answer({
         kind: "range-said",
         parts: ask.parts.map(() => ({ status: "ok", entries: none, states: none, cut: ask.from })),
