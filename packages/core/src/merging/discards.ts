@@ -39,10 +39,10 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
     const open = new Map(amongValues(after?.questions ?? []).map((question) => [question.path, question]));
-    // Another candidate may have taken the place of the lost one.
+    // Another candidate may have taken the place of the lost one, and a text may have lost one of its disputes.
     const shrunk = questions.filter(({ path, candidates }) => {
       const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
-      return candidates.some((each) => !stamps.has(each.stamp) || hasLostItems(each, candidates, open.get(path)));
+      return candidates.some(({ stamp, value }) => !stamps.has(stamp) || hasItems(value));
     });
     if (shrunk.length === 0) return ok(undefined);
     const read = input.read === input.before ? before : show(input.read);
@@ -56,12 +56,13 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     let room = input.before.reduce((bytes, { value }) => bytes + value.length, limits.overwrittenKeyBytesMax);
     for (const question of shrunk) {
       const { path, steps, order } = question;
-      const lost = question.candidates.filter(
-        (candidate) =>
-          !finder.has(after?.value, question, candidate) &&
-          !(read !== undefined && finder.has(read.value, question, candidate)) &&
-          (!isStillAsked(finder, open, question, candidate) ||
-            hasLostItems(candidate, question.candidates, open.get(path))),
+      const left = open.get(path)?.candidates.map(({ value }) => value);
+      const lost = question.candidates.filter((candidate) =>
+        left !== undefined && order === undefined && hasItems(candidate.value)
+          ? !areKept(candidate.value, [...left, finder.at(read?.value, steps)])
+          : !finder.has(after?.value, question, candidate) &&
+            !(read !== undefined && finder.has(read.value, question, candidate)) &&
+            !isStillAsked(finder, open, question, candidate),
       );
       if (lost.length === 0) continue;
       const depth = finder.depthLacking(after?.value, question);
@@ -101,12 +102,17 @@ function wholeOf(value: Json, versions: readonly MergeVersion[]): OpenPath {
   return { path: "", steps: [], kind: "conflict", ancestor: undefined, candidates };
 }
 
-/** A write may decide one dispute of a list or a text, and leave the question open for another. */
-function hasLostItems({ value }: Candidate, all: readonly Candidate[], after: OpenPath | undefined): boolean {
-  if (after === undefined || (typeof value !== "string" && takeApart([value], undefined) !== undefined)) return false;
-  const keysIn = (each: Json | undefined): string[] => keysOfItems(contentsOf(each));
-  const kept = new Set([...all.slice(-1), ...after.candidates].flatMap((each) => keysIn(each.value)));
-  return keysIn(value).some((key) => !kept.has(key));
+/** Whether the value has several lines, or is a list without ids. */
+function hasItems(value: Json | undefined): boolean {
+  return isJsonList(value)
+    ? takeApart([value], undefined) === undefined
+    : typeof value === "string" && value.includes("\n");
+}
+
+/** Whether each line or element stands in one of the other values. */
+function areKept(value: Json | undefined, others: readonly (Json | undefined)[]): boolean {
+  const kept = new Set(others.flatMap((each) => keysOfItems(contentsOf(each))));
+  return keysOfItems(contentsOf(value)).every((key) => kept.has(key));
 }
 
 /** An edit changes a carried candidate, but not its stamp. A removal that races the question moves it up to what was removed. */

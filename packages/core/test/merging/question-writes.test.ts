@@ -136,6 +136,14 @@ describe("a text of which two writers have changed one line", () => {
     expect(candidates(a)).toMatch(/xbcde.* ybcdefg/);
   });
 
+  it("keeps a line whose writer, still offline, removes the disputed line beside it", () => {
+    const [a, b, c] = sites({ t: lines("abc") }, { "/t": "text" });
+    a.save({ t: lines("xBc") });
+    c.save({ t: lines("bc") }).save({ t: lines("Bc") });
+    const merged = a.learn(c, b.save({ t: lines("ayc") })).save({ n: 1 });
+    expect(candidates(merged.learn(b.save({ t: lines("yc") })))).toMatch(/y/);
+  });
+
   it("closes one dispute and leaves the other", () => {
     const [a] = note("xbcdX", "ybcdY");
     expect(candidates(a.save({ t: lines("zbcdY") }))).toBe("zbcdX zbcdY");

@@ -46,7 +46,8 @@ function play(seed: number, steps: number): void {
     const candidates = everywhere(site, name).map(itemsOf);
     const [old] = items.splice(at, gone, ...traces);
     // To rewrite a disputed line is to decide about its rivals.
-    const isDisputed = name === "text" && old !== undefined && !candidates.every((each) => each.includes(old));
+    const isDisputed =
+      name === "text" && made === 1 && old !== undefined && !candidates.every((each) => each.includes(old));
     const end = roll(10) === 0 ? "\r\n" : "\n";
     next[name] = name === "list" ? items : items.map((line) => line + end).join("");
     next.n -= 1;

@@ -156,10 +156,17 @@ function widenDisputes(slots: readonly Slot[], strands: readonly Strand[]): void
 function alternativesIn(slots: readonly Slot[], strands: readonly Strand[]): Alternative[] {
   const hasAllOf = (one: number, other: number): boolean =>
     slots.every(({ items, standing }) => !standing.includes(other) || items[one]?.key === items[other]?.key);
-  const holders = [...strands.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
+  let holders = [...strands.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
+  for (const at of holders) {
+    const others = holders.filter((other) => other !== at);
+    // It may be the only one that is left for a strand which has gone before.
+    const areEnough = slots.every(({ items, standing }) =>
+      standing.every((one) => others.some((other) => items[other]?.key === items[one]?.key)),
+    );
+    if (areEnough && others.some((other) => hasAllOf(other, at) && !hasAllOf(at, other))) holders = others;
+  }
   const byContent = new Map<string, Alternative>();
   for (const at of holders) {
-    if (holders.some((other) => hasAllOf(other, at) && !hasAllOf(at, other))) continue;
     const strand = strands[at] as Strand;
     const items = slots.flatMap(({ items: { [at]: item } }) =>
       item ? [{ ...item, disputed: disputedSince(item, strand) }] : [],
