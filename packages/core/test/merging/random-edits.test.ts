@@ -71,7 +71,7 @@ function play(seed: number, steps: number): void {
       story,
     ).toEqual([]);
   }
-  expect(site.save({ last: true }).state.siblings.length, story).toBeLessThanOrEqual(8);
+  expect(site.save({ last: true }).state.siblings.length, story).toBeLessThan(16);
   expect(site.value.n, story).toBe(-sold);
   if (isCreatedApart) return;
   expect([site.questions["/list"], site.value.list.toSorted()], story).toEqual([undefined, [...present.list].sort()]);

@@ -153,7 +153,8 @@ it.each([
     const receipt = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
     for (const site of [a, b]) site.edit("put", { v: make(twice) }, { read: site.read(), node: site.node, receipt });
     const { value } = meet(a.save({ v: make(one) }), b.save({ v: make(other) }));
-    expect([...value.v].sort()).toEqual([...make(result)].sort());
+    const itemsOf = (v: string | string[]): Set<string> => new Set(typeof v === "string" ? v.split("\n") : v);
+    expect([itemsOf(value.v), value.v.length]).toEqual([itemsOf(make(result)), make(result).length]);
   },
 );
 

@@ -10,7 +10,7 @@ import { followed, undisputed, type Followed } from "./following.js";
 import { matched } from "./matching.js";
 import { contentsOf, firstSequence, itemOf, keysOfItems, provenanceOf, sequenceOf, valueOf } from "./sequence.js";
 import type { Item, Sequence, SequenceKind } from "./sequence.js";
-import { idOf } from "./slots.js";
+import { idOf, mayHaveOneStart } from "./slots.js";
 
 export interface AfterDispute {
   /** Of the written value. */
@@ -131,30 +131,36 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
   }
 }
 
-/** The candidates with the same identities. If the merge has not given them those, their contents tell what they share. */
+/** The candidates with the identities of the shown one. If the merge has not given a rival those, its contents tell what it shares. */
 function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
   const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
-  if (own !== undefined && areWoven(shown, rivals)) return [own, ...(others as Sequence[])];
-
-  // A later write of a rival must not take the new identities for its own.
-  const isAlone = own !== undefined && others.every((other) => other?.items.at(-1)?.index !== own.items.at(-1)?.index);
-  const base = isAlone ? own : firstSequence(contentsOf(shown.value), shown.marks, true);
-  const compared = rivals.map(({ value, marks }) => {
-    const contents = contentsOf(value);
-    return { contents, marks, places: matched(keysOfItems(base.items), keysOfItems(contents)) };
+  // A later write of a rival must not take the identities that it gets here for its own.
+  const isKept =
+    own !== undefined &&
+    others.every((other, at) => areWoven(shown, rivals.slice(at, at + 1)) || !other || !mayHaveOneStart(own, other));
+  const base = isKept ? own : firstSequence(contentsOf(shown.value), shown.marks, true);
+  const placeById = new Map(base.items.map((item, at) => [idOf(item), at]));
+  const compared = rivals.map((rival, at) => {
+    const woven = isKept && areWoven(shown, [rival]) ? others[at]?.items : undefined;
+    const contents = woven ?? contentsOf(rival.value);
+    const places =
+      woven?.map((item) => (item.disputed.length > 0 ? -1 : (placeById.get(idOf(item)) ?? -1))) ??
+      matched(keysOfItems(base.items), keysOfItems(contents));
+    return { rival, woven, contents, places };
   });
   const sets = compared.map(({ places }) => new Set(places));
-  const isShared = (place: number): boolean => sets.every((set) => set.has(place));
-  const disputedBy = ({ marks }: Pick<MarkedCandidate, "marks">): Item["disputed"] => (marks.length > 0 ? marks : OWN);
-  const items = base.items.map((item, at) =>
-    isShared(at) ? undisputed(item) : { ...item, disputed: disputedBy(shown) },
-  );
-  const rest = compared.map((rival) => {
+  const isShared = (place: number): boolean => place >= 0 && sets.every((set) => set.has(place));
+  const hasWoven = compared.some(({ woven }) => woven !== undefined);
+  const disputedBy = (item: Item, { marks }: MarkedCandidate, isWoven: boolean): Item =>
+    isWoven && item.disputed.length > 0 ? item : { ...item, disputed: marks.length > 0 ? marks : OWN };
+
+  const items = base.items.map((item, at) => (isShared(at) ? undisputed(item) : disputedBy(item, shown, hasWoven)));
+  const rest = compared.map(({ rival, woven, contents, places }) => {
     let index = 0;
-    return rival.contents.map((content, at) => {
-      const place = rival.places[at] as number;
-      const origin = items[place] ?? originOf(OWN, index++);
-      return itemOf(content, place >= 0 && isShared(place) ? origin : { ...origin, disputed: disputedBy(rival) });
+    return contents.map((content, at) => {
+      const place = places[at] as number;
+      const item = itemOf(content, woven?.[at] ?? items[place] ?? originOf(OWN, index++));
+      return isShared(place) ? item : disputedBy(item, rival, woven !== undefined);
     });
   });
   return [items, ...rest].map((each) => ({ ...base, items: each }));

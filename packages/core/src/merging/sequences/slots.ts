@@ -27,9 +27,12 @@ export interface Slot {
 
 /** Whether the identities of both mean the same, because they began with the same value. */
 export function haveOneStart(a: Strand, b: Strand): boolean {
-  if (a.items.at(-1)?.index !== b.items.at(-1)?.index) return false;
-  if (sameMarks(a.since, b.since)) return true;
-  return !(a.isExact && b.isExact) && coversAll(a.clock, b.since) && coversAll(b.clock, a.since);
+  if (!mayHaveOneStart(a, b)) return false;
+  return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
+}
+
+export function mayHaveOneStart(a: Sequence, b: Sequence): boolean {
+  return a.items.at(-1)?.index === b.items.at(-1)?.index && (sameMarks(a.since, b.since) || !(a.isExact && b.isExact));
 }
 
 /** In the merged order. Undefined if the strands contradict each other. */
@@ -55,7 +58,8 @@ function orderOf(byId: readonly ReadonlyMap<string, Item>[], hasRivals: boolean)
   if (!hasRivals) return interleaved(orders);
   const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
-  const old = interleaved(orders.map((ids) => ids.filter(isOld)));
+  // The candidate that is shown keeps the order in which it was written.
+  const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
   // Each strand's insertions are placed as if it had the rivals of its own disputed items.
   const withRivals = (ids: readonly string[], place: number): string[] => {
     const around = new Map<string, string[]>();

@@ -27,8 +27,10 @@ export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[]
   const slots = slotsOf(strands);
   if (slots === undefined) return undefined;
   dropRepeats(slots, strands);
+  const named = slots.filter((slot) => isInsertion(slot) && slot.item?.name !== 0);
+  dropTwins(named, strands, (item) => `${tagOf(item)} ${item.key}`);
   const insertions = insertionsIn(slots, strands);
-  for (const near of kind === "text" ? insertions : [insertions.flat()]) dropTwins(near, strands);
+  for (const near of insertions) dropTwins(near, strands, ({ key }) => key);
   for (const near of insertions) if (areRivals(near, strands)) for (const slot of near) slot.isDisputed = true;
   widenDisputes(slots, strands);
 
@@ -74,21 +76,25 @@ function dropRepeats(slots: readonly Slot[], strands: readonly Strand[]): void {
   }
 }
 
+function isInsertion({ item, items, isDisputed }: Slot): boolean {
+  return item !== undefined && !isDisputed && items.includes(undefined);
+}
+
 /** The series of neighbouring items that some strand has not seen. */
 function insertionsIn(slots: readonly Slot[], strands: readonly Strand[]): Slot[][] {
   const series: Slot[][] = [[]];
   for (const slot of slots) {
-    if (slot.item !== undefined && !slot.isDisputed && slot.items.includes(undefined)) series.at(-1)?.push(slot);
-    else if (series.at(-1)?.length !== 0) series.push([]);
+    if (isInsertion(slot)) series.at(-1)?.push(slot);
+    else if (series.at(-1)?.length !== 0 && slot.items.some((item) => item !== undefined)) series.push([]);
   }
   return series.filter((near) => strands.filter((_, at) => near.some(({ items }) => items[at])).length > 1);
 }
 
 /**
- * Equal items that were inserted concurrently are one, as when a write was applied twice. All merges keep the lowest identity, so
+ * Equal items that were inserted concurrently at one place, or by two attempts of one write, are one. All merges keep the lowest identity, so
  * no two of them remove each other's.
  */
-function dropTwins(slots: readonly Slot[], strands: readonly Strand[]): void {
+function dropTwins(slots: readonly Slot[], strands: readonly Strand[], keyOf: (item: Item) => string): void {
   const isUnknownTo = (one: Slot, other: Slot): boolean =>
     other.items.every(
       (item, at) =>
@@ -98,8 +104,8 @@ function dropTwins(slots: readonly Slot[], strands: readonly Strand[]): void {
     );
   const byKey = new Map<string, Slot[]>();
   for (const slot of slots) {
-    const equal = byKey.get((slot.item as Item).key) ?? [];
-    byKey.set((slot.item as Item).key, equal);
+    const equal = byKey.get(keyOf(slot.item as Item)) ?? [];
+    byKey.set(keyOf(slot.item as Item), equal);
     // The oldest that have no twin yet are few, even in a list of equal elements.
     const at = equal
       .slice(0, strands.length)
