@@ -30,7 +30,7 @@ function members(owners: (name: string) => readonly string[] = () => NAMES) {
       ...{ self, clock: { monotonicMs: () => 0 }, deadlines: { at }, placements: { of: () => placement } },
       peers: { ask, abandon: (id: number) => abandoned.add(id) },
       membership: { seemsAlive: (name: string) => !state.down.has(name), heardFrom: () => {} },
-      releases: { knowsProtocol4: () => true },
+      releases: { protocolOf: () => 4 },
       silentOwners: { has: () => false, heardFrom: () => {}, watch: () => () => {} },
     } as never);
   };
