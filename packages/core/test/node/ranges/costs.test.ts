@@ -89,13 +89,8 @@ test.each(ORDERED)("I561: a list jumps from key to key, and no member sends a va
   shelf.cluster.timeline.run(100);
   const handle = Object.getOwnPropertyDescriptor(RangeService.prototype, "handle")?.value as RangeService["handle"];
   const said: RangeSaid["parts"][number][] = [];
-  const spy = vi.spyOn(RangeService.prototype, "handle").mockImplementation(function (
-    this: RangeService,
-    ask,
-    from,
-    answer,
-  ) {
-    handle.call(this, ask, from, (reply) => (said.push(...reply.parts), answer(reply)));
+  const spy = vi.spyOn(RangeService.prototype, "handle").mockImplementation(function (this: RangeService, ask, answer) {
+    handle.call(this, ask, (reply) => (said.push(...reply.parts), answer(reply)));
   });
   const work = workOf(shelf, () => shelf.list(["n2"], {}));
   spy.mockRestore();
