@@ -79,8 +79,8 @@ export function withoutExpired(state: KeyState, nowMs: number): KeyState {
 }
 
 /**
- * When the newest of the values was set whose own expiry has passed at `nowMs`; undefined if there is none. A reader that
- * takes the newest value finds none if this is later (I282). So it is one tick later if that value is still shown.
+ * The stamp of the newest value that has passed its own expiry at `nowMs`; undefined if none has. `resolvers.lww()` hides
+ * all older values (I282). If a shared expiry keeps that value alive, this adds one tick, so that the resolver hides it too.
  */
 export function newestExpired(state: KeyState, nowMs: number): Stamp | undefined {
   const newestOf = (values: readonly Sibling[], haveExpired: boolean): number =>

@@ -47,7 +47,7 @@ export interface DocumentWrite {
   readonly only?: string | undefined;
   /** Of an update that has not read: its client has the context from an earlier call. The answer may be {@link PutDone.declined}. */
   readonly isRemembered?: boolean | undefined;
-  /** The JSON from which an update has started because it found no value, or from which a patch starts if there is none. */
+  /** The initial value, as JSON. The owner records an update against it, or patches it, if the key has no value. */
   readonly initial?: Uint8Array | undefined;
   /** The writer is a client of release 0.3, which has merged its read as that release does (I927). Only decoding sets it. */
   readonly isOfRelease03?: boolean | undefined;
