@@ -65,6 +65,7 @@ export type EmbeddedApi = Pick<
   | "watches"
   | "listKeys"
   | "ranges"
+  | "find"
   | "listConflicts"
   | "listBuckets"
   | "bucketConfig"

@@ -120,6 +120,12 @@ export const sharedLimits = {
   jsonDepthMax: 256,
   /** The merge rules of a bucket, as JSON. */
   mergeRulesBytesMax: 3072,
+  /** The indexes of a bucket, the paths of one index, and all indexes of a bucket as JSON. */
+  indexesMax: 8,
+  indexPathsMax: 4,
+  indexesBytesMax: 600,
+  /** A string that a search names. Documents may have longer ones, which an index sorts only by their beginning. */
+  indexStringBytesMax: 512,
   /** A change record takes the size of its value and the first. Counters, sets, open questions and recent edits of tiny fields may add the second. */
   changesBytes: 512,
   changesCountedBytesMax: 128 * 1024,
@@ -428,6 +434,8 @@ export const limits = /* @__PURE__ */ (() =>
     pageBytesMax: 4 * 1024 * 1024,
     /** A bound of a range or of an index query, with its key. */
     boundBytesMax: 64 * 1024,
+    /** How many distinct elements of a document's list an index has. Further ones are not found. */
+    indexElementsMax: 256,
     /** Into how many segments a scan can be divided. */
     segmentsMax: 1_000_000,
     /** When a read may be repeated that has failed because a collection was still being sorted, or an index built. */

@@ -3,12 +3,15 @@ import { unreachable } from "../base/assert.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { bucketProblem } from "../base/names.js";
-import type { Hangup } from "../ports/hangup.js";
+import type { IndexFilter } from "../ordering/index-values.js";
+import type { Link } from "../ports/network.js";
 import type { ClientBucketSaid, ClientRequest } from "../wire/client-messages.js";
 import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
+import type { ClientFind } from "../wire/range-messages.js";
 import { listConflictsIn } from "./access/bucket-meant.js";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
 import { bucketChangeProblem } from "./api/bucket-change.js";
+import type { FoundPage } from "./api/bucket-indexes.js";
 import type { ItemPage } from "./api/ranges.js";
 import type { RequestOptions } from "./api/request.js";
 
@@ -16,17 +19,19 @@ const NO_STATE = new Uint8Array();
 
 type Reply = (outcome: Outcome<Message>) => void;
 
-/** Answers once, with what the node says or with what is wrong with the request. A list of keys stops at `hangup`. */
+/** Answers once, with what the node says or with what is wrong with the request. A list of keys stops when the client hangs up. */
 export function serveClient(
   api: NodeApi,
   request: ClientRequest,
   timeoutMs: number,
   reply: Reply,
-  hangup?: Hangup,
+  link?: Pick<Link, "hello" | "hangup">,
 ): void {
   const problem = problemOf(request);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
+  const hangup = link?.hangup;
   const whileOpen = hangup && { isWanted: () => !hangup.hasHappened };
+  const bucketSaid = (config: BucketConfig): Message => settingsSaid(config, (link?.hello.process ?? 0) >= 4);
   switch (request.kind) {
     case "client-list": {
       const { bucket, prefix, limit, cursor } = request;
@@ -74,10 +79,18 @@ export function serveClient(
 /** The lists that have values. They check their input themselves. */
 export function serveItems(
   api: NodeApi,
-  request: ClientRange | ClientEntries,
+  request: ClientRange | ClientEntries | ClientFind,
   options: RequestOptions,
   reply: Reply,
 ): void {
+  if (request.kind === "client-find") {
+    const { bucket, index, key, reverse, limit, r, cursor } = request;
+    const filter: IndexFilter | undefined = jsonObjectOf(request.filter);
+    if (filter === undefined) return reply(fail("bad-parameter", "the filter is no JSON object"));
+    const { equal, prefix, start, end } = filter;
+    const query = { bucket, index, key, equal, prefix, start, end, reverse, limit, r, cursor: cursor || undefined };
+    return api.find(query, options, answered(reply, findSaid));
+  }
   if (request.kind === "client-entries") {
     const { bucket, prefix, limit, cursor } = request;
     return api.ranges.scan(
@@ -94,6 +107,11 @@ export function serveItems(
 function entriesSaid({ items, cursor }: ItemPage): Message {
   const entries = items.map(({ key, sort, got }) => ({ key, sort, got }));
   return { kind: "client-entries-said", entries, cursor: cursor ?? "" };
+}
+
+function findSaid(page: FoundPage): Message {
+  const items = page.items.map(({ key, sort, got, cursor }) => ({ key, sort, got, cursor }));
+  return { kind: "client-find-said", items, cursor: page.cursor ?? "" };
 }
 
 function rangeSaid({ items, cursor }: ItemPage): Message {
@@ -125,7 +143,13 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
   return { kind: "client-conflicts-listed", conflicts, cursor: cursor ?? "", total };
 }
 
-function bucketSaid({ n, r, w, conflicts, ttl, merge, changes, consistency, ordered }: BucketConfig): ClientBucketSaid {
+/**
+ * Programs pass the settings that they have read to `configure`, and a client before 0.4 would refuse `indexes` there.
+ * A later client always gets the field, and so learns that this member knows indexes.
+ */
+function settingsSaid(config: BucketConfig, knowsIndexes: boolean): ClientBucketSaid {
+  const { n, r, w, conflicts, ttl, merge, changes, consistency, ordered } = config;
+  const indexes = knowsIndexes ? (config.indexes ?? null) : undefined;
   return {
     kind: "client-bucket-said",
     n,
@@ -133,7 +157,7 @@ function bucketSaid({ n, r, w, conflicts, ttl, merge, changes, consistency, orde
     w,
     conflicts,
     ttl,
-    more: JSON.stringify({ merge, changes, consistency, ordered }),
+    more: JSON.stringify({ merge, changes, consistency, ordered, indexes }),
   };
 }
 

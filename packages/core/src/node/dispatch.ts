@@ -241,6 +241,7 @@ export class Dispatcher {
         );
       case "client-range":
       case "client-entries":
+      case "client-find":
         return serveItems(api, message, { door: "client", timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
           answer(messageOf(outcome)),
         );
@@ -258,7 +259,7 @@ export class Dispatcher {
         return answer(ringTable(placements, membership.memberTable, environment.settings.valueBytesMax));
       default:
         // Does not compile while a request of members has no case above.
-        return serveClient(api, message, deadlineMs, (outcome) => answer(messageOf(outcome)), link.hangup);
+        return serveClient(api, message, deadlineMs, (outcome) => answer(messageOf(outcome)), link);
     }
   }
 

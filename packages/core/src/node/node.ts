@@ -20,16 +20,18 @@ import type { RefusalKind } from "../wire/refusal.js";
 import { WriteNames } from "./access/write-names.js";
 import { composeAdmin, type AdminParts } from "./admin/compose.js";
 import type { DoorReports } from "./admin/door-reports.js";
+import { indexReport } from "./admin/index-report.js";
 import { jobsReport } from "./admin/jobs-report.js";
 import { nodeStats } from "./admin/node-stats.js";
 import type { TableAdmin } from "./admin/table-admin.js";
 import type { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
+import type { FindQuery, FoundPage, IndexView } from "./api/bucket-indexes.js";
 import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
 import type { JobsView, JobView } from "./api/jobs.js";
-import type { IndexReads, OrderProgress, RangeReads } from "./api/ranges.js";
+import type { IndexDefinition, IndexReads, OrderProgress, RangeReads } from "./api/ranges.js";
 import type { Request, RequestObserver, RequestOptions } from "./api/request.js";
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { composeDispatcher } from "./compose/dispatcher.js";
@@ -103,7 +105,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#coordinator = requests.coordinator;
     this.#transactions = composeTransactions(parts);
     this.#watch = composeWatch(parts, requests);
-    this.#rangeParts = composeRanges(parts, requests, options.indexesOf);
+    this.#rangeParts = composeRanges(parts, requests);
     this.ranges = this.#rangeParts.ranges;
     this.indexes = this.#rangeParts.indexes;
     const functions = composeFunctions(parts, requests, this.#transactions, options.functions);
@@ -230,6 +232,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.order;
   }
 
+  /** Those of its settings, or of its table. */
+  indexesOf(bucket: string): readonly IndexDefinition[] {
+    return this.#parts.configuredIndexes.definitionsOf(bucket);
+  }
+
   get hints(): Hints {
     return this.#parts.hints;
   }
@@ -316,6 +323,17 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   listKeys(query: KeyQuery, timeoutMs: number, reply: api.Reply<api.KeyPage>): void {
     this.#intake.takePage(timeoutMs, reply, (leftMs, answer) => this.#rangeParts.lister.list(query, leftMs, answer));
+  }
+
+  find(query: FindQuery, options: RequestOptions, reply: api.Reply<FoundPage>): void {
+    this.#rangeParts.finds.find(query, options, reply);
+  }
+
+  listIndexes(bucket: string, timeoutMs: number, reply: api.Reply<readonly IndexView[]>): void {
+    const options = { ...this.#parts, indexes: this.indexes, doorReports: this.doorReports };
+    this.#intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
+      this.#admin.requests.run(indexReport(options, bucket, leftMs), answer),
+    );
   }
 
   listConflicts(query: api.ConflictQuery, timeoutMs: number, reply: api.Reply<api.ConflictViews>): void {
@@ -465,6 +483,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const { siblingWarnings, retiredActors, mergedUpdates } = this.#coordinator;
     return nodeStats(this.#parts, {
       orderBuilt: this.orderProgress()?.share ?? 1,
+      indexListsCut: this.#parts.entries.listsCut,
       requestsInFlight: this.requestsInFlight,
       siblingWarnings,
       mergedUpdates,

@@ -34,9 +34,16 @@ export function idInBucketEntry(entry: Uint8Array, gap = 0): Uint8Array {
   return id;
 }
 
-/** For the few entries of one record. */
+/** Up to so many, comparing each pair takes less time than a set. */
+const FEW = 32;
+
+/** For the entries of one record. They are few, unless an index has one for each element of a list. */
 export function without(entries: readonly Uint8Array[], others: readonly Uint8Array[]): readonly Uint8Array[] {
-  return others.length === 0 ? entries : entries.filter((entry) => !others.some((other) => equalBytes(entry, other)));
+  if (others.length === 0) return entries;
+  if (Math.min(entries.length, others.length) <= FEW)
+    return entries.filter((entry) => !others.some((other) => equalBytes(entry, other)));
+  const known = new Set(others.map(entryText));
+  return entries.filter((entry) => !known.has(entryText(entry)));
 }
 
 /** An entry as the key of a map. It is not UTF-8, so decoding would give different entries the same text. */

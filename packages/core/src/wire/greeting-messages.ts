@@ -11,13 +11,16 @@ export interface Challenge {
   readonly dialled: string;
 }
 
-/** The first frame of each side of a connection. Clients send 0 as instance and process, and any name. */
+/** The first frame of each side of a connection. Clients send 0 as instance, and any name. */
 export interface Hello {
   readonly kind: "hello";
   readonly role: "member" | "joiner" | "client";
   readonly name: string;
   readonly instance: number;
-  /** 48 random bits, drawn when the process started. They let a node recognise that it has connected to itself. */
+  /**
+   * 48 random bits, drawn when the process started. They let a node recognise that it has connected to itself.
+   * A client sends its protocol here, or 0 before release 0.4: its frame cannot say so, because members of 0.2 would refuse it.
+   */
   readonly process: number;
   /** The token of a client or joiner, or the proof of a member. */
   readonly credential?: string | undefined;

@@ -39,11 +39,45 @@ export interface ClientRangeSaid {
 /** Asks for a page of a bucket's keys, or of its items, with their values. */
 export type ClientEntries = PageRequest<"client-entries">;
 
+interface Entry {
+  readonly key: string;
+  readonly sort: string | undefined;
+  readonly got: Got;
+}
+
 export interface ClientEntriesSaid {
   readonly kind: "client-entries-said";
-  readonly entries: readonly { readonly key: string; readonly sort: string | undefined; readonly got: Got }[];
+  readonly entries: readonly Entry[];
   /** The cursor of the next page; empty if this was the last one. */
   readonly cursor: string;
+}
+
+/** Asks for a page of the documents that match in an index. An empty cursor means the first page. */
+export interface ClientFind {
+  readonly kind: "client-find";
+  readonly bucket: string;
+  readonly index: string;
+  /** For a local index. */
+  readonly key: string | undefined;
+  /** A JSON object with `equal`, `prefix`, `start` and `end`. */
+  readonly filter: string;
+  readonly reverse: boolean;
+  readonly limit: number;
+  readonly r: QuorumArg | undefined;
+  readonly cursor: string;
+}
+
+export interface ClientFindSaid {
+  readonly kind: "client-find-said";
+  /** With an item's cursor, the search continues behind it. */
+  readonly items: readonly (Entry & { readonly cursor: string })[];
+  /** The cursor of the next page; empty if this was the last one. */
+  readonly cursor: string;
+}
+
+/** A search with a key shows only that key's items, as a range does. The node refuses a key for an index that is not local. */
+export function rightsToFind({ key }: { readonly key?: string | undefined }): readonly ("list" | "read")[] {
+  return key === undefined ? ["list", "read"] : ["read"];
 }
 
 /** The first `limit` positions from `from` up to `to`, or in reverse (docs/formats/range.md). */
@@ -110,6 +144,21 @@ export interface CandidatesSaid {
    * that of the group in its hash tree, unless it has changed meanwhile.
    */
   readonly witness?: { readonly epoch: number; readonly sum: bigint | undefined } | undefined;
+}
+
+function writeEntry(writer: Writer, { key, sort, got }: Entry): void {
+  writer.string(key);
+  writeFlags(writer, sort !== undefined);
+  if (sort !== undefined) writer.string(sort);
+  getMessages.got.write(writer, got);
+}
+
+function readEntry(reader: Reader): Entry {
+  return {
+    key: reader.string(),
+    sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
+    got: getMessages.got.read(reader, 2),
+  };
 }
 
 function writeAsked(writer: Writer, { from, to, reverse, limit }: Asked): void {
@@ -180,21 +229,51 @@ export const rangeMessages = {
     number: 151,
     size: "any",
     write(writer, message) {
-      writeList(writer, message.entries, ({ key, sort, got }) => {
-        writer.string(key);
-        writeFlags(writer, sort !== undefined);
-        if (sort !== undefined) writer.string(sort);
-        getMessages.got.write(writer, got);
-      });
+      writeList(writer, message.entries, (entry) => writeEntry(writer, entry));
       writer.string(message.cursor);
     },
     read: (reader) => ({
       kind: "client-entries-said",
-      entries: readList(reader, () => ({
-        key: reader.string(),
-        sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
-        got: getMessages.got.read(reader, 2),
-      })),
+      entries: readList(reader, () => readEntry(reader)),
+      cursor: reader.string(),
+    }),
+  }),
+  "client-find": clientRequest<ClientFind>({
+    number: 152,
+    protocol: 4,
+    // A cursor has the key of an ordered bucket twice.
+    size: "list",
+    needs: ["list", "read"],
+    write(writer, message) {
+      for (const text of [message.bucket, message.index, message.filter]) writer.string(text);
+      writeFlags(writer, message.reverse, message.key !== undefined);
+      if (message.key !== undefined) writer.string(message.key);
+      writer.uvarint(message.limit);
+      writeQuorum(writer, message.r);
+      writer.string(message.cursor);
+    },
+    read(reader) {
+      const [bucket, index, filter] = [reader.string(), reader.string(), reader.string()];
+      const has = readFlags(reader, 2);
+      const key = has(1) ? reader.string() : undefined;
+      const [limit, r, cursor] = [reader.uvarint(), readQuorum(reader), reader.string()];
+      return { kind: "client-find", bucket, index, key, filter, reverse: has(0), limit, r, cursor };
+    },
+  }),
+  "client-find-said": unserved<ClientFindSaid>({
+    number: 153,
+    protocol: 4,
+    size: "any",
+    write(writer, message) {
+      writeList(writer, message.items, (item) => {
+        writeEntry(writer, item);
+        writer.string(item.cursor);
+      });
+      writer.string(message.cursor);
+    },
+    read: (reader) => ({
+      kind: "client-find-said",
+      items: readList(reader, () => Object.assign(readEntry(reader), { cursor: reader.string() })),
       cursor: reader.string(),
     }),
   }),

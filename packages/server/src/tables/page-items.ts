@@ -4,18 +4,17 @@ import { SHOW_ITEM } from "../dynamodb/items/computations.js";
 import { stateIn } from "../dynamodb/items/merging.js";
 import { computed } from "../pacing.js";
 
-/** `isShownAt` is asked about items with siblings. @throws NodeFailure */
+/** @throws NodeFailure */
 export async function storedIn(
   primitives: Primitives,
   items: readonly PageItem[],
-  isShownAt: (merged: Uint8Array, item: PageItem) => boolean = () => true,
 ): Promise<Uint8Array[]> {
   const stored: Uint8Array[] = [];
   for (const item of items) {
     const { value } = item;
     const bytes =
       value ?? (await computed(primitives, SHOW_ITEM, { versions: versionsOf(stateIn(primitives, item.got)) })).bytes;
-    if (bytes !== undefined && (bytes === value || isShownAt(bytes, item))) stored.push(bytes);
+    if (bytes !== undefined) stored.push(bytes);
   }
   return stored;
 }

@@ -17,6 +17,7 @@ import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
+import { rightsToFind } from "../../wire/range-messages.js";
 import { rightsToWatch } from "../../wire/watch-messages.js";
 import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
@@ -91,5 +92,6 @@ export class ClientGate {
 /** For messages whose fields decide which rights they need. */
 function needsOf(message: Message): Needs | undefined {
   if (message.kind === "put") return rightsFor(message);
+  if (message.kind === "client-find") return rightsToFind(message);
   return message.kind === "client-watch" ? rightsToWatch(message) : undefined;
 }

@@ -1,7 +1,7 @@
 /** The operator's functions for buckets: changes their settings, and deletes them. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { bucketCommand, isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
@@ -12,6 +12,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
+import type { Releases } from "../membership/releases.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
@@ -21,6 +22,7 @@ export interface BucketAdminOptions {
   readonly membership: Membership;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
+  readonly releases: Pick<Releases, "protocolOf">;
   readonly bucketSweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
   readonly lister: Pick<KeyLister, "hasKeys">;
@@ -58,8 +60,29 @@ export class BucketAdmin {
 
   /** The step of {@link set} on this member, without regard to the bucket's links. */
   *apply(bucket: string, change: BucketChange): Task<Outcome<true>> {
-    const refusal = this.#kindRefusal(bucket, change) ?? (yield* this.#keysRefusal(bucket, change));
+    const refusal = this.#kindRefusal(bucket, change) ?? (yield* this.#indexesRefusal(bucket, change)) ?? (yield* this.#keysRefusal(bucket, change));
     return refusal ?? (yield* wait<Outcome<true>>((done) => this.#options.buckets.set(bucket, change, done)));
+  }
+
+  /** A bucket stays ordered until it is deleted, so no later change can contradict a local index. */
+  *#indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Task<Outcome<never> | undefined> {
+    const { buckets, membership, releases, quorum } = this.#options;
+    const named = Object.entries(indexes ?? {});
+    if (named.length === 0) return undefined;
+    if (bucket === SYSTEM_BUCKET) return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and has no indexes`);
+    const [local] = named.find(([, index]) => index.local === true) ?? [];
+    if (local !== undefined && ordered !== true && buckets.config(bucket).ordered !== true) {
+      const detail = `the index ${local} is local, which needs an ordered bucket; set ordered in the same change, or run ${bucketCommand(bucket, "--ordered")} while ${bucket} is empty`;
+      return fail("bad-parameter", detail);
+    }
+    // A member of 0.3 would pass the setting on, but keep no entries, and end the connection of a client that searches (I1005).
+    const earlier = (): string[] =>
+      membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
+    // The facts of a member that has just joined or was just upgraded may not have arrived.
+    if (earlier().length > 0) yield* quorum.reachAll();
+    if (earlier().length === 0) return undefined;
+    const detail = `indexes need every member to run release 0.4 or later; upgrade or remove ${earlier().join(", ")}`;
+    return fail("bad-parameter", detail);
   }
 
   /** Only an empty bucket changes its kind (I355). */

@@ -17,9 +17,12 @@ import type { AdminRequests } from "./requests.js";
 export interface DoorReportsOptions extends Members {
   readonly requests: AdminRequests;
   readonly jobs: Jobs;
-  readonly order: Pick<OwnOrder, "progress">;
+  readonly order: Pick<OwnOrder, "progress" | "sharesOf">;
   readonly linkedWithDead: () => readonly string[];
 }
+
+/** With a bucket's name behind it. The report says how much of each of its indexes the member has built. */
+export const INDEXES_TOPIC = "indexes/";
 
 export class DoorReports implements Reports {
   /** A node without an HTTP server has no reports. */
@@ -40,6 +43,7 @@ export class DoorReports implements Reports {
     const { jobs, order, linkedWithDead } = this.#options;
     if (topic === JOBS_TOPIC) return JSON.stringify(jobs.view());
     if (topic === LINK_TOMBSTONES_TOPIC) return JSON.stringify(linkedWithDead());
+    if (topic.startsWith(INDEXES_TOPIC)) return JSON.stringify(order.sharesOf(topic.slice(INDEXES_TOPIC.length)));
     return topic === BUILD_TOPIC ? JSON.stringify(order.progress() ?? {}) : this.source(topic);
   }
 

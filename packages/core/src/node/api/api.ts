@@ -14,8 +14,10 @@ import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { BackupPauseApi } from "./backup-pause.js";
+import type { FindQuery, FoundPage, IndexView } from "./bucket-indexes.js";
 import type { CutApi } from "./cuts.js";
 import type { Functions } from "./functions.js";
+import type { IndexSettings } from "./index-settings.js";
 import type { JobsView } from "./jobs.js";
 import type { LinkAdminApi, LinkApi } from "./links.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
@@ -65,15 +67,19 @@ export interface BucketConfig extends MergeSettings {
   readonly conflicts: ConflictMode;
   /** After how many seconds values expire by default; absent if they do not. */
   readonly ttl?: number | undefined;
+  /** The indexes that `find` searches, by their names; absent without any. */
+  readonly indexes?: IndexSettings | undefined;
 }
 
 /** Fields that are left out remain unchanged. With a `ttl` of 0 or null, values do not expire by default. */
-export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "changes">> & {
+export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "changes" | "indexes">> & {
   /** After how many seconds values expire by default; 0 or null: never. */
   readonly ttl?: number | null;
   /** Replaces all rules; null or `{}` removes them. */
   readonly merge?: MergeRules | null;
   readonly changes?: ChangesSetting;
+  /** Replaces all indexes; null or `{}` removes them. Those that stay the same are not built again. */
+  readonly indexes?: IndexSettings | null | undefined;
 };
 
 /** What this node's doors know about a topic, as JSON; undefined for a topic that they don't know. */
@@ -158,6 +164,14 @@ export interface NodeApi {
     timeoutMs: number,
     reply: Reply<KeyPage>,
   ): void;
+  /**
+   * A page of the documents that match in an index of the bucket's settings. It checks its input itself, but not the caller's rights
+   * (`rightsToFind`). It fails with `not-found` for an unknown index, with `overloaded` while the index is being built, and with
+   * `bad-parameter` for a query that does not suit the index, or a cursor of another query.
+   */
+  find(query: FindQuery, options: RequestOptions, reply: Reply<FoundPage>): void;
+  /** The indexes in the bucket's settings, with the progress of their builds. It waits at most a second for other members, and does not fail without them. */
+  listIndexes(bucket: string, timeoutMs: number, reply: Reply<readonly IndexView[]>): void;
   listConflicts(query: ConflictQuery, timeoutMs: number, reply: Reply<ConflictViews>): void;
   /** Names of all buckets that are configured or hold a key. */
   listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void;

@@ -6,6 +6,7 @@ import { quoted } from "../../base/shell.js";
 import { ttlProblem } from "../../base/ttl.js";
 import { changesSettings, mergeRulesProblem } from "../../merging/rules.js";
 import { consistencies, type BucketChange, type BucketConfig } from "./api.js";
+import { indexSettingsProblem } from "./index-settings.js";
 
 /**
  * The settings of a bucket that can change, with their defaults. Members store and merge each one by its name here.
@@ -18,6 +19,7 @@ export const defaultBucketSettings: Required<Omit<BucketChange, "consistency" | 
   ttl: null,
   merge: null,
   changes: changesSettings[0],
+  indexes: null,
 };
 
 export function isSettingName(name: string): boolean {
@@ -37,14 +39,15 @@ export function kindOfBucket({ consistency, ordered }: Pick<BucketConfig, "consi
  * knows it.
  */
 export function bucketChangeProblem(change: BucketChange, n?: number): string | undefined {
-  const { r, w, conflicts, ttl, merge, changes, consistency, ordered } = change;
+  const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered } = change;
   // TypeScript catches it, but plain JavaScript does not.
   const unknown = Object.keys(change).find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `a bucket has no ${JSON.stringify(unknown)}; known are ${NAMES.join(", ")}`;
   const problem =
     (r === undefined ? undefined : quorumArgProblem("r", r, n)) ??
     (w === undefined ? undefined : quorumArgProblem("w", w, n)) ??
-    (merge === undefined || merge === null ? undefined : mergeRulesProblem(merge));
+    (merge === undefined || merge === null ? undefined : mergeRulesProblem(merge)) ??
+    (indexes === undefined || indexes === null ? undefined : indexSettingsProblem(indexes));
   if (problem !== undefined) return problem;
   if (conflicts !== undefined && conflicts !== "siblings" && conflicts !== "lww") {
     return `conflicts is "siblings" or "lww", not ${JSON.stringify(conflicts)}`;

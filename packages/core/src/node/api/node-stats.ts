@@ -18,6 +18,8 @@ export interface NodeStats {
   readonly watch: Readonly<WatchStats>;
   /** The share of the order and its indexes that is built, from 0 to 1. */
   readonly orderBuilt: number;
+  /** How often this node has stored the entries of a list that has more distinct elements than an index takes. */
+  readonly indexListsCut: number;
   readonly readRepairs: number;
   readonly antiEntropyBytesSent: number;
   readonly antiEntropyKeysRepaired: number;

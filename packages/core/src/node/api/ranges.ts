@@ -89,8 +89,8 @@ export interface PageItem extends ItemNames {
   readonly value: Uint8Array | undefined;
   /** What a read of this item would answer. */
   readonly got: Got;
-  /** In the answer to an {@link IndexQuery}. An item with siblings appears under the index key of each, and of their merge. */
-  readonly indexKey?: readonly string[] | undefined;
+  /** In the answer to an {@link IndexQuery}: where the item stands in the index. */
+  readonly position?: Uint8Array | undefined;
 }
 
 /** A page may be short, or even empty, although more follows: only a cursor of null says that nothing does. */
@@ -125,7 +125,7 @@ export interface IndexReads {
     options: RequestOptions,
     reply: (outcome: Outcome<KeyCandidates | undefined>) => void,
   ): void;
-  /** Each item is read from its owners, so none is deleted, uncommitted or under a former index key. */
+  /** Each item is read from its owners, so none is deleted, uncommitted, or under an index key that its merged value lacks. */
   query(query: IndexQuery, options: RequestOptions, reply: PageReply): void;
   /** Whether enough members have built the index to answer for the whole bucket. It does not wait for them. */
   isReady(bucket: string, index: string, timeoutMs: number, reply: (outcome: Outcome<boolean>) => void): void;
@@ -141,21 +141,24 @@ export interface OrderProgress {
   readonly isOutOfRoom: boolean;
 }
 
+export type IndexedValue = Pick<Sibling, "value" | "contentType">;
+
 export interface IndexDefinition {
   /** Unique in its bucket, and never used again for another function. */
   readonly id: string;
-  /** No client can query it, or not yet. So a node is ready without it. */
+  /** A node is ready without it: no client can query it yet, or its clients wait for the build. */
   readonly isHidden?: boolean;
   /**
-   * The parts of a value's index key; undefined if the index leaves the value out. It must be pure, and must not throw.
-   * All indexes of a bucket get the same array in a row, so that one can parse it for the others.
+   * The index keys of a value, each as its parts; none if the index leaves the value out. `key` is the item's, without its sort key.
+   * It calls `onCut` if it drops index keys because of a limit. It must be pure, and must not throw. All indexes of a bucket get the
+   * same object in a row, so that one can parse it for the others.
    */
-  keyOf(value: Uint8Array): readonly string[] | undefined;
+  keysOf(value: IndexedValue, key: string, onCut?: () => void): readonly (readonly string[])[];
   /**
    * The value that readers make of several versions, if they merge them. Its index key may be that of none of them, as
-   * with a sum. It is the same function for all indexes of a bucket, is pure, and must not throw.
+   * with a sum. Undefined if all have the same index keys. It is the same function for all indexes of a bucket, is pure, and must not throw.
    */
-  mergedOf?(hashing: Hashing, versions: readonly Sibling[]): Uint8Array | undefined;
+  mergedOf?(hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined;
 }
 
 /** Derives a bucket's indexes from its settings, which are gossiped facts. Each member asks it again and again. */

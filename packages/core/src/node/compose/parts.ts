@@ -34,6 +34,7 @@ import { Placements } from "../membership/placements.js";
 import { SiteNames } from "../membership/site-names.js";
 import { refusals } from "../membership/refusals.js";
 import { composeOrder, type OrderParts } from "../order/compose.js";
+import { ConfiguredIndexes } from "../order/configured-indexes.js";
 import type { EntryWriter } from "../order/entry-writer.js";
 import { Rebalancing } from "../rebalancing/compose.js";
 import { Actors, type BootRecord } from "../replica/actors.js";
@@ -97,6 +98,7 @@ export class NodeParts {
   readonly journal: Journal;
   readonly receipts: ReceiptParts;
   readonly releases: Releases;
+  readonly configuredIndexes: ConfiguredIndexes;
   readonly order: OrderParts;
   readonly changes: OwnChanges;
   readonly keyCount: KeyCount;
@@ -202,10 +204,11 @@ export class NodeParts {
       { environment, storage, states, modeOf, placements, deleted },
       this.jobs.scope("overwritten values"),
     );
+    this.configuredIndexes = new ConfiguredIndexes(primitives, buckets, this.releases, options.indexesOf);
     const order = (this.order = composeOrder({
       ...{ environment, deadlines, storage, buckets, states, stats, tags },
       jobs: this.jobs,
-      indexesOf: options.indexesOf,
+      indexesOf: this.configuredIndexes.definitionsOf,
       found: options.marks,
       replica: () => this.replica,
     }));

@@ -1,5 +1,5 @@
 /** Creates the parts of a node that read many items at once: ranges, scans, lists and indexes. */
-import type { IndexesOf } from "../api/ranges.js";
+import { Finds } from "../indexes/finds.js";
 import { Indexes } from "../indexes/indexes.js";
 import { OwnIndexes } from "../indexes/own-indexes.js";
 import { HashLists } from "../lists/by-hash/hash-lists.js";
@@ -17,6 +17,7 @@ export interface RangeParts {
   readonly lister: KeyLister;
   readonly hashLists: HashLists;
   readonly indexes: Indexes;
+  readonly finds: Finds;
   readonly rangeService: RangeService;
   readonly ownIndexes: OwnIndexes;
   start(): void;
@@ -25,7 +26,6 @@ export interface RangeParts {
 export function composeRanges(
   parts: NodeParts,
   { intake, coordinator }: Pick<RequestParts, "intake" | "coordinator">,
-  indexesOf: IndexesOf | undefined,
 ): RangeParts {
   const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
   const { replica, states, stats, deleted, registers, suffrage } = parts;
@@ -74,11 +74,14 @@ export function composeRanges(
     service,
     hashLists: new HashLists(parts),
     own,
-    indexesOf,
+    configuredIndexes: parts.configuredIndexes,
+    indexesOf: parts.configuredIndexes.definitionsOf,
   };
+  const indexes = new Indexes(reading);
   return {
     ranges: new Ranges(reading),
-    indexes: new Indexes(reading),
+    indexes,
+    finds: new Finds(reading, indexes),
     lister: new KeyLister(reading),
     hashLists: reading.hashLists,
     rangeService: service,

@@ -29,14 +29,14 @@ import type {
   KeyCandidates,
 } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
-import { indexedValues } from "../order/indexed-values.js";
-import { boundsOf, takePage, type PageIntakeParts } from "../ranges/page-intake.js";
+import { shownValues } from "../order/indexed-values.js";
+import { boundsOf, takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
 import type { PageRead, Source } from "../ranges/page-read.js";
 import { Cover, NOT_BUILT, type CoverParts } from "./cover.js";
 import { askWitnesses } from "./witnesses.js";
 
 export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
-  readonly indexesOf: IndexesOf | undefined;
+  readonly indexesOf: IndexesOf;
 }
 
 interface Candidate {
@@ -52,9 +52,27 @@ export class Indexes implements IndexReads {
   constructor(readonly parts: IndexesParts) {}
 
   query(query: IndexQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
-    this.#take(query, options, reply, (read, definition) =>
-      this.#round(read, query, this.#sourceOf(read, query, definition), 0),
-    );
+    this.#take(query, options, reply, (read, definition) => this.fill(read, query, definition));
+  }
+
+  /** Where the query's items are in the index of a bucket of this kind. */
+  plan(query: IndexQuery, kind: KeyKind): PagePlan {
+    const { primitives } = this.parts.environment;
+    const { text } = primitives;
+    const { bucket, after } = query;
+    const head = partsBytes(text, query.equal);
+    const bounds = boundsOf(query, (part) => partBytes(text, part));
+    return {
+      prefix: idPrefixOf(primitives, bucket, "", kind),
+      head,
+      span: spanOf(head, bounds, query.reverse === true),
+      after: after && this.#positionOf(bucket, kind, after),
+    };
+  }
+
+  /** Fills and answers a page that was begun with the query's {@link plan}. */
+  fill(read: PageRead, query: IndexQuery, definition: IndexDefinition): void {
+    this.#round(read, query, this.#sourceOf(read, query, definition), 0);
   }
 
   candidates(
@@ -102,21 +120,9 @@ export class Indexes implements IndexReads {
     reply: Reply<ItemPage>,
     run: (read: PageRead, definition: IndexDefinition) => void,
   ): void {
-    const { primitives } = this.parts.environment;
-    const { text } = primitives;
-    const { bucket, index, after } = query;
-    const plan = (kind: KeyKind) => {
-      const head = partsBytes(text, query.equal);
-      const bounds = boundsOf(query, (part) => partBytes(text, part));
-      return ok({
-        prefix: idPrefixOf(primitives, bucket, "", kind),
-        head,
-        span: spanOf(head, bounds, query.reverse === true),
-        after: after && this.#positionOf(bucket, kind, after),
-      });
-    };
+    const { bucket, index } = query;
     takePage(this.parts, query, options, reply, {
-      plan,
+      plan: (kind) => ok(this.plan(query, kind)),
       run: (read) => {
         const definition = this.#definitionOf(query);
         if (definition !== undefined) run(read, definition);
@@ -140,7 +146,7 @@ export class Indexes implements IndexReads {
   }
 
   #definitionOf({ bucket, index }: IndexQuery): IndexDefinition | undefined {
-    return this.parts.indexesOf?.(bucket).find(({ id }) => id === index);
+    return this.parts.indexesOf(bucket).find(({ id }) => id === index);
   }
 
   #round(read: PageRead, query: IndexQuery, source: Source<Candidate>, number: number): void {
@@ -205,13 +211,11 @@ export class Indexes implements IndexReads {
       idOf: ({ id }) => id,
       known: ({ id }) => (isUnder(id, read.order.prefix) && isInSegment(id) && !isSkipped(id) ? undefined : null),
       confirms({ position }, item) {
-        const isHere = (indexKey: readonly string[] | undefined): boolean =>
-          indexKey !== undefined &&
-          (equalBytes(indexPosition(primitives.text, indexKey, nameAt(position)), position) ||
-            injectedBugs.has("candidate-not-checked"));
-        const values = indexedValues(primitives, item.state, definition);
-        item.indexKey = values.map((value) => definition.keyOf(value)).find(isHere);
-        return item.indexKey !== undefined;
+        const [name, { key }] = [nameAt(position), item];
+        const isHere = (indexKey: readonly string[]): boolean =>
+          equalBytes(indexPosition(primitives.text, indexKey, name), position) || injectedBugs.has("candidate-not-checked");
+        item.position = position;
+        return shownValues(primitives, item.state, definition).some((value) => definition.keysOf(value, key).some(isHere));
       },
     };
   }

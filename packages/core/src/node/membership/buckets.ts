@@ -37,6 +37,7 @@ export class Buckets {
   readonly #default: BucketConfig;
   readonly #configs = new Map<string, BucketConfig>();
   readonly #kinds = new Map<string, KeyKind>();
+  readonly #indexed = new Map<string, BucketConfig>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
   /** For each deleted bucket, {@link deletionsHeard} just after its deletion. */
@@ -82,6 +83,11 @@ export class Buckets {
   /** The buckets that are consistent, ordered or both. */
   get kinds(): ReadonlyMap<string, KeyKind> {
     return this.#kinds;
+  }
+
+  /** The buckets that have indexes. Each change of its settings gives a bucket a new object. */
+  get indexed(): ReadonlyMap<string, BucketConfig> {
+    return this.#indexed;
   }
 
   get hasConsistent(): boolean {
@@ -250,7 +256,10 @@ export class Buckets {
     const merged = this.#facts.merged(bucket);
     if (merged.settings.size === 0) this.#configs.delete(bucket);
     else this.#configs.set(bucket, this.#configOf(merged, this.#default.n));
-    const kind = kindOfBucket(this.#configs.get(bucket) ?? this.#default);
+    const config = this.#configs.get(bucket) ?? this.#default;
+    if (config.indexes === undefined) this.#indexed.delete(bucket);
+    else this.#indexed.set(bucket, config);
+    const kind = kindOfBucket(config);
     if (kind === "plain") this.#kinds.delete(bucket);
     else this.#kinds.set(bucket, kind);
     const before = this.deletedAt(bucket);
@@ -267,14 +276,15 @@ export class Buckets {
     // Another member may have made a change that does not suit a consistent bucket before it knew that this is one.
     const { consistency, ordered } = values;
     const suiting =
-      consistency === "consistent" ? { consistency, ...(ordered && { ordered }), ttl: values.ttl } : values;
-    const { ttl, merge, changes, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
+      consistency === "consistent" ? { consistency, ...(ordered && { ordered }), ttl: values.ttl, indexes: values.indexes } : values;
+    const { ttl, merge, changes, indexes, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
     const config = {
       n,
       ...others,
       ...(ttl ? { ttl } : {}),
       ...(merge !== null && Object.keys(merge).length > 0 && { merge }),
       ...(changes !== defaultBucketSettings.changes && { changes }),
+      ...(indexes && Object.keys(indexes).length > 0 && { indexes }),
     };
     const merging = JSON.stringify({
       merge: config.merge,

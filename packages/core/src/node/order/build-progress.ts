@@ -1,5 +1,4 @@
 /** How far this node has built its order, and whether its readiness waits for that (I574). */
-import { HASH_MAX } from "../../ports/storage.js";
 import type { OrderProgress } from "../api/ranges.js";
 import type { Build, Builds } from "./builds.js";
 
@@ -21,7 +20,7 @@ export class BuildProgress {
     if (awaited.length === 0) this.#served = base;
     if (unfinished.length === 0) return (this.#fullAt = undefined);
     const shown = awaited.length > 0 ? awaited : unfinished;
-    const share = shown.reduce((least, { nextHash }) => Math.min(least, Number(nextHash) / Number(HASH_MAX)), 1);
+    const share = shown.reduce((least, build) => Math.min(least, build.share), 1);
     if (this.storage.isFull) this.#fullAt = share;
     return { share, isAwaited: awaited.length > 0, isOutOfRoom: this.#fullAt === share };
   }

@@ -4,7 +4,7 @@ import { countedAs } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import { Signal } from "../../base/task.js";
 import { spaces } from "../../ordering/spaces.js";
-import type { Storage } from "../../ports/storage.js";
+import { HASH_MAX, type Storage } from "../../ports/storage.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
@@ -44,6 +44,11 @@ export class Build {
     return this.progress?.hash ?? 0n;
   }
 
+  /** How much of it is built, from 0 to 1. */
+  get share(): number {
+    return this.isBuilt ? 1 : Number(this.nextHash) / Number(HASH_MAX);
+  }
+
   mark(kind: BuildMark["kind"], hash = 0n, tag = 0): BuildMark {
     return { counted: this.counted, index: this.index, kind, hash, tag };
   }
@@ -70,7 +75,7 @@ export interface BuildsOptions {
   readonly environment: Pick<Environment, "primitives" | "log" | "injectedBugs">;
   readonly storage: Pick<Storage, "orderLosses">;
   readonly buckets: Pick<Buckets, "configured" | "kindOf">;
-  readonly indexesOf: IndexesOf | undefined;
+  readonly indexesOf: IndexesOf;
   readonly found: FoundMarks;
 }
 
@@ -108,7 +113,7 @@ export class Builds {
   of(bucket: string): BucketIndexes {
     const { environment, buckets, indexesOf } = this.#options;
     this.#noticeLoss();
-    const definitions = indexesOf?.(bucket) ?? NO_INDEXES.definitions;
+    const definitions = indexesOf(bucket);
     const known = this.#buckets.get(bucket) ?? NO_INDEXES;
     if (known === NO_INDEXES && definitions.length === 0) return known;
     const counted = countedAs(bucket, buckets.kindOf(bucket));
@@ -133,8 +138,7 @@ export class Builds {
 
   /** The base first. */
   all(): Build[] {
-    const { buckets, indexesOf } = this.#options;
-    const names = new Set([...(indexesOf === undefined ? [] : buckets.configured()), ...this.#buckets.keys()]);
+    const names = new Set([...this.#options.buckets.configured(), ...this.#buckets.keys()]);
     return [this.base, ...[...names].flatMap((bucket) => this.of(bucket).builds)];
   }
 

@@ -4,6 +4,7 @@ import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { spaces, without } from "../../ordering/spaces.js";
 import type { EntryChanges } from "../../ports/storage.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
+import type { IndexedValue } from "../api/ranges.js";
 import type { EnteredRecord, EntriesToKeep } from "../replica/entries-to-keep.js";
 import type { States } from "../replica/states.js";
 import { encodeMark } from "./build-marks.js";
@@ -23,6 +24,9 @@ export class EntryWriter implements EntriesToKeep {
   window: BuildWindow | undefined;
   /** They hear of each change in `due` and `open`, just before it is applied. */
   readonly listeners = new Set<(entry: Uint8Array, isAdded: boolean) => void>();
+  /** For the metric. Each index counts a list that it cuts, at each write and build. */
+  listsCut = 0;
+  readonly #onCut = (): void => void this.listsCut++;
 
   constructor(
     readonly states: States,
@@ -45,15 +49,15 @@ export class EntryWriter implements EntriesToKeep {
     if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
     const isSame = isAlike && !isWhole;
     if (isSame && indexes.builds.length === 0 && before?.number === after?.number) return undefined;
-    const old = before === undefined ? [] : isSame ? feedEntries(key, before) : entriesOf(states, key, before);
-    const now = after === undefined ? [] : isSame ? feedEntries(key, after) : entriesOf(states, key, after);
+    let old = before === undefined ? [] : isSame ? feedEntries(key, before) : entriesOf(states, key, before);
+    let now = after === undefined ? [] : isSame ? feedEntries(key, after) : entriesOf(states, key, after);
     if (indexes.builds.length > 0) {
       const kept = this.#keptFor(key, indexes);
       const [oldValues, values] = [valuesToIndex(states, kept, before?.body), valuesToIndex(states, kept, after?.body)];
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
-        if (!this.injectedBugs.has("candidate-not-checked")) old.push(...indexEntries(states, kept, key.id, oldValues));
-        now.push(...indexEntries(states, kept, key.id, values), ...this.#firstMarks(kept));
+        if (!this.injectedBugs.has("candidate-not-checked")) old = old.concat(indexEntries(states, kept, key.id, oldValues));
+        now = now.concat(indexEntries(states, kept, key.id, values, this.#onCut), this.#firstMarks(kept));
       }
       for (const build of indexes.builds)
         if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
@@ -70,7 +74,7 @@ export class EntryWriter implements EntriesToKeep {
     const kept = this.#keptFor(key, builds.of(this.#names.of(key.id))).filter(
       ({ build }) => only?.includes(build) ?? true,
     );
-    const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body));
+    const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body), this.#onCut);
     if (only === undefined) indexed.push(...this.#firstMarks(kept));
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
   }
@@ -91,6 +95,7 @@ export class EntryWriter implements EntriesToKeep {
   }
 }
 
-function areEqual(some: readonly Uint8Array[], others: readonly Uint8Array[]): boolean {
-  return some.length === others.length && some.every((value, at) => equalBytes(value, others[at] as Uint8Array));
+function areEqual(some: readonly IndexedValue[], others: readonly IndexedValue[]): boolean {
+  const isSame = (a: IndexedValue, b: IndexedValue): boolean => a.contentType === b.contentType && equalBytes(a.value, b.value);
+  return some.length === others.length && some.every((value, at) => isSame(value, others[at] as IndexedValue));
 }

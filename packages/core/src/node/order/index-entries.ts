@@ -1,9 +1,9 @@
 /** The entries of a record in its bucket's indexes: the head of the index, and then the item's position in it. */
-import { SLASH } from "../../base/key-id.js";
+import { namesOf, SLASH } from "../../base/key-id.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
 import { decodeIntent } from "../../consensus/transactions/intent.js";
 import { indexPosition } from "../../ordering/index-positions.js";
-import type { IndexDefinition } from "../api/ranges.js";
+import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
 import { indexedValues } from "./indexed-values.js";
 import type { States } from "../replica/states.js";
 
@@ -17,28 +17,28 @@ export function valuesToIndex(
   states: States,
   indexes: readonly KeptIndex[],
   body: Uint8Array | undefined,
-): Uint8Array[] {
+): readonly IndexedValue[] {
   const { primitives } = states;
   if (body === undefined || indexes.length === 0) return [];
   if (!isRegisterBody(body)) return indexedValues(primitives, states.decode(body), indexes[0]?.definition);
   const { value, intent } = decodeRegister(primitives.text, body).content;
   const change = intent && decodeIntent(primitives.text, intent).change;
-  return [value, change].filter((each) => typeof each === "object").map(({ bytes }) => bytes);
+  return [value, change].filter((each) => typeof each === "object").map(({ bytes, contentType }) => ({ value: bytes, contentType }));
 }
 
 export function indexEntries(
   { primitives }: States,
   indexes: readonly KeptIndex[],
   id: Uint8Array,
-  values: readonly Uint8Array[],
+  values: readonly IndexedValue[],
+  onCut?: () => void,
 ): Uint8Array[] {
   const entries: Uint8Array[] = [];
-  for (const value of values) {
-    const name = id.slice(id.indexOf(SLASH) + 1);
-    for (const { head, definition } of indexes) {
-      const indexKey = definition.keyOf(value);
-      if (indexKey !== undefined) entries.push(indexPosition(primitives.text, indexKey, name, head));
-    }
-  }
+  if (values.length === 0) return entries;
+  const [name, { key }] = [id.slice(id.indexOf(SLASH) + 1), namesOf(primitives, id)];
+  for (const value of values)
+    for (const { head, definition } of indexes)
+      for (const indexKey of definition.keysOf(value, key, onCut))
+        entries.push(indexPosition(primitives.text, indexKey, name, head));
   return entries;
 }

@@ -51,6 +51,11 @@ export class OwnOrder {
     return this.#options.builds.of(bucket).kept.find(({ definition }) => definition.id === index)?.build;
   }
 
+  /** How much of each index of the bucket is built, by their ids. */
+  sharesOf(bucket: string): Record<string, number> {
+    return Object.fromEntries(this.#options.builds.of(bucket).kept.map(({ build }) => [build.index, build.share]));
+  }
+
   get unfinished(): Build[] {
     return this.#options.builds.all().filter(({ isBuilt, retired }) => !isBuilt && retired === "no");
   }

@@ -12,7 +12,7 @@ const NO_VALUE: Got = { kind: "got", body: NOTHING, context: NOTHING, needed: 0,
 export class Item implements PageItem {
   readonly #states: States;
   #got: Got | (() => Got);
-  indexKey: readonly string[] | undefined = undefined;
+  position: Uint8Array | undefined = undefined;
 
   /** `body` must have no value that a reader is not shown. */
   constructor(

@@ -17,11 +17,13 @@ export interface PageIntakeParts extends PageReadParts {
   readonly buckets: Pick<Buckets, "kindOf" | "configOf">;
 }
 
+export interface PagePlan extends Pick<PageOrder, "prefix" | "head" | "span"> {
+  /** A position behind which the page begins. */
+  readonly after: Uint8Array | undefined;
+}
+
 interface Reading {
-  /** `after`: a position behind which the page begins. */
-  plan(
-    kind: KeyKind,
-  ): Outcome<Pick<PageOrder, "prefix" | "head" | "span"> & { readonly after: Uint8Array | undefined }>;
+  plan(kind: KeyKind): Outcome<PagePlan>;
   run(read: PageRead): void;
 }
 

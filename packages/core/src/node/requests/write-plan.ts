@@ -57,7 +57,7 @@ export function planWrite(
   command: Handled<PutCommand, Deciding | Carried | Patching | OfRegisters>,
   bucket: Handled<
     BucketConfig,
-    "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "consistency" | "ordered"
+    "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "indexes" | "consistency" | "ordered"
   >,
   valueBytesMax: number,
 ): WritePlan | RegisterPlan | RefusedWrite {

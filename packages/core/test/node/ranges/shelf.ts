@@ -37,9 +37,9 @@ export const compareTexts = (a: string, b: string): number => compareBytes(utf8(
 /** The index key of the value `red,7,…` is `red` and `7`. A value without a comma has none. */
 export const BY_PARTS: IndexDefinition = {
   id: "parts",
-  keyOf(value) {
+  keysOf({ value }) {
     const parts = new TextDecoder().decode(value).split(",");
-    return parts.length < 2 ? undefined : parts.slice(0, 2);
+    return parts.length < 2 ? [] : [parts.slice(0, 2)];
   },
 };
 

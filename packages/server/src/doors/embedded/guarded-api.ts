@@ -10,6 +10,7 @@ import {
   refusalText,
   refusalTexts,
   rightsFor,
+  rightsToFind,
   rightsToWatch,
   scopeOf,
   SLASH,
@@ -77,6 +78,9 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
       scan: (query, options, reply) => {
         guard(["list", "read"], query.bucket, reply, () => api.ranges.scan(query, options, reply));
       },
+    },
+    find: (query, options, reply) => {
+      guard(rightsToFind(query), query.bucket, reply, () => api.find(query, options, reply));
     },
     listConflicts: (query, timeoutMs, reply) => {
       const caller = access.identify({ token });

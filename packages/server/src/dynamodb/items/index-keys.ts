@@ -1,5 +1,5 @@
 /** A table's indexes as the node needs them: for each, the function from a stored item to its place in the index. */
-import type { Hashing, IndexDefinition, Sibling } from "@kvorum/core";
+import type { Hashing, IndexDefinition, IndexedValue, Sibling } from "@kvorum/core";
 import { remembered } from "../remembered.js";
 import { isGlobal, type Index, type Table } from "../table.js";
 import { equalValues } from "../values/compare.js";
@@ -10,6 +10,7 @@ import { expiryIndexId, expiryKeyOf } from "./expiry.js";
 import { namesOfKeys } from "./keys.js";
 import { merged } from "./merging.js";
 import { attributeReader, attributesIn } from "./outline.js";
+import { ITEM_TYPE } from "./stored.js";
 
 /** A local index is made with its table and ends with it, so its name is enough. */
 export const indexIdOf = (index: Index): string => (isGlobal(index) ? index.id : `local ${index.name}`);
@@ -26,6 +27,8 @@ export function indexKeyOf(schema: KeySchema, item: Item): string[] | undefined 
 export const indexDefinitionsOf = (table: Table | undefined): readonly IndexDefinition[] =>
   table === undefined ? [] : definitionsOf(table);
 
+const listOf = <Key>(indexKey: Key | undefined): Key[] => (indexKey === undefined ? [] : [indexKey]);
+
 /** All indexes of a table get the same bytes in a row. */
 let last: { readonly table: Table; readonly stored: Uint8Array; readonly item: Item } | undefined;
 
@@ -39,12 +42,14 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
     return last.item;
   };
   const changing = names.filter((name) => !namesOfKeys([table]).includes(name));
-  const mergedOf = (hashing: Hashing, versions: readonly Sibling[]): Uint8Array | undefined =>
-    mayMove(versions, changing) ? merged(hashing, versions).bytes : undefined;
+  const mergedOf = (hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined => {
+    const value = mayMove(versions, changing) ? merged(hashing, versions).bytes : undefined;
+    return value && { value, contentType: ITEM_TYPE };
+  };
   const own = indexes.map((index): IndexDefinition => ({
     id: indexIdOf(index),
     isHidden: isGlobal(index) && index.status === "CREATING",
-    keyOf: (stored) => indexKeyOf(index.key, keysIn(stored)),
+    keysOf: ({ value }) => listOf(indexKeyOf(index.key, keysIn(value))),
     mergedOf,
   }));
   if (ttlAttribute === undefined) return own;
@@ -53,7 +58,7 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
     {
       id: expiryIndexId(ttlAttribute),
       isHidden: true,
-      keyOf: (stored) => expiryKeyOf(ttlAttribute, keysIn(stored)),
+      keysOf: ({ value }) => listOf(expiryKeyOf(ttlAttribute, keysIn(value))),
       mergedOf,
     },
   ];

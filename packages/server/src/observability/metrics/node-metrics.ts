@@ -6,7 +6,7 @@ import { addCounters, addGauges, type Reading } from "./readings.js";
 import { addStoreMetrics } from "./store-metrics.js";
 import { systemClock } from "@kvorum/client/internal";
 import type { LogStats } from "@kvorum/store";
-import type { NodeStats } from "@kvorum/core";
+import { limits, type NodeStats } from "@kvorum/core";
 import { HotKeys } from "../traffic/hot-keys.js";
 import { version } from "../../version.js";
 
@@ -20,6 +20,7 @@ export type Operation =
   | "batch"
   | "list"
   | "range"
+  | "find"
   | "explain"
   | "buckets"
   | "get-bucket"
@@ -229,6 +230,11 @@ export class NodeMetrics {
         "kvorum_merged_updates_total",
         "Updates of documents that were merged with another write instead of running again",
         (now) => now.mergedUpdates,
+      ],
+      [
+        "kvorum_index_lists_cut_total",
+        `Lists that an index has cut at ${limits.indexElementsMax} distinct elements, in a write or a build. A search does not find further elements`,
+        (now) => now.indexListsCut,
       ],
       ["kvorum_retired_actors_total", "Actors dropped from vectors that grew too long", (now) => now.retiredActors],
       ["kvorum_watch_changes_total", "Changes that this node has sent to watchers", (now) => now.watch.changesSent],

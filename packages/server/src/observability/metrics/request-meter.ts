@@ -83,6 +83,7 @@ export class RequestMeter {
         range: (query, options, reply) => api.ranges.range(query, options, counted("range", reply)),
         scan: (query, options, reply) => api.ranges.scan(query, options, counted("list", reply)),
       },
+      find: (query, options, reply) => api.find(query, options, counted("find", reply)),
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
       listBuckets: (timeoutMs, reply) => api.listBuckets(timeoutMs, reply),
       setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, counted("set-bucket", reply)),
@@ -115,6 +116,8 @@ function operationOf(request: Message): Operation | undefined {
       return "transaction";
     case "client-range":
       return "range";
+    case "client-find":
+      return "find";
     case "client-entries":
     case "client-list":
     case "client-states":

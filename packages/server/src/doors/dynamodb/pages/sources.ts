@@ -1,9 +1,8 @@
 /** Where the items of a Query or a Scan come from. Each source gives stored items in order, a batch at a time. */
-import type { IndexQuery, ItemPage, PageItem, PageQuery, Reply } from "@kvorum/core";
+import type { IndexQuery, ItemPage, PageQuery, Reply } from "@kvorum/core";
 import type { KeyRange } from "../../../dynamodb/expressions/key-condition.js";
-import { indexIdOf, indexKeyOf } from "../../../dynamodb/items/index-keys.js";
+import { indexIdOf } from "../../../dynamodb/items/index-keys.js";
 import { namesOfKey } from "../../../dynamodb/items/keys.js";
-import { decodeItem } from "../../../dynamodb/items/stored.js";
 import { PAGE_BYTES_MAX } from "../../../dynamodb/limits.js";
 import { boundsOf, only } from "../../../dynamodb/pages/bounds.js";
 import { FirstInIndex } from "../../../dynamodb/pages/first-in-index.js";
@@ -82,8 +81,6 @@ function indexed(context: Context, selection: Selection, index: Index, room: Roo
         context.options("read"),
         reply,
       ),
-    // Each sibling has an entry too, but the item is only where its merged value belongs.
-    (merged, { indexKey }) => JSON.stringify(indexKeyOf(index.key, decodeItem(merged))) === JSON.stringify(indexKey),
   );
 }
 
@@ -104,7 +101,6 @@ async function* batches(
   { table, index }: Selection,
   room: Room,
   ask: (query: PageQuery, reply: Reply<ItemPage>) => void,
-  isShownAt?: (merged: Uint8Array, item: PageItem) => boolean,
 ): Batches {
   for (let cursor: string | null | undefined; cursor !== null;) {
     const limit = Math.min(room(), BATCH_ITEMS_MAX);
@@ -117,6 +113,6 @@ async function* batches(
     };
     const page = await advancing(context, () => heldFor<ItemPage>(context, table, index, (reply) => ask(query, reply)));
     cursor = page.cursor;
-    yield await advancing(context, () => storedIn(context.primitives, page.items, isShownAt));
+    yield await advancing(context, () => storedIn(context.primitives, page.items));
   }
 }

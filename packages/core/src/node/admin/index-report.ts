@@ -1,0 +1,52 @@
+/** Lists the indexes in a bucket's settings, and asks all members how far they have built them (I1006). */
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import { bucketProblem } from "../../base/names.js";
+import { all, waitFor, type Task } from "../../base/task.js";
+import type { IndexView } from "../api/bucket-indexes.js";
+import type { IndexReads } from "../api/ranges.js";
+import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
+import { allNames, type Members } from "./ask-members.js";
+import { INDEXES_TOPIC, type DoorReports } from "./door-reports.js";
+
+export interface IndexReportOptions extends Members {
+  readonly configuredIndexes: Pick<ConfiguredIndexes, "named">;
+  readonly indexes: Pick<IndexReads, "isReady">;
+  readonly doorReports: Pick<DoorReports, "gather">;
+}
+
+/** A member that hangs still seems alive for a while, and a page of the console must not wait for it. */
+const ASK_MS = 1_000;
+
+export function* indexReport(options: IndexReportOptions, bucket: string, timeoutMs: number): Task<Outcome<IndexView[]>> {
+  const problem = bucketProblem(bucket);
+  if (problem !== undefined) return fail("bad-parameter", problem);
+  const named = options.configuredIndexes.named(bucket);
+  if (named.length === 0) return ok([]);
+  const askMs = Math.min(ASK_MS, timeoutMs);
+  const readiness = ({ name, definition }: ConfiguredIndex): Task<Outcome<boolean>> =>
+    waitFor(`the owners to tell whether ${name} is built`, (done) =>
+      options.indexes.isReady(bucket, definition.id, askMs, done),
+    );
+  const [reports, answers] = yield* all([
+    options.doorReports.gather(INDEXES_TOPIC + bucket, askMs),
+    all(named.map(readiness)),
+  ]);
+  const views = named.map(({ name, paths, local = false, definition }, at): IndexView => {
+    const members = allNames(options).map((node) => ({ node, progress: shareIn(reports.get(node), definition.id) }));
+    const shares = members.flatMap(({ progress }) => progress ?? []);
+    const progress = shares.reduce((sum, share) => sum + share, 0) / Math.max(1, shares.length);
+    const answer = answers[at] as Outcome<boolean>;
+    return { name, paths, local, ready: answer.ok && answer.value, progress, members };
+  });
+  return ok(views);
+}
+
+/** `json`: a member's shares by the ids of the indexes. */
+function shareIn(json: string | undefined, id: string): number | null {
+  try {
+    const share = (JSON.parse(json ?? "") as Record<string, unknown>)[id];
+    return typeof share === "number" ? Math.min(1, Math.max(0, share)) : 0;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,36 @@
+/** The indexes in a bucket's settings: searching by them, and how far the members have built them (decision 86). */
+import type { IndexFilter } from "../../ordering/index-values.js";
+import type { PageItem, PageQuery } from "./ranges.js";
+
+/** Documents by the values at an index's paths, then by key and sort key. The filter may come straight from `JSON.parse`. */
+export interface FindQuery extends IndexFilter, Omit<PageQuery, "orFewer"> {
+  /** Its name in the bucket's settings. */
+  readonly index: string;
+  /** A local index needs it, and any other refuses it. */
+  readonly key?: string | undefined;
+  /** Begins at the end. */
+  readonly reverse?: boolean | undefined;
+}
+
+export interface FoundItem extends PageItem {
+  /** With it, the same query continues behind this item. */
+  readonly cursor: string;
+}
+
+/** A page may be short, or even empty, although more follows: only a cursor of null says that nothing does. */
+export interface FoundPage {
+  readonly items: readonly FoundItem[];
+  readonly cursor: string | null;
+}
+
+export interface IndexView {
+  readonly name: string;
+  readonly paths: readonly string[];
+  readonly local: boolean;
+  /** Whether enough members have built it, and can be reached, to answer a find with the bucket's `r` for every key. */
+  readonly ready: boolean;
+  /** From 0 to 1: the mean of the members that have answered. */
+  readonly progress: number;
+  /** All members. `progress` is null for one that has not answered, and 0 for one that has not heard of the index. */
+  readonly members: readonly { readonly node: string; readonly progress: number | null }[];
+}

@@ -1,0 +1,100 @@
+/** A bucket's setting `indexes`: its check, and what the entries of each index depend on (decision 86). */
+import { sharedLimits } from "../../base/limits.js";
+import { quote, utf8Length } from "../../base/names.js";
+import { namesOfPointer } from "../../merging/paths.js";
+import type { MergeRule, MergeRules } from "../../merging/rules.js";
+
+export interface IndexSetting {
+  /** JSON Pointers, such as `/due`. The index is sorted by their values. One path may have one `*`, for each element of a list. */
+  readonly paths: readonly string[];
+  /** `true`: each key of an ordered bucket has an index of its own items, and a search asks only that key's owners. */
+  readonly local?: boolean | undefined;
+}
+
+/** By their names. */
+export type IndexSettings = Readonly<Record<string, IndexSetting>>;
+
+/** The settings that a bucket's indexes depend on. */
+export interface IndexedBucket {
+  readonly indexes?: IndexSettings | undefined;
+  readonly merge?: MergeRules | undefined;
+  readonly ordered?: boolean | undefined;
+}
+
+export const EACH = "*";
+/** A name is a segment of a URL's path and an argument of the command line, so it cannot be ".." or look like an option. */
+const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
+
+export function indexNameProblem(name: unknown): string | undefined {
+  if (typeof name === "string" && NAME.test(name)) return undefined;
+  return `an index's name is 1-64 of A-Z a-z 0-9 . _ - and begins with a letter or digit, not ${shown(name)}`;
+}
+
+/** What is wrong with the setting, as a sentence; undefined if it is {@link IndexSettings}. */
+export function indexSettingsProblem(indexes: unknown): string | undefined {
+  const { indexesMax, indexesBytesMax } = sharedLimits;
+  if (!isRecord(indexes)) return 'indexes are an object that maps names to indexes, such as {"byDue":{"paths":["/due"]}}';
+  const named = Object.entries(indexes);
+  if (named.length > indexesMax) return `a bucket has at most ${indexesMax} indexes, not ${named.length}`;
+  for (const [name, index] of named) {
+    const problem = settingProblem(index);
+    const wrong = indexNameProblem(name) ?? (problem && `the index ${name} ${problem}`);
+    if (wrong !== undefined) return wrong;
+  }
+  const bytes = utf8Length(JSON.stringify(indexes));
+  if (bytes <= indexesBytesMax) return undefined;
+  return `the indexes take ${bytes} bytes as JSON, and the limit is ${indexesBytesMax}; use shorter names`;
+}
+
+/** The result continues a sentence that begins with the index. */
+function settingProblem(index: unknown): string | undefined {
+  if (!isRecord(index)) return 'must be an object such as {"paths":["/due"]}';
+  const { paths, local = false, ...others } = index;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) return `has no ${quote(unknown)}; known are paths and local`;
+  if (typeof local !== "boolean") return `has local ${shown(local)}, which must be true or false`;
+  if (!Array.isArray(paths) || paths.length === 0 || paths.length > sharedLimits.indexPathsMax)
+    return `needs paths: a list of 1-${sharedLimits.indexPathsMax} JSON Pointers, such as ["/due"]`;
+  for (const path of paths as unknown[])
+    if (typeof path !== "string" || path === "" || namesOfPointer(path) === undefined)
+      return `has the path ${shown(path)}, which is no JSON Pointer to a field: a path begins with "/", as in "/due", and has "~0" for "~" and "~1" for "/" in a name`;
+  const stars = namesOfPaths({ paths }).flat().filter((name) => name === EACH).length;
+  return stars > 1 ? `has ${stars} times ${EACH} in its paths, and may have it once` : undefined;
+}
+
+/** For each path of a valid index, the names in it. */
+export function namesOfPaths({ paths }: IndexSetting): string[][] {
+  return paths.map((path) => namesOfPointer(path) as string[]);
+}
+
+/** The merge rules that can change what stands in the top-level fields of the index's paths, sorted by their paths. */
+export function rulesReaching(index: IndexSetting, rules: MergeRules = {}): [string, MergeRule][] {
+  const fields = namesOfPaths(index).map(([field]) => field);
+  const reaches = (field: string | undefined): boolean =>
+    field === undefined || field === EACH || fields.includes(field) || fields.includes(EACH);
+  return Object.entries(rules)
+    .filter(([path]) => reaches(namesOfPointer(path)?.[0]))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+/** All that the settings contribute to the entries of the index. Its name does not, so renaming an index keeps it. */
+export function termsOfIndex(index: IndexSetting, { merge, ordered }: IndexedBucket): string {
+  return JSON.stringify([index.paths, index.local === true, ordered === true, rulesReaching(index, merge)]);
+}
+
+/** The names of the indexes that the members must build when a bucket's settings change like this: new ones, and those whose paths or rules differ. */
+export function indexesToBuild(before: IndexedBucket, after: IndexedBucket): string[] {
+  const built = Object.values(before.indexes ?? {}).map((index) => termsOfIndex(index, before));
+  return Object.entries(after.indexes ?? {})
+    .filter(([, index]) => !built.includes(termsOfIndex(index, after)))
+    .map(([name]) => name);
+}
+
+/** A `Map` or another built-in object has no members in JSON, so it would remove all indexes. */
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+function shown(value: unknown): string {
+  return typeof value === "string" ? quote(value) : String(value);
+}

@@ -1,0 +1,59 @@
+/** The definitions of the indexes in the buckets' settings. Every write asks for them, and compares them by identity. */
+import type { Primitives } from "../../base/primitives.js";
+import type { TimeOfRelease02 } from "../../merging/release-0.2.js";
+import type { BucketConfig } from "../api/api.js";
+import type { IndexSetting } from "../api/index-settings.js";
+import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Releases } from "../membership/releases.js";
+import { documentIndexes } from "./document-indexes.js";
+
+export interface ConfiguredIndex extends IndexSetting {
+  readonly name: string;
+  readonly definition: IndexDefinition;
+}
+
+interface Derived {
+  readonly release02: TimeOfRelease02 | undefined;
+  readonly named: readonly ConfiguredIndex[];
+  readonly definitions: readonly IndexDefinition[];
+}
+
+const NONE: readonly never[] = [];
+
+export class ConfiguredIndexes {
+  readonly #derived = new WeakMap<BucketConfig, Derived>();
+
+  /** `ofTables`: a table's bucket has no such setting, and its door defines its indexes. */
+  constructor(
+    readonly primitives: Primitives,
+    readonly buckets: Pick<Buckets, "indexed">,
+    readonly releases: Pick<Releases, "timeOfRelease02">,
+    readonly ofTables: IndexesOf | undefined,
+  ) {}
+
+  readonly definitionsOf: IndexesOf = (bucket) => this.#of(bucket)?.definitions ?? this.ofTables?.(bucket) ?? NONE;
+
+  /** In the order of the setting. */
+  named(bucket: string): readonly ConfiguredIndex[] {
+    return this.#of(bucket)?.named ?? NONE;
+  }
+
+  #of(bucket: string): Derived | undefined {
+    const { indexed } = this.buckets;
+    const config = indexed.size === 0 ? undefined : indexed.get(bucket);
+    if (config === undefined) return undefined;
+    const [known, release02] = [this.#derived.get(config), this.releases.timeOfRelease02];
+    if (known !== undefined && known.release02 === release02) return known;
+    const byName = documentIndexes(this.primitives, config, release02);
+    const named = Object.entries(config.indexes ?? {}).map(([name, { paths, local }]) => ({
+      name,
+      paths,
+      local,
+      definition: byName.get(name) as IndexDefinition,
+    }));
+    const derived = { release02, named, definitions: [...new Set(byName.values())] };
+    this.#derived.set(config, derived);
+    return derived;
+  }
+}
