@@ -263,6 +263,14 @@ export const clientMessages = {
     ...{ kind: kind("client-entries-said"), cursor: text },
     entries: list(fc.record({ key: text, sort: optional(text), got })),
   }),
+  "client-find": fc.record({
+    ...{ kind: kind("client-find"), bucket: text, index: text, key: optional(text), filter: text },
+    ...{ reverse: fc.boolean(), limit: natural, r: quorum, cursor: text },
+  }),
+  "client-find-said": fc.record({
+    ...{ kind: kind("client-find-said"), cursor: text },
+    items: list(fc.record({ key: text, sort: optional(text), got, cursor: text })),
+  }),
   "client-range": fc.record({
     ...{ kind: kind("client-range"), bucket: text, key: text, prefix: text, start: text, end: optional(text) },
     ...{ reverse: fc.boolean(), limit: natural, r: quorum, cursor: text },

@@ -1,0 +1,295 @@
+/** The indexes in a bucket's settings, on a cluster in memory: one test for each way in which a find can go wrong. */
+import { expect, test, vi } from "vitest";
+import type { Outcome } from "../../../src/base/failure.js";
+import type { BucketChange } from "../../../src/node/api/api.js";
+import { indexesToBuild } from "../../../src/node/api/index-settings.js";
+import { Releases } from "../../../src/node/membership/releases.js";
+import { documentIndexes } from "../../../src/node/order/document-indexes.js";
+import type { Transacted } from "../../../src/wire/transaction-messages.js";
+import { testPrimitives } from "../../primitives.js";
+import { failureOf, valueOf } from "../consensus/register-cluster.js";
+import { UNREPAIRED } from "../ranges/shelf.js";
+import { Library, type Asked } from "./library.js";
+
+const ALL = ["n1", "n2", "n3"];
+const byN = { paths: ["/n"] };
+const byTag = { paths: ["/tags/*", "/n"] };
+const mine = { paths: ["/n"], local: true };
+
+function indexed(change: BucketChange, ...options: ConstructorParameters<typeof Library>): Library {
+  const library = new Library(...options);
+  valueOf(library.configure(change));
+  return library;
+}
+
+const withN = (library: Library, n: number, by?: string): string[] => library.found({ index: "byN", equal: [n] }, by);
+
+test("I1001: a document is found by its merged value, and at no sibling's place", () => {
+  const library = indexed({ indexes: { both: { paths: ["/a", "/b"] }, byN }, merge: { "/n": "sum" } }, "plain");
+  library.save("k", { a: 0, b: 0, n: 10 });
+  library.race("k", [
+    { a: 1, b: 0, n: 9 },
+    { a: 0, b: 1, n: 9 },
+  ]);
+  expect([8, 9, 10].map((n) => withN(library, n))).toEqual([["k"], [], []]);
+  expect(library.found({ index: "both" })).toEqual(["k"]);
+  expect([0, 1].map((b) => library.found({ index: "both", equal: [1, b] }))).toEqual([[], ["k"]]);
+});
+
+test("I1001: at a conflict the newest value counts, and a value outlives a concurrent delete", () => {
+  const library = indexed({ indexes: { byN } }, "plain");
+  for (const key of ["k", "raced"]) library.save(key, { n: 0 });
+  library.race("k", [{ n: 2 }, { n: 1 }]);
+  library.race("raced", [{ n: 3 }, undefined]);
+  expect([0, 1, 2, 3].map((n) => withN(library, n))).toEqual([[], ["k"], [], ["raced"]]);
+});
+
+test("a document that matches only as a merge is found once a read has brought its siblings together", () => {
+  const library = indexed({ indexes: { byN }, merge: { "/n": "sum" } }, "plain", { hints: false, antiEntropy: false });
+  const { cluster } = library;
+  library.save("k", { n: 10 }, { w: "all" });
+  const context = cluster.contextOf("n1", "k");
+  const pairs = [["n1", "n2"], ["n1", "n3"], ["n2", "n3"]] as const;
+  for (const [a, b] of pairs) cluster.cut(a, b);
+  for (const by of ["n1", "n2"]) library.save("k", { n: 9 }, { context, w: 1 }, by);
+  cluster.timeline.run(10_000);
+  for (const [a, b] of pairs) cluster.heal(a, b);
+  cluster.settle();
+  valueOf(cluster.get("n1", "k", { r: "all" }));
+  cluster.timeline.run(100);
+  expect([8, 9].map((n) => withN(library, n))).toEqual([["k"], []]);
+});
+
+test("I1003: a rule that reaches an index builds it again, and other changes keep it", () => {
+  const library = indexed({ indexes: { byN } }, "plain", { members: 1 });
+  const ids = (): string[] => library.cluster.node("n1").indexesOf("b").map(({ id }) => id);
+  library.save("k", { n: 10 });
+  library.race("k", [{ n: 9 }, { n: 7 }]);
+  const before = ids();
+  const unrelated = { merge: { "/other": "sum" }, r: "all", ttl: 900, indexes: { renamed: byN, byN } } as const;
+  for (const change of [unrelated, { changes: "values" } as const]) valueOf(library.configure(change));
+  expect([ids(), withN(library, 7)]).toEqual([before, ["k"]]);
+  valueOf(library.configure({ merge: { "/n": "sum" } }));
+  expect([6, 7].map((n) => withN(library, n))).toEqual([["k"], []]);
+  library.save("k", { n: 1 });
+  library.cluster.timeline.run(3_000);
+  expect(library.storedEntries()).toHaveLength(1);
+  valueOf(library.configure({ merge: null }));
+  expect([ids(), withN(library, 1)]).toEqual([before, ["k"]]);
+});
+
+test("I1003: the rules that count are those at, above and below the top-level fields", () => {
+  const indexes = { deep: { paths: ["/a/b"] }, listed: { paths: ["/*/n"] } };
+  const rebuiltBy = (path: string): string[] => indexesToBuild({ indexes }, { indexes, merge: { [path]: "newest" } });
+  for (const path of ["", "/a", "/a/c", "/*", "/*/x"]) expect(rebuiltBy(path)).toEqual(["deep", "listed"]);
+  expect(rebuiltBy("/ab")).toEqual(["listed"]);
+  const [one, other] = [{ "/a": "max", "/a/b": "sum" } as const, { "/a/b": "sum", "/a": "max" } as const];
+  expect(indexesToBuild({ indexes, merge: one }, { indexes, merge: other })).toEqual([]);
+});
+
+test("siblings are merged only if the merge can move them, and a value is parsed once for all indexes", () => {
+  const library = new Library("plain", { members: 1 });
+  library.save("k", { n: 1, x: 0 });
+  library.race("k", [
+    { n: 1, x: 1 },
+    { n: 1, x: 2 },
+  ]);
+  const { siblings } = library.cluster.stateOf(library.cluster.get("n1", "k"));
+  const isMerged = (change: Parameters<typeof documentIndexes>[1]): boolean =>
+    documentIndexes(testPrimitives, change).get("byN")?.mergedOf?.(testPrimitives, siblings) !== undefined;
+  expect(isMerged({ indexes: { byN }, merge: { "/x": "sum" } })).toBe(false);
+  expect(isMerged({ indexes: { byN }, merge: { "/n": "sum" } })).toBe(true);
+  expect(isMerged({ indexes: { byN, byX: { paths: ["/x"] } } })).toBe(true);
+  const parse = vi.spyOn(JSON, "parse");
+  const value = { ...siblings[0] } as (typeof siblings)[0];
+  for (const index of documentIndexes(testPrimitives, { indexes: { byN, byTag } }).values()) index.keysOf(value, "k");
+  const { length } = parse.mock.calls;
+  parse.mockRestore();
+  expect(length).toBe(1);
+});
+
+test("I1004: a local index shows only its key's items, and needs only its key's owners", () => {
+  const library = indexed({ indexes: { mine } }, "ordered", { members: 5 });
+  const keys = ["ada", "ad", "adam", ...Array.from({ length: 30 }, (_, at) => `user${at}`)];
+  for (const key of keys) library.save({ key, sort: "s" }, { n: 1 });
+  const owners = library.ownersOf("ada");
+  for (const name of library.cluster.members.keys()) if (!owners.includes(name)) library.cluster.kill(name);
+  for (const filter of [{}, { equal: [1] }, { start: 0, reverse: true }])
+    expect(library.found({ index: "mine", key: "ada", ...filter }, owners[0])).toEqual(["ada"]);
+});
+
+test("each result's cursor continues behind it, also among equal values and after its document has gone", () => {
+  const library = indexed({ indexes: { byN } }, "ordered");
+  for (const key of ["k10", "k1", "k2"]) for (const sort of ["", "a"]) library.save({ key, sort }, { n: 1 });
+  for (const reverse of [false, true]) {
+    const all = library.find({ index: "byN", reverse });
+    expect(all.map(({ key }) => key).join()).toBe(reverse ? "k2,k2,k10,k10,k1,k1" : "k1,k1,k10,k10,k2,k2");
+    for (const [at, { cursor }] of valueOf(library.findPage({ index: "byN", reverse })).items.entries())
+      expect(library.find({ index: "byN", reverse, cursor, limit: 2 }, ALL)).toEqual(all.slice(at + 1));
+  }
+  const [first] = valueOf(library.findPage({ index: "byN" })).items;
+  library.save({ key: "k1", sort: "" }, undefined);
+  valueOf(library.configure({ merge: { "/n": "max" } }));
+  expect(library.found({ index: "byN", cursor: first?.cursor })).toHaveLength(5);
+});
+
+test("I1007: a query that does not suit its index is refused with the cause", () => {
+  const library = indexed({ indexes: { byN, byTag, mine, byM: { paths: ["/m"] } } }, "ordered", { members: 1 });
+  for (const sort of ["1", "2"]) library.save({ key: "k", sort }, { n: 1, tags: ["a", "b"] });
+  const cursorOf = (asked: Asked): string => valueOf(library.findPage({ ...asked, limit: 1 })).cursor as string;
+  const cursor = cursorOf({ index: "byN" });
+  const refused: readonly (readonly [Asked, RegExp])[] = [
+    [{ index: "a b" }, /an index's name is/],
+    [{ index: "mine" }, /is local, so a search needs the key/],
+    [{ index: "mine", key: "" }, /key is empty/],
+    [{ index: "byN", key: "k" }, /is not local/],
+    [{ index: "byN", equal: [1, 2] }, /has only the paths \/n, and equal has 2/],
+    [{ index: "byN", equal: [1], end: 2 }, /no path left/],
+    [{ index: "byTag", prefix: "a" }, /equal needs a value for each of \/tags\/\*$/],
+    [{ index: "byN", start: 1, end: "2" }, /its own type/],
+    [{ index: "byN", limit: 0 }, /1-10000 items/],
+    [{ index: "byN", cursor: "?" }, /cursor/],
+    [{ index: "byN", cursor: cursor.slice(0, -2) }, /cursor/],
+    [{ index: "byN", cursor, reverse: true }, /cursor/],
+    [{ index: "byN", cursor, prefix: "a" }, /cursor/],
+    [{ index: "byM", cursor }, /cursor/],
+    [{ index: "byN", cursor: valueOf(library.page("n1", { key: "k", limit: 1 })).cursor as string }, /cursor/],
+    [{ index: "byTag", equal: ["b"], cursor: cursorOf({ index: "byTag", equal: ["a"] }) }, /cursor/],
+    [{ index: "mine", key: "other", cursor: cursorOf({ index: "mine", key: "k" }) }, /cursor/],
+  ];
+  for (const [asked, detail] of refused)
+    expect(failureOf(library.findPage(asked)), JSON.stringify(asked)).toMatchObject({
+      code: "bad-parameter",
+      detail: expect.stringMatching(detail),
+    });
+  for (const index of ["byX", "constructor"])
+    expect(failureOf(library.findPage({ index }))).toMatchObject({
+      code: "not-found",
+      detail: `the bucket b has no index ${index}; it has byN, byTag, mine, byM`,
+    });
+  valueOf(library.configure({ indexes: { byN: { paths: ["/other"] } } }));
+  expect(failureOf(library.findPage({ index: "byN", cursor }))?.detail).toMatch(/cursor/);
+});
+
+test("I1007: a member that has missed a new index does not deny it", () => {
+  const library = new Library("plain", { gossipIntervalMs: 2_000 });
+  const { cluster } = library;
+  library.save("k", { n: 1 });
+  for (const other of ["n1", "n2"]) cluster.cut("n3", other);
+  valueOf(library.configure({ indexes: { byN } }));
+  expect(failureOf(library.findPage({ index: "byN" }, "n3", 500))?.code).toBe("quorum-not-met");
+  for (const other of ["n1", "n2"]) cluster.heal("n3", other);
+  expect(withN(library, 1, "n3")).toEqual(["k"]);
+});
+
+test("I1006: a build shows its progress, gives no shorter list, misses no write, and is kept by a restart", () => {
+  const library = new Library("plain");
+  const { cluster } = library;
+  for (let at = 0; at < 40; at++) library.save(`k${at}`, { n: 1 });
+  for (const name of ALL) cluster.member(name).storage.readDelayMs = 100;
+  valueOf(library.configure({ indexes: { byN } }));
+  expect(failureOf(library.findPage({ index: "byN" }, "n1", 500))).toMatchObject({ code: "overloaded", retryAfterMs: 1_000 });
+  expect(library.views()).toMatchObject([{ name: "byN", paths: ["/n"], local: false, ready: false, progress: 0 }]);
+  expect(ALL.map((name) => cluster.node(name).ready())).toEqual([true, true, true]);
+  for (let at = 0; at < 40; at += 4) library.save(`k${at}`, { n: 2 });
+  cluster.timeline.run(20_000);
+  expect([1, 2].map((n) => withN(library, n).length)).toEqual([30, 10]);
+
+  cluster.kill("n3");
+  const members = [1, 1, null].map((progress, at) => ({ node: ALL[at], progress }));
+  expect(library.views()).toEqual([{ name: "byN", paths: ["/n"], local: false, ready: true, progress: 1, members }]);
+  cluster.kill("n2");
+  expect(library.views()[0]?.ready).toBe(false);
+  cluster.restart("n2");
+  cluster.timeline.until(() => cluster.member("n2").node !== undefined, 10_000, "the start");
+  expect(cluster.node("n2").order.unfinished).toEqual([]);
+});
+
+test("expired and deleted documents, other values than JSON and a deleted bucket are left out", () => {
+  const library = indexed({ indexes: { byN } }, "plain", UNREPAIRED);
+  const { cluster } = library;
+  for (const key of ["kept", "deleted", "retyped"]) library.save(key, { n: 1 });
+  library.save("expired", { n: 1 }, { ttlSeconds: 1 });
+  library.without("n3", () => library.save("deleted", undefined));
+  library.save("retyped", { n: 1 }, { contentType: "image/png" });
+  library.save("sniffed", { n: 1 }, { contentType: "application/x-www-form-urlencoded" });
+  valueOf(cluster.put("n1", "broken", '{"n":1', { contentType: "application/json" }));
+  expect(library.found({ index: "byN" }, "n3")).toEqual(["kept", "sniffed"]);
+  library.save("retyped", { n: 1 });
+  expect(withN(library, 1)).toEqual(["kept", "retyped", "sniffed"]);
+  valueOf(cluster.wait<Outcome<unknown>>((done) => cluster.node("n1").deleteBucket("b", done)));
+  expect(failureOf(library.findPage({ index: "byN" }))?.code).toBe("not-found");
+  valueOf(library.configure({ indexes: { byN } }));
+  library.save("new", { n: 1 });
+  expect(withN(library, 1)).toEqual(["new"]);
+});
+
+test("I1008: an index refuses no write, takes a list's first 256 distinct elements, and counts the others", () => {
+  const library = indexed({ indexes: { byTag } }, "plain", { members: 1 });
+  const { cluster } = library;
+  const tags = Array.from({ length: 257 }, (_, at) => at);
+  const cut = (): number => cluster.node("n1").stats().indexListsCut;
+  const withTag = (tag: number): string[] => library.found({ index: "byTag", equal: [tag] });
+  expect(withTag(0)).toEqual([]);
+  library.save("full", { tags: tags.slice(0, 256).flatMap((tag) => [tag, tag]) });
+  expect(cut()).toBe(0);
+  library.save("over", { tags, n: "é".repeat(100_000) });
+  expect([withTag(255), withTag(256), cut()]).toEqual([["full", "over"], [], 1]);
+  const deep = (n: number): string => `{"tags":[300],"n":${"[".repeat(50_000)}${n}${"]".repeat(50_000)}}`;
+  for (const n of [1, 2]) valueOf(cluster.put("n1", "deep", deep(n), { contentType: "application/json" }));
+  expect(valueOf(library.findPage({ index: "byTag", equal: [300] })).items).toHaveLength(1);
+});
+
+test("a transaction is found as soon as it is acknowledged", () => {
+  const library = indexed({ indexes: { byN } }, "consistent");
+  const { cluster } = library;
+  const put = { op: "put", bucket: "b", value: cluster.bytes('{"n":1}'), contentType: "application/json" } as const;
+  const operations = ["1", "2"].map((key) => ({ ...put, key }));
+  valueOf(
+    cluster.wait<Outcome<Transacted>>((done) =>
+      cluster.node("n1").transact({ kind: "transact", operations }, { door: "client", timeoutMs: 2_000 }, done),
+    ),
+  );
+  expect(withN(library, 1, "n2")).toEqual(["1", "2"]);
+});
+
+test("I1009: a page reads as much of a bucket that is ten times as large", () => {
+  const costWith = (documents: number): number => {
+    const library = indexed({ indexes: { byN } }, "plain", { members: 1 });
+    for (let at = 0; at < documents; at++) library.save(`k${at}`, { n: at % 2 });
+    library.cluster.timeline.run(2_000);
+    const { storage } = library.cluster.member("n1");
+    const [range, get, scan] = [vi.spyOn(storage, "range"), vi.spyOn(storage, "get"), vi.spyOn(storage, "scan")];
+    expect(valueOf(library.findPage({ index: "byN", equal: [1], limit: 20 })).items).toHaveLength(20);
+    expect(scan).not.toHaveBeenCalled();
+    return range.mock.calls.reduce((sum, [, limit]) => sum + limit, get.mock.calls.length);
+  };
+  const small = costWith(60);
+  expect([small <= 45, costWith(600)]).toEqual([true, small]);
+});
+
+test("I1005: indexes are refused while a member runs release 0.3, and can still be removed", () => {
+  const library = new Library("plain");
+  const protocolOf = vi.spyOn(Releases.prototype, "protocolOf").mockImplementation((name) => (name === "n3" ? 3 : 4));
+  const outcomes = [library.configure({ indexes: { byN }, ttl: 60 }), library.configure({ indexes: {} })] as const;
+  protocolOf.mockRestore();
+  expect(failureOf(outcomes[0])).toMatchObject({ code: "bad-parameter", detail: expect.stringMatching(/0\.4.* n3$/) });
+  expect(valueOf(outcomes[1])).toEqual({ n: 3, r: "quorum", w: "quorum", conflicts: "siblings" });
+});
+
+test("indexes stay through changes that do not name them, and a local one needs an ordered bucket", () => {
+  const library = indexed({ indexes: { byN } }, "plain");
+  expect(failureOf(library.configure({ indexes: { mine } }))?.detail).toMatch(/mine is local, which needs an ordered/);
+  for (const change of [{}, { ttl: 60 }, { merge: null }, { consistency: "consistent" } as const])
+    expect(valueOf(library.configure(change, "n2")).indexes).toEqual({ byN });
+  expect(valueOf(library.configure({ ordered: true, indexes: { mine } })).indexes).toEqual({ mine });
+  expect(failureOf(library.configure({ ordered: false }))?.code).toBe("kind-fixed");
+  expect(valueOf(library.configure({ indexes: null }))).not.toHaveProperty("indexes");
+});
+
+test("the largest indexes fit into a bucket's fact beside the largest rules", () => {
+  const library = new Library("ordered", { members: 1 });
+  const change = { merge: { [`/${"m".repeat(3_060)}`]: "sum" }, indexes: { i: { paths: [`/${"p".repeat(579)}`] } } } as const;
+  expect([change.merge, change.indexes].map((each) => JSON.stringify(each).length)).toEqual([3_071, 600]);
+  valueOf(library.configure({ ...change, ttl: 3_000_000_000, r: "quorum", w: "quorum", changes: "digests", conflicts: "siblings" }));
+});
