@@ -36,6 +36,11 @@ async function connected(): Promise<Kvorum> {
   return client;
 }
 
+function envOf(node: number): Record<string, string> {
+  const [{ isSecure, authority }, { token, url }] = [cluster(), http(node)];
+  return { KVORUM_URL: url, ...(isSecure && { KVORUM_TOKEN: token as string, KVORUM_TLS: authority }) };
+}
+
 /** Asks another node for each page. */
 async function all(target: string, field: "items" | "entries"): Promise<Item[]> {
   const found: Item[] = [];
@@ -52,6 +57,38 @@ async function all(target: string, field: "items" | "entries"): Promise<Item[]> 
 beforeAll(async () => {
   expect((await http().put("/v1/buckets/available", '{"ordered":true}')).status).toBe(200);
   expect((await http().put("/v1/buckets/consistent", '{"ordered":true,"consistency":"consistent"}')).status).toBe(200);
+});
+
+it("one cursor works in the client, over HTTP and on the command line, and only for its list (I990)", async () => {
+  const client = await connected();
+  const command = async (...words: string[]): Promise<{ entries: Item[]; cursor: string }> =>
+    JSON.parse((await kvorum([...words, "--json"], { env: envOf(1) })).stdout);
+  await client.configure("paged-items", { ordered: true });
+  for (const bucket of ["paged", "paged-items"]) {
+    const documents = client.documents<number>(bucket);
+    await documents.putMany(["a", "b", "c", "d"].map((key) => ({ key, value: 1 })));
+    const listed = async (cursor?: string) => {
+      const found = [];
+      for await (const entry of documents.entries({ cursor })) found.push(entry);
+      return found;
+    };
+    const entries = await listed();
+    const page = await http(2).json<{ entries: Item[]; cursor: string }>(
+      `/v1/kv/${bucket}?values=true&limit=1&cursor=${entries[0]?.cursor}`,
+    );
+    const printed = await command("entries", bucket, "--limit", "1", "--cursor", page.cursor);
+    const rest = [...page.entries, ...printed.entries, ...(await listed(printed.cursor))];
+    expect(rest.map(({ key }) => key)).toEqual(entries.slice(1).map(({ key }) => key));
+    for (const list of [
+      `kv/${bucket}?`,
+      `kv/${bucket}?values=true&prefix=a&`,
+      "kv/other?values=true&",
+      "ranges/available/k?",
+    ]) {
+      const reply = await http().get(`/v1/${list}cursor=${page.cursor}`);
+      expect([list, reply.status, jsonOf(reply)]).toMatchObject([list, 400, { type: "urn:kvorum:bad-parameter" }]);
+    }
+  }
 });
 
 it.each(["available", "consistent"])("%s: ranges and entries, page by page through every node", async (bucket) => {
@@ -129,10 +166,8 @@ it.each(["available", "consistent"])("%s: a retry may name the empty sort key or
 });
 
 it("the client, an import and an export reach the same items over the peer protocol", async () => {
-  const { isSecure, authority } = cluster();
-  const { token, url } = http();
   const client = await connected();
-  const env = { KVORUM_URL: url, ...(isSecure && { KVORUM_TOKEN: token as string, KVORUM_TLS: authority }) };
+  const env = envOf(0);
   const bucket = client.bucket("available", { codec: text(), resolve: () => "siblings" });
   const entries = Array.from({ length: 40 }, (_, at) => ({ key: "many", sort: `${100 + at}`, value: `${at}` }));
   await bucket.putMany(entries);

@@ -65,5 +65,5 @@ it("a list names each key once while its pages go through old and new members", 
       if (program === undefined) await expectLists();
     }
   }
-  expect((await pageOf(0, "plain?limit=3")).cursor).toMatch(/^__8B/);
+  expect((await pageOf(0, "plain?limit=3")).cursor).toMatch(/^__8C.{7}__8B/);
 }, 180_000);

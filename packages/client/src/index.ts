@@ -4,6 +4,7 @@
  */
 export { Bucket } from "./buckets/bucket.js";
 export type { Collection, ItemCalls } from "./buckets/collection.js";
+export type { WithCursor } from "./buckets/cursors.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { Conflict } from "./buckets/lists.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
@@ -13,6 +14,7 @@ export type {
   BucketOptions,
   CallOptions,
   ClientDefaults,
+  CursorOptions,
   EntriesOptions,
   KeysOptions,
   ListOptions,

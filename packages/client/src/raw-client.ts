@@ -24,6 +24,7 @@ import {
   type Operation,
   type Transacted,
   type WatchQuery,
+  type Primitives,
 } from "@kvorum/core/client";
 import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
@@ -235,6 +236,10 @@ export class RawClient implements Transport {
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
     const message = { kind: "client-delete-bucket", bucket: checked(bucket) } as const;
     return bucketConfigOf(await this.#askAnyone(message, bucketSaidOf, options));
+  }
+
+  get primitives(): Primitives {
+    return this.session.primitives;
   }
 
   get cluster(): string {

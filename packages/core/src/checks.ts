@@ -31,3 +31,4 @@ export { changesSettings, mergeRuleNames, mergeRulesProblem, mergeRuleText } fro
 export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
 export { partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";
+export { bareCursor, boundCursor, KEY_CURSOR_MARK } from "./ordering/list-cursor.js";

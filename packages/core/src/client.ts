@@ -45,6 +45,7 @@ export { bucketChangeProblem } from "./node/api/bucket-change.js";
 export { clusterIdText } from "./node/api/identity.js";
 export type * from "./node/api/ranges.js";
 export type { WatchQuery } from "./node/api/watch.js";
+export * from "./ordering/list-cursor.js";
 export type * from "./ports/clock.js";
 export * from "./ports/hangup.js";
 export type * from "./ports/network.js";

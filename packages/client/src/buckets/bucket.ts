@@ -12,6 +12,7 @@ import { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS } from "./asked.js";
 import { putEach, runBatch } from "./bulk-calls.js";
 import { collectionOf, type Collection } from "./collection.js";
+import type { WithCursor } from "./cursors.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
@@ -261,8 +262,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. An error of the codec or the resolver ends the list,
    * and names its key.
    */
-  entries(options: EntriesOptions<T> & { readonly resolve: Resolver<T> }): AsyncGenerator<Listed<Resolved<T>>, void>;
-  entries(options?: EntriesOptions<T>): AsyncGenerator<Listed<Found>, void>;
+  entries(
+    options: EntriesOptions<T> & { readonly resolve: Resolver<T> },
+  ): AsyncGenerator<Listed<Resolved<T>> & WithCursor, void>;
+  entries(options?: EntriesOptions<T>): AsyncGenerator<Listed<Found> & WithCursor, void>;
   async *entries(options: EntriesOptions<T> = {}): AsyncGenerator<unknown, void> {
     checkOptions(taken("entries", options));
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#options.timeout, ...options });

@@ -1,6 +1,7 @@
 /** The items of one key in an ordered bucket. Each call is the bucket's own, for the item with that sort key. */
 import { itemOf, type ItemKey } from "../key.js";
 import type { Resolver } from "../resolvers/resolver.js";
+import type { WithCursor } from "./cursors.js";
 import type { Resolved, Siblings, Written } from "./found.js";
 import type {
   PatchOptions,
@@ -37,8 +38,10 @@ export interface Collection<T, Found = Resolved<T>> extends ItemCalls<string, T,
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It is no snapshot: an item that is written meanwhile may or
    * may not appear. An error of the codec or the resolver ends the list, and names its item.
    */
-  range(options: RangeOptions<T> & { readonly resolve: Resolver<T> }): AsyncGenerator<Sorted<Resolved<T>>, void>;
-  range(options?: RangeOptions<T>): AsyncGenerator<Sorted<Found>, void>;
+  range(
+    options: RangeOptions<T> & { readonly resolve: Resolver<T> },
+  ): AsyncGenerator<Sorted<Resolved<T>> & WithCursor, void>;
+  range(options?: RangeOptions<T>): AsyncGenerator<Sorted<Found> & WithCursor, void>;
 }
 
 export function collectionOf<T, Found>(

@@ -16,6 +16,7 @@ const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expi
 const PATCH = `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch`;
 const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const LIST = `${CALL} prefix pageSize limit`;
+const VALUES = `${LIST} cursor`;
 const DEFAULTS = "timeout hedge resolve";
 
 const names = {
@@ -27,8 +28,8 @@ const names = {
   touch: `${READ} resolve w`,
   patch: PATCH,
   keys: LIST,
-  entries: `${LIST} resolve`,
-  range: `${LIST} start end reverse r resolve`,
+  entries: `${VALUES} resolve`,
+  range: `${VALUES} start end reverse r resolve`,
   batch: `${CALL} r w sloppy`,
   watch: "signal key prefix cursor resolve",
   "consistent watch": "signal key prefix cursor",
@@ -42,8 +43,8 @@ const names = {
   "documents.decide": `${CALL} explain r w sloppy context idempotencyKey`,
   "documents.delete": WRITE,
   "documents.touch": `${CALL} explain r w sloppy`,
-  "documents.entries": LIST,
-  "documents.range": `${LIST} start end reverse r`,
+  "documents.entries": VALUES,
+  "documents.range": `${VALUES} start end reverse r`,
   "documents.watch": "signal key prefix cursor",
   consistentBucket: "timeout hedge codec ttl ordered",
   "consistent get": `${CALL} explain hedge`,
@@ -52,8 +53,8 @@ const names = {
   "consistent update": `${CALL} explain ttl expireIn`,
   "consistent touch": `${CALL} explain`,
   "consistent patch": `${CONDITIONAL} ttl expires expireIn mergePatch`,
-  "consistent entries": LIST,
-  "consistent range": `${LIST} start end reverse`,
+  "consistent entries": VALUES,
+  "consistent range": `${VALUES} start end reverse`,
   "consistent batch": CALL,
   transaction: CALL,
   "tx.get": "",
@@ -79,6 +80,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(desc|backward)/i, "reverse"],
   [/^(from|gte)$/i, "start"],
   [/^(to|lt|before)$/i, "end"],
+  [/^(after|offset|skip|next|startafter|exclusivestart|continuation|pagetoken)/i, "cursor"],
   [/^batch/i, "pageSize"],
   [/^(startswith|match)/i, "prefix"],
   [/^(consisten|quorum)/i, "w"],

@@ -18,38 +18,36 @@ export interface Conflict {
   readonly since: number;
 }
 
-type AskPage<T> = (page: PageQuery, options: RawCallOptions) => Promise<readonly [readonly T[], cursor: string | null]>;
+export type AskPage<T> = (
+  page: PageQuery,
+  options: RawCallOptions,
+) => Promise<readonly [readonly T[], cursor: string | null]>;
 
 /**
  * `timeout` applies to each page. The list ends with an error if a page could not be read: it never silently omits
- * anything. `place` names the list in errors.
+ * anything. `place` names the list in errors. `cursor` is that of the first page. `given` says how many results the program
+ * has got so far, if that can be fewer than the pages had.
  */
 export async function* pagesOf<T>(
   place: string,
   { limit, pageSize = sharedLimits.listLimitDefault, timeout, signal }: KeysOptions,
   ask: AskPage<T>,
+  cursor?: string,
+  given?: () => number,
 ): AsyncGenerator<readonly T[], void, undefined> {
-  let left = limitOf(limit);
-  let cursor: string | undefined;
-  while (left > 0) {
+  const wanted = limitOf(limit);
+  for (let left = wanted, isNextStep = false; left > 0; isNextStep = true) {
     signal?.throwIfAborted();
-    const asking = ask(
-      { limit: Math.min(left, pageSize), cursor },
-      { timeoutMs: timeout, signal, isNextStep: cursor !== undefined },
-    );
+    const asking = ask({ limit: Math.min(left, pageSize), cursor }, { timeoutMs: timeout, signal, isNextStep });
     const [items, next] = await at(place, asking);
     yield items.slice(0, left);
     if (next === null) return;
     cursor = next;
-    left -= items.length;
+    left = given === undefined ? left - items.length : wanted - given();
   }
 }
 
-export async function* paged<T>(
-  place: string,
-  options: KeysOptions,
-  ask: AskPage<T>,
-): AsyncGenerator<T, void, undefined> {
+async function* paged<T>(place: string, options: KeysOptions, ask: AskPage<T>): AsyncGenerator<T, void, undefined> {
   for await (const page of pagesOf(place, options, ask)) {
     for (const item of page) {
       options.signal?.throwIfAborted();

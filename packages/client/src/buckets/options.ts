@@ -106,10 +106,18 @@ export interface KeysOptions extends ListOptions {
   readonly pageSize?: number | undefined;
 }
 
-export interface EntriesOptions<T> extends KeysOptions, Pick<ResolveOptions<T>, "resolve"> {}
+export interface CursorOptions {
+  /**
+   * Continues behind the result that had this `cursor`, also if that was deleted since. The list must have the same bucket, key,
+   * `prefix` and direction; otherwise it fails with a ValidationError. `null` and `""` mean the first page.
+   */
+  readonly cursor?: string | null | undefined;
+}
+
+export interface EntriesOptions<T> extends KeysOptions, CursorOptions, Pick<ResolveOptions<T>, "resolve"> {}
 
 /** Sort keys are compared by their UTF-8 bytes. An item is listed if it meets all of `prefix`, `start` and `end`. */
-export interface RangeOptions<T> extends CallOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
+export interface RangeOptions<T> extends CallOptions, CursorOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
   /** Only sort keys that begin with this text. */
   readonly prefix?: string | undefined;
   /** The least sort key, which is included. */

@@ -1,12 +1,13 @@
 /** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
-import { boundsProblem, sharedLimits } from "@kvorum/core/client";
+import { boundsProblem, cursorBehind, cursorBehindEntry, sharedLimits, type ListName } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
-import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
+import { shownKey, type ItemKey } from "../key.js";
 import type { ReadResult } from "../read-result.js";
-import type { RangePage, Transport } from "../transports/transport.js";
+import type { EntryPage, RangePage, Transport } from "../transports/transport.js";
+import { startOf, withCursor, type WithCursor } from "./cursors.js";
 import { errorAt } from "./error-at.js";
-import { paged, pagesOf } from "./lists.js";
-import type { KeysOptions, RangeOptions } from "./options.js";
+import { pagesOf, type AskPage } from "./lists.js";
+import type { CursorOptions, KeysOptions, RangeOptions } from "./options.js";
 
 /** What `entries` gives for each key, or in an ordered bucket for each item: its names, and what `get` would give. */
 export type Listed<Found> = Found & ItemKey;
@@ -25,54 +26,100 @@ export interface ValueSource<Found extends object> {
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
 }
 
-export async function* entriesOf<Found extends object>(
+/** One list with values. An `Item` is what its pages have for each result. */
+export interface ValueList<Item> {
+  readonly name: ListName;
+  /** Names the list in errors. */
+  readonly place: string;
+  /** The key of a range. Its items and results have only a sort key. */
+  readonly key?: string;
+  readonly ask: AskPage<Item>;
+  /** Returns a function that computes the bare cursor behind the item. A result keeps it, so it must not keep the item's bytes. */
+  behind(item: Item): () => string;
+}
+
+/** Lists the results behind `options.cursor`, each with its names and its own cursor. */
+export async function* resultsOf<
+  Found extends object,
+  Names,
+  Item extends Partial<ItemKey> & { readonly read: ReadResult },
+>(
   source: ValueSource<Found>,
-  options: KeysOptions,
-): AsyncGenerator<Listed<Found>, void, undefined> {
-  const { bucket, transport } = source;
+  list: ValueList<Item>,
+  options: KeysOptions & CursorOptions,
+): AsyncGenerator<Found & Names & WithCursor, void, undefined> {
+  let count = 0;
+  const pages = pagesOf(list.place, options, list.ask, startOf(list.name, options.cursor), () => count);
+  // Each promise costs a tenth of what an item does, so there is only that of the `yield`.
+  for await (const page of pages) {
+    for (const item of page) {
+      options.signal?.throwIfAborted();
+      const { key = list.key as string, sort } = item;
+      const given = foundOf(source, sort === undefined ? { key } : { key, sort }, item.read);
+      const found: (Found & { key?: string; sort?: string }) | undefined =
+        given instanceof Promise ? await given : given;
+      if (found === undefined) continue;
+      if (list.key === undefined) found.key = key;
+      if (sort !== undefined) found.sort = sort;
+      count++;
+      yield withCursor(found as Found & Names, list.name, list.behind(item));
+    }
+  }
+}
+
+export function entriesOf<Found extends object>(
+  source: ValueSource<Found>,
+  options: KeysOptions & CursorOptions,
+): AsyncGenerator<Listed<Found> & WithCursor, void, undefined> {
+  const { bucket, transport, consistent } = source;
   const { prefix = "" } = options;
   // A member closes the connection on a huge message.
   if (prefix.length > sharedLimits.orderedKeyBytesMax)
     throw new ValidationError("bad-parameter", `the prefix has ${prefix.length} characters, and no key is so long`);
-  const listed = paged(bucket, options, async (page, each) => {
-    const { entries, cursor } = await transport.listEntries(bucket, { prefix, ...page }, each);
-    return [entries, cursor];
-  });
-  for await (const entry of listed) {
-    const names = itemKeyOf(entry);
-    const found = await foundOf(source, names, entry.read);
-    if (found !== undefined) yield Object.assign(found, names);
-  }
+  type Entry = EntryPage["entries"][number];
+  const list: ValueList<Entry> = {
+    name: ["entries", bucket, prefix],
+    place: bucket,
+    async ask(page, each) {
+      const { entries, cursor } = await transport.listEntries(bucket, { prefix, ...page }, each);
+      return [entries, cursor];
+    },
+    behind:
+      ({ key, sort }) =>
+      () =>
+        cursorBehindEntry(transport.primitives, bucket, { key, sort }, consistent),
+  };
+  return resultsOf<Found, ItemKey, Entry>(source, list, options);
 }
 
-export async function* rangeOf<Found extends object>(
+export function rangeOf<Found extends object>(
   source: ValueSource<Found>,
   key: string,
   options: Omit<RangeOptions<never>, "resolve">,
-): AsyncGenerator<Sorted<Found>, void, undefined> {
+): AsyncGenerator<Sorted<Found> & WithCursor, void, undefined> {
   const { bucket, transport, consistent } = source;
-  const { prefix, start, end, reverse } = options;
+  const { prefix = "", start, end, reverse = false } = options;
   const r = consistent ? undefined : options.r;
   // Checked here, because the wire would change half a surrogate pair, and has no room for huge texts.
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-  const pages = pagesOf(shownKey(bucket, key), options, async (page, each) => {
-    const query = { prefix, start, end, reverse, r, ...page };
-    const send = (): Promise<RangePage> => transport.range(bucket, key, query, { ...each, consistent });
-    const found = await (source.reading?.(key, send) ?? send());
-    return found === undefined ? [[], null] : [found.items, found.cursor];
-  });
-  // Each promise costs a tenth of what an item does, so there is only that of the `yield`.
-  for await (const page of pages) {
-    for (const { sort, read } of page) {
-      options.signal?.throwIfAborted();
-      const given = foundOf(source, { key, sort }, read);
-      const found: (Found & { sort?: string }) | undefined = given instanceof Promise ? await given : given;
-      if (found === undefined) continue;
-      found.sort = sort;
-      yield found as Sorted<Found>;
-    }
-  }
+  type Item = RangePage["items"][number];
+  const list: ValueList<Item> = {
+    name: ["range", bucket, key, prefix, reverse],
+    place: shownKey(bucket, key),
+    key,
+    async ask(page, each) {
+      const query = { prefix, start, end, reverse, r, ...page };
+      const send = (): Promise<RangePage> => transport.range(bucket, key, query, { ...each, consistent });
+      const found = await (source.reading?.(key, send) ?? send());
+      return found === undefined ? [[], null] : [found.items, found.cursor];
+    },
+    behind:
+      ({ sort }) =>
+      () =>
+        cursorBehind(new TextEncoder().encode(sort), reverse),
+  };
+  return resultsOf<Found, { readonly sort: string }, Item>(source, list, options);
 }
 
 /** A list or a watch does not name the kind of its keys, as a read does, so the node cannot refuse it (SPEC, I383). */

@@ -1,4 +1,5 @@
 /** The items of one key in a bucket that is consistent and ordered. Each call is the bucket's own, for the item with that sort key. */
+import type { WithCursor } from "../buckets/cursors.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
 import { rangeOf, type Sorted } from "../buckets/value-lists.js";
 import { itemOf, type ItemKey } from "../key.js";
@@ -37,7 +38,7 @@ export interface ConsistentCollection<T> extends ConsistentItemCalls<string, T> 
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It shows every write that was answered before it began, but is
    * no snapshot: an item that is written meanwhile may or may not appear.
    */
-  range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>>, void>;
+  range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
 }
 
 export function consistentCollectionOf<T>(

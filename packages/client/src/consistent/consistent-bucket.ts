@@ -2,6 +2,7 @@
 import { versionOfTag } from "@kvorum/core/client";
 import { NO_OPTIONS } from "../buckets/asked.js";
 import { checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
+import type { WithCursor } from "../buckets/cursors.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { ownTypeOf } from "../buckets/kept.js";
@@ -10,7 +11,7 @@ import { keysOf } from "../buckets/lists.js";
 import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "../buckets/many.js";
 import type { BatchOutcomes, GetOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
-import type { CallOptions, KeysOptions } from "../buckets/options.js";
+import type { CallOptions, CursorOptions, KeysOptions } from "../buckets/options.js";
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../buckets/patch.js";
 import { entriesOf, type Listed } from "../buckets/value-lists.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
@@ -209,7 +210,7 @@ export class ConsistentBucket<T> {
   }
 
   /** Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. Each is read at a moment of its own. */
-  async *entries(options: KeysOptions = {}): AsyncGenerator<Listed<Versioned<T>>, void> {
+  async *entries(options: KeysOptions & CursorOptions = {}): AsyncGenerator<Listed<Versioned<T>> & WithCursor, void> {
     const each = await this.registers.listing("consistent entries", options);
     yield* entriesOf(this.registers.sourceFor(each), each);
   }

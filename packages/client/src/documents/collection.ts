@@ -1,4 +1,5 @@
 /** The documents of one key in an ordered bucket. */
+import type { WithCursor } from "../buckets/cursors.js";
 import type { Written } from "../buckets/found.js";
 import type { PatchOptions, PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
@@ -36,7 +37,7 @@ export interface DocumentCollection<T, out Missing extends undefined = undefined
 > {
   readonly key: string;
   /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
-  range(options?: Omit<RangeOptions<T>, "resolve">): AsyncGenerator<Sorted<Document<T>>, void>;
+  range(options?: Omit<RangeOptions<T>, "resolve">): AsyncGenerator<Sorted<Document<T>> & WithCursor, void>;
 }
 
 export function collectionOf<T, Missing extends undefined>(

@@ -2,6 +2,7 @@
 import { NO_OPTIONS } from "../buckets/asked.js";
 import type { Bucket } from "../buckets/bucket.js";
 import { putEach, runBatch } from "../buckets/bulk-calls.js";
+import type { WithCursor } from "../buckets/cursors.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell, type Written } from "../buckets/found.js";
 import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
@@ -10,7 +11,7 @@ import { forEachKey } from "../buckets/many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { BatchOptions, CallOptions, KeysOptions, ListOptions, PatchOptions } from "../buckets/options.js";
-import type { PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
+import type { CursorOptions, PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
 import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "../buckets/value-lists.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
@@ -164,7 +165,7 @@ export class Documents<T, out Missing extends undefined = undefined> {
   }
 
   /** Lists all documents, in no particular order. A value that is not JSON, or that the schema refuses, ends the list with an error. */
-  async *entries(options: KeysOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
+  async *entries(options: KeysOptions & CursorOptions = {}): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
     checkOptions(taken("documents.entries", options));
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#steps.options.timeout, ...options });
   }
@@ -194,7 +195,7 @@ export class Documents<T, out Missing extends undefined = undefined> {
     return collectionOf<T, Missing>(this, key, (options = {}) => this.#range(key, options));
   }
 
-  async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>>, void> {
+  async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>> & WithCursor, void> {
     checkOptions(taken("documents.range", options));
     const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
     yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });

@@ -7,6 +7,7 @@ import type {
   Operation,
   Transacted,
   WatchQuery,
+  Primitives,
 } from "@kvorum/core/client";
 import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
@@ -22,6 +23,10 @@ import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQu
 
 export class TransportAround implements Transport {
   constructor(readonly inner: Transport) {}
+
+  get primitives(): Primitives {
+    return this.inner.primitives;
+  }
 
   get cluster(): string {
     return this.inner.cluster;

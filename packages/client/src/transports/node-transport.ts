@@ -105,6 +105,10 @@ export class NodeTransport implements Transport {
     });
   }
 
+  get primitives(): Primitives {
+    return this.#options.primitives;
+  }
+
   get cluster(): string {
     return this.#options.api.cluster().cluster;
   }

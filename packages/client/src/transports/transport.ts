@@ -8,6 +8,7 @@ import type {
   ConflictPage,
   KeyPage,
   Operation,
+  Primitives,
   Transacted,
   ClientWatched,
   WatchQuery,
@@ -65,6 +66,7 @@ export interface RangePage {
 export interface Transport {
   /** The id of the cluster, as in `GET /v1/cluster`. */
   readonly cluster: string;
+  readonly primitives: Primitives;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
   /** For a value that may never be sent, because a later update replaces it. @throws ValidationError if a put would be refused for its size. */

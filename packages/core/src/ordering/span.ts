@@ -97,6 +97,11 @@ export function cursorOf({ from, to, reverse }: Span, head: Uint8Array): string 
   );
 }
 
+/** The cursor right behind a position, which is given without the `head`. */
+export function cursorBehind(position: Uint8Array, reverse: boolean): string {
+  return cursorOf({ from: concat(position, ZERO), to: position, reverse }, new Uint8Array());
+}
+
 /** Undefined if the text is no cursor for a read in this direction. A cursor can only narrow the span. */
 export function restAt(span: Span, head: Uint8Array, cursor: string): Span | undefined {
   const bytes = decodeBase64url(cursor);

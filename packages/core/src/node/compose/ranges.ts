@@ -75,6 +75,7 @@ export function composeRanges(
     hashLists: new HashLists(parts),
     own,
     indexesOf,
+    mayBindCursors: () => membership.memberTable.members().every(({ name }) => parts.releases.protocolOf(name) >= 4),
   };
   return {
     ranges: new Ranges(reading),

@@ -2,10 +2,12 @@
 import { fail, ok } from "../../base/failure.js";
 import { idPrefixOf, isOrderedKind } from "../../base/key-id.js";
 import { spanOfPart } from "../../ordering/item-positions.js";
+import { KEY_CURSOR_MARK } from "../../ordering/list-cursor.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import type { KeyPage, Reply } from "../api/api.js";
 import type { ItemPage, PageItem } from "../api/ranges.js";
 import type { Membership } from "../membership/membership.js";
+import { withBoundCursors, type BoundCursorParts } from "../ranges/bound-cursors.js";
 import { Item } from "../ranges/item.js";
 import { beginPage, type PageIntakeParts } from "../ranges/page-intake.js";
 import { Walk } from "../ranges/walk.js";
@@ -28,10 +30,10 @@ export interface KeyQuery {
   readonly withinMs?: number;
 }
 
-type KeyListerParts = HashWalkParts & PageIntakeParts & { readonly membership: Pick<Membership, "memberTable"> };
+type KeyListerParts = HashWalkParts &
+  PageIntakeParts &
+  BoundCursorParts & { readonly membership: Pick<Membership, "memberTable"> };
 
-/** The bytes FF FF 01, with which no cursor of a list by hash begins. A scan's cursor follows. */
-const CURSOR_MARK = "__8B";
 const BAD_CURSOR = fail("bad-parameter", "the cursor is not one that a list of keys gave; start again without it");
 /** Larger states are read alone. */
 const STATE_BYTES_MAX = 16 * 1024;
@@ -43,6 +45,13 @@ export class KeyLister {
   constructor(readonly parts: KeyListerParts) {}
 
   list(query: KeyQuery, timeoutMs: number, reply: Reply<KeyPage>): void {
+    const list = [query.items === true ? "items" : "keys", query.bucket, query.prefix] as const;
+    withBoundCursors(this.parts, list, query.cursor, reply, (cursor, answer) =>
+      this.#list(cursor === undefined ? query : { ...query, cursor }, timeoutMs, answer),
+    );
+  }
+
+  #list(query: KeyQuery, timeoutMs: number, reply: Reply<KeyPage>): void {
     const { parts } = this;
     const { environment, buckets } = parts;
     const { bucket, limit, withStates = false, withinMs, isWanted } = query;
@@ -56,14 +65,14 @@ export class KeyLister {
       keys: items.map(({ key }) => key),
       ...(hasSorts && { sorts: items.map(({ sort = "" }) => sort) }),
       ...(withStates && { states: items.map((item) => this.#stateOf(item)) }),
-      cursor: cursor && (byHash?.from(cursor) ?? CURSOR_MARK + cursor),
+      cursor: cursor && (byHash?.from(cursor) ?? KEY_CURSOR_MARK + cursor),
     });
     const hangup = {
       get hasHappened(): boolean {
         return isWanted?.() === false;
       },
     };
-    const cursor = byHash ? undefined : query.cursor?.slice(CURSOR_MARK.length);
+    const cursor = byHash ? undefined : query.cursor?.slice(KEY_CURSOR_MARK.length);
     const prefix = idPrefixOf(environment.primitives, bucket, query.prefix, kind);
     const asked = { bucket, limit, cursor, r: "quorum", withinMs, isList: true } as const;
     beginPage(parts, asked, { timeoutMs, hangup }, (page) => reply(page.ok ? ok(pageOf(page.value)) : page), {
@@ -91,7 +100,7 @@ export class KeyLister {
 
   /** A list that has begun under release 0.2 keeps the order of hashes, because its cursor cannot be translated (I562). */
   #goesByHash({ cursor }: KeyQuery): boolean {
-    return cursor !== undefined && !cursor.startsWith(CURSOR_MARK);
+    return cursor !== undefined && !cursor.startsWith(KEY_CURSOR_MARK);
   }
 
   #stateOf(item: PageItem): Uint8Array {

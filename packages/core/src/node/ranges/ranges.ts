@@ -8,15 +8,29 @@ import type { Reply } from "../api/api.js";
 import type { ItemPage, RangeQuery, RangeReads, ScanQuery } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import { denial } from "../requests/denials.js";
+import { withBoundCursors, type BoundCursorParts } from "./bound-cursors.js";
 import { boundsOf, takePage, type PageIntakeParts } from "./page-intake.js";
 import { Walk, type WalkParts } from "./walk.js";
 
 const NOTHING = new Uint8Array();
 
 export class Ranges implements RangeReads {
-  constructor(readonly parts: WalkParts & PageIntakeParts) {}
+  constructor(readonly parts: WalkParts & PageIntakeParts & BoundCursorParts) {}
 
   range(query: RangeQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
+    const list = ["range", query.bucket, query.key, query.prefix ?? "", query.reverse === true] as const;
+    withBoundCursors(this.parts, list, query.cursor, reply, (cursor, answer) =>
+      this.#range({ ...query, cursor }, options, answer),
+    );
+  }
+
+  scan(query: ScanQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
+    withBoundCursors(this.parts, ["entries", query.bucket, query.prefix ?? ""], query.cursor, reply, (cursor, answer) =>
+      this.#scan({ ...query, cursor }, options, answer),
+    );
+  }
+
+  #range(query: RangeQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
     const { parts } = this;
     const { primitives } = parts.environment;
     const { bucket, key, after } = query;
@@ -39,7 +53,7 @@ export class Ranges implements RangeReads {
     });
   }
 
-  scan(query: ScanQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
+  #scan(query: ScanQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
     const { parts } = this;
     const { primitives } = parts.environment;
     const { bucket, prefix = "", segment, after } = query;

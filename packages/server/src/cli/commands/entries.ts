@@ -1,5 +1,5 @@
 /** `entries` and `range`: the lists that have values. With `--json` they wait for the last page, because the output is one document. */
-import { limits } from "@kvorum/core/checks";
+import { bareCursor, boundCursor, KEY_CURSOR_MARK, limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { Entry } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
@@ -44,15 +44,17 @@ export function addEntryCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "entries", "list a bucket's keys with their sort keys and values, one a line")
     .argument("<bucket>")
     .option("--prefix <prefix>", "only keys that begin with it")
-    .option("--limit <count>", "at most so many", count)
+    .option("--limit <count>", "at most so many, and a cursor for the rest", count)
+    .option("--cursor <cursor>", "go on where a list of entries with --limit ended")
     .option("--document", LIST_HELP)
     .action((bucket: string, options: ListOptions) =>
       cli.client(options, async (api) => {
         await refuseTable(api, bucket);
         const ask = (await api.isOrdered(bucket)) ? itemPages : envelopePages;
         const { rows, cursor } = await list(cli, ask(api, bucket, options.prefix), options);
-        if (options.json === true) await printItems(cli, options, { entries: rows });
-        else if (cursor !== null) cli.say("there are more: raise --limit");
+        if (options.json === true)
+          await printItems(cli, options, { entries: rows, ...(cursor !== null && { cursor }) });
+        else if (cursor !== null) cli.say(`there are more: raise --limit, or go on with --cursor ${cursor}`);
       }),
     );
 
@@ -110,14 +112,25 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {
     if (siblings !== undefined) return await itemPages(api, bucket, prefix)(limit, cursor, siblings);
-    const page = await api.keys(bucket, { prefix, limit, cursor });
+    // Keys and entries have the same order, and the user's cursors are those of entries.
+    const [keys, entries] = [
+      ["keys", bucket, prefix ?? ""],
+      ["entries", bucket, prefix ?? ""],
+    ] as const;
+    const bare = cursor && bareCursor(entries, cursor);
+    const page = await api.keys(bucket, {
+      prefix,
+      limit,
+      cursor: bare === undefined ? cursor : KEY_CURSOR_MARK + bare,
+    });
     const rows: Row[] = [];
     for (let at = 0; at < page.keys.length; at += READS_AT_ONCE) {
       const keys = page.keys.slice(at, at + READS_AT_ONCE);
       const read = await Promise.all(keys.map(async (key) => (await api.envelope(bucket, key)).envelope));
       rows.push(...read.filter((row) => row.siblings.length > 0));
     }
-    return [rows, page.cursor];
+    const next = page.cursor && bareCursor(keys, page.cursor);
+    return [rows, next ? boundCursor(entries, next.slice(KEY_CURSOR_MARK.length)) : page.cursor];
   };
 }
 

@@ -1,0 +1,42 @@
+/** The `cursor` of a list's results, and the option that continues behind one (I990). The format is in core's ordering/list-cursor.ts. */
+import { bareCursor, boundCursor, FOREIGN_CURSOR, type ListName } from "@kvorum/core/client";
+import { ValidationError } from "../errors.js";
+
+/** A result of a list. It is declared as a class, because TypeScript then knows that a spread leaves the getter out. */
+export declare class WithCursor {
+  /**
+   * Pass it as the option `cursor` to continue behind this result, also in another process, over HTTP or on the command line. It is
+   * URL-safe and does not expire. It is not enumerable, so a spread and `JSON.stringify` leave it out.
+   */
+  get cursor(): string;
+}
+
+const CURSOR = Symbol("cursor");
+
+/** Computes the cursor on demand, because a long scan needs none. All results share it, and so keep their hidden classes. */
+const property: PropertyDescriptor & ThisType<{ [CURSOR]: () => string }> = {
+  configurable: true,
+  get() {
+    return this[CURSOR]();
+  },
+  // Programs for earlier releases may add a field of this name.
+  set(value: unknown) {
+    Object.defineProperty(this, "cursor", { value, writable: true, enumerable: true });
+  },
+};
+
+export function withCursor<T extends object>(result: T, list: ListName, bare: () => string): T & WithCursor {
+  Object.defineProperty(result, CURSOR, { value: () => boundCursor(list, bare()) });
+  return Object.defineProperty(result, "cursor", property) as T & WithCursor;
+}
+
+/**
+ * The cursor of a list's first page. The client sends the bare form, which members of release 0.3 read too.
+ * @throws ValidationError if the cursor is not one of this list.
+ */
+export function startOf(list: ListName, cursor: unknown): string | undefined {
+  if (cursor === undefined || cursor === null || cursor === "") return undefined;
+  const bare = typeof cursor === "string" ? bareCursor(list, cursor) : undefined;
+  if (bare === undefined) throw new ValidationError("bad-parameter", FOREIGN_CURSOR);
+  return bare;
+}

@@ -1,0 +1,61 @@
+/**
+ * The cursors that programs get from lists (I990). A *bare* cursor (span.ts) says only where a read continues, so another
+ * list would accept it and skip results. A *bound* cursor adds a checksum over the list's name and the bare cursor. Neither
+ * names a member, a ring or a time. The checksum detects mistakes; it grants no permission.
+ *
+ * A further kind of list needs three things:
+ * 1. A case of {@link ListName}, with every argument that selects or orders its results. Leave out `start`, `end`, `limit`
+ *    and `r`, which may change from page to page. Client and node must build equal names.
+ * 2. The node reads its pages inside `withBoundCursors` (node/ranges/bound-cursors.ts).
+ * 3. The client lists through `resultsOf` (client/src/buckets/value-lists.ts), and supplies the bare cursor behind each
+ *    result. If the client cannot compute a result's position, the node sends {@link cursorBehind} with each result.
+ */
+import { hashOfId, idOf, keyKindOf } from "../base/key-id.js";
+import type { Primitives } from "../base/primitives.js";
+import { positionOf } from "./item-positions.js";
+import { cursorBehind } from "./span.js";
+
+export { cursorBehind };
+
+export type ListName =
+  | readonly [kind: "keys" | "items" | "entries", bucket: string, prefix: string]
+  | readonly [kind: "range", bucket: string, key: string, prefix: string, reverse: boolean];
+
+/** The bare cursor of a list of keys is these bytes, FF FF 01, and then that of `entries`. No cursor of release 0.2 begins like this. */
+export const KEY_CURSOR_MARK = "__8B";
+/** The bytes FF FF 02, with which no bare cursor begins. */
+const MARK = "__8C";
+/** 32 bits in base 36. */
+const CHECKSUM_LENGTH = 7;
+
+export const FOREIGN_CURSOR =
+  "the cursor is not one that this list gave: it is damaged, or belongs to another bucket, key, prefix, direction or kind of list; start again without it";
+
+export function isBound(cursor: string): boolean {
+  return cursor.startsWith(MARK);
+}
+
+export function boundCursor(list: ListName, bare: string): string {
+  const text = JSON.stringify(list) + bare;
+  // FNV-1a, because the command line and the console have no other hash function at hand.
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return MARK + (hash >>> 0).toString(36).padStart(CHECKSUM_LENGTH, "0") + bare;
+}
+
+/** Undefined if the text is not a bound cursor of this list. */
+export function bareCursor(list: ListName, cursor: string): string | undefined {
+  const bare = cursor.slice(MARK.length + CHECKSUM_LENGTH);
+  return boundCursor(list, bare) === cursor ? bare : undefined;
+}
+
+/** The bare cursor behind a result of `entries`. Only the items of an ordered bucket have a sort key. */
+export function cursorBehindEntry(
+  primitives: Primitives,
+  bucket: string,
+  { key, sort }: { readonly key: string; readonly sort: string | undefined },
+  isConsistent: boolean,
+): string {
+  const id = idOf(primitives, bucket, key, keyKindOf(isConsistent, sort !== undefined), sort);
+  return cursorBehind(positionOf(hashOfId(primitives, id), id), false);
+}
