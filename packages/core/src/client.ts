@@ -49,6 +49,7 @@ export type { IndexSetting, IndexSettings } from "./node/api/index-settings.js";
 export type * from "./node/api/ranges.js";
 export { indexFilterProblem, type IndexFilter, type IndexValue } from "./ordering/index-values.js";
 export type { WatchQuery } from "./node/api/watch.js";
+export * from "./ordering/list-cursor.js";
 export type * from "./ports/clock.js";
 export * from "./ports/hangup.js";
 export type * from "./ports/network.js";

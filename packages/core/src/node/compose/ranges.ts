@@ -76,6 +76,7 @@ export function composeRanges(
     own,
     configuredIndexes: parts.configuredIndexes,
     indexesOf: parts.configuredIndexes.definitionsOf,
+    mayBindCursors: () => membership.memberTable.members().every(({ name }) => parts.releases.protocolOf(name) >= 4),
   };
   const indexes = new Indexes(reading);
   return {
