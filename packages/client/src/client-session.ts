@@ -4,6 +4,7 @@
  */
 import {
   messagesOfClients,
+  PROTOCOL_VERSION,
   sharedLimits,
   MalformedError,
   NO_CLUSTER,
@@ -93,7 +94,13 @@ export class ClientSession implements Dispatcher {
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
     const peer = {
       hello: {
-        ...({ kind: "hello", role: "client", name: options.name ?? "client", instance: 0, process: 0 } as const),
+        ...({
+          kind: "hello",
+          role: "client",
+          name: options.name ?? "client",
+          instance: 0,
+          process: PROTOCOL_VERSION,
+        } as const),
         ...(options.token !== undefined && { credential: options.token }),
       },
       clock: this.#clock,

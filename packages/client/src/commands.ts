@@ -15,7 +15,7 @@ import { itemKeyOf, type ItemKey, type Key } from "./key.js";
 import { nodeText } from "./primitives.js";
 import { ReadResult } from "./read-result.js";
 import type { DeleteOptions, KindOptions, PutOptions, WriteResult } from "./request-options.js";
-import type { EntryPage, RangePage } from "./transports/transport.js";
+import type { EntryPage, FindPage, RangePage } from "./transports/transport.js";
 
 /** The content of a write, without its options. */
 export type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
@@ -37,6 +37,14 @@ export function tooLarge(bytes: number, bytesMax: number): ValidationError {
 
 export function entryPageOf(items: readonly (ItemKey & { readonly got: Got })[], cursor: string | null): EntryPage {
   return { entries: items.map(({ key, sort, got }) => ({ key, sort, read: new ReadResult(nodeText, got) })), cursor };
+}
+
+export function findPageOf(
+  found: readonly (ItemKey & { readonly got: Got; readonly cursor: string })[],
+  next: string | null,
+): FindPage {
+  const items = found.map(({ key, sort, got, cursor }) => ({ key, sort, read: new ReadResult(nodeText, got), cursor }));
+  return { items, cursor: next };
 }
 
 export function rangePageOf(

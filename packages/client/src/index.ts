@@ -5,6 +5,7 @@
 export { Bucket } from "./buckets/bucket.js";
 export type { Collection, ItemCalls } from "./buckets/collection.js";
 export type { WithCursor } from "./buckets/cursors.js";
+export type { FindOptions } from "./buckets/find.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { Conflict } from "./buckets/lists.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
@@ -73,6 +74,10 @@ export type { TlsOptions } from "./tls/tls-options.js";
 export type {
   BucketChange,
   BucketConfig,
+  IndexFilter,
+  IndexSetting,
+  IndexSettings,
+  IndexValue,
   MergeRule,
   MergeRules,
   QuorumArg,

@@ -209,7 +209,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Changes a bucket's configuration for all programs: default quorums, whether the cluster keeps siblings or only the newest write
-   * (`lww`), the rules for merging, and for an empty bucket whether it is consistent or ordered. Only the settings that `change` names are changed; `merge` replaces all rules.
+   * (`lww`), the rules for merging, the indexes, and for an empty bucket whether it is consistent or ordered. Only the settings that `change` names are changed; `merge` replaces all rules, and `indexes` all indexes.
    * Resolves when a majority of the members has the change on disk, and
    * those that are up apply it.
    */

@@ -33,6 +33,7 @@ import {
   DEFAULT_CONTENT_TYPE,
   entryPageOf,
   expiryOf,
+  findPageOf,
   kindOf,
   NO_CONTEXT,
   putCommandOf,
@@ -41,7 +42,7 @@ import {
   writeResult,
   type Write,
 } from "./commands.js";
-import { errorOf, KvorumError, ValidationError } from "./errors.js";
+import { errorOf, KvorumError, UnreachableError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
 import type { Key } from "./key.js";
 import { createPrimitives, nodeText } from "./primitives.js";
@@ -53,6 +54,8 @@ import type {
   ChangePage,
   ConflictQuery,
   EntryPage,
+  FindPage,
+  FindQuery,
   KeyQuery,
   RangePage,
   RangeQuery,
@@ -200,6 +203,38 @@ export class RawClient implements Transport {
     return this.session.ask({ message, partition, isRepeatable: true, accept }, options);
   }
 
+  async find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    const { index, key, equal, prefix, start, end, reverse = false, limit, r, cursor = "" } = query;
+    const filter = JSON.stringify({ equal, prefix, start, end });
+    const message = {
+      kind: "client-find",
+      bucket: checked(bucket),
+      index,
+      key,
+      filter,
+      reverse,
+      limit,
+      r,
+      cursor,
+    } as const;
+    const partition = key === undefined ? ANY_PARTITION : this.keyOf(bucket, { key, sort: "" }, options).partition;
+    const accept = (answer: Message): FindPage | undefined =>
+      answer.kind === "client-find-said" ? findPageOf(answer.items, answer.cursor || null) : undefined;
+    try {
+      return await this.session.ask({ message, partition, isRepeatable: true, accept }, options);
+    } catch (error) {
+      if (!(error instanceof UnreachableError) || !(await this.#isBeforeIndexes(bucket, options))) throw error;
+      const detail = `the bucket ${bucket} has no index ${index}; indexes need every member to run release 0.4 or later`;
+      throw new KvorumError("not-found", detail);
+    }
+  }
+
+  /** A member of an earlier release closes the connection when it gets a find. Its settings show that this was no failure of the network. */
+  async #isBeforeIndexes(bucket: string, options: CallOptions): Promise<boolean> {
+    const said = await this.#askAnyone({ kind: "client-bucket", bucket }, bucketSaidOf, options).catch(() => {});
+    return said !== undefined && moreOf(said).indexes === undefined;
+  }
+
   async listConflicts(
     { bucket, limit, cursor = "", deletes }: ConflictQuery,
     options: CallOptions = {},
@@ -218,8 +253,8 @@ export class RawClient implements Transport {
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketChangeProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    const { r, w, conflicts, ttl, merge, changes, consistency, ordered } = change;
-    const more = JSON.stringify({ merge, changes, consistency, ordered });
+    const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered } = change;
+    const more = JSON.stringify({ merge, changes, indexes, consistency, ordered });
     const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, more } as const;
     const answer = await this.#askAnyone(message, bucketSaidOf, options);
     const ignored =
@@ -227,7 +262,9 @@ export class RawClient implements Transport {
         ? "the bucket's kind"
         : merge !== undefined || changes !== undefined
           ? "merge and changes"
-          : undefined;
+          : indexes !== undefined
+            ? "indexes"
+            : undefined;
     if (ignored === undefined || answer.more !== undefined) return bucketConfigOf(answer);
     const detail = `a member of kvorum 0.1.0 has ignored ${ignored}, and applied only the other settings; upgrade all members`;
     throw new ValidationError("bad-parameter", detail);
@@ -371,6 +408,15 @@ function bucketSaidOf(answer: Message): ClientBucketSaid | undefined {
   return answer.kind === "client-bucket-said" ? answer : undefined;
 }
 
-function bucketConfigOf({ n, r, w, conflicts, ttl, more = "{}" }: ClientBucketSaid): BucketConfig {
-  return { n, r, w, conflicts, ...(ttl !== undefined && { ttl }), ...(JSON.parse(more) as Partial<BucketConfig>) };
+/** A member that knows indexes always sends that field, as null if the bucket has none. */
+function moreOf({
+  more = "{}",
+}: ClientBucketSaid): Partial<Omit<BucketConfig, "indexes">> & Pick<BucketChange, "indexes"> {
+  return JSON.parse(more) as object;
+}
+
+function bucketConfigOf(said: ClientBucketSaid): BucketConfig {
+  const { n, r, w, conflicts, ttl } = said;
+  const { indexes, ...more } = moreOf(said);
+  return { n, r, w, conflicts, ...(ttl !== undefined && { ttl }), ...more, ...(indexes && { indexes }) };
 }

@@ -1,8 +1,8 @@
 /** The change that a program gives to `configure`. */
-import { mergeRulesProblem, type BucketChange } from "@kvorum/core/client";
+import { indexSettingsProblem, mergeRulesProblem, type BucketChange } from "@kvorum/core/client";
 
 /** With `n`, so that a program can pass on what `configuration` gave. */
-export const SETTINGS = ["consistency", "ordered", "conflicts", "r", "w", "ttl", "merge", "changes", "n"];
+export const SETTINGS = ["consistency", "ordered", "conflicts", "r", "w", "ttl", "merge", "changes", "indexes", "n"];
 
 /** A retry reads the change again, when the program may have altered its object for the next bucket. Mistakes are kept, for the transport to refuse. */
 export function copyOfChange(change: BucketChange): BucketChange {
@@ -11,5 +11,7 @@ export function copyOfChange(change: BucketChange): BucketChange {
   // A spread leaves out settings that are inherited, or are getters of a class.
   for (const name of SETTINGS) if (name in change) copy[name] = change[name as keyof BucketChange];
   if (mergeRulesProblem(copy["merge"]) === undefined) copy["merge"] = JSON.parse(JSON.stringify(copy["merge"]));
+  if (indexSettingsProblem(copy["indexes"]) === undefined)
+    copy["indexes"] = JSON.parse(JSON.stringify(copy["indexes"]));
   return copy;
 }

@@ -1,5 +1,5 @@
 /** The `cursor` of a list's results, and the option that continues behind one (I990). The format is in core's ordering/list-cursor.ts. */
-import { bareCursor, boundCursor, FOREIGN_CURSOR, type ListName } from "@kvorum/core/client";
+import { bareCursor, boundCursor, FOREIGN_CURSOR, sharedLimits, type ListName } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 
 /** A result of a list. It is declared as a class, because TypeScript then knows that a spread leaves the getter out. */
@@ -25,18 +25,25 @@ const property: PropertyDescriptor & ThisType<{ [CURSOR]: () => string }> = {
   },
 };
 
-export function withCursor<T extends object>(result: T, list: ListName, bare: () => string): T & WithCursor {
-  Object.defineProperty(result, CURSOR, { value: () => boundCursor(list, bare()) });
+/** Without a `list`, the node has bound the cursor. */
+export function withCursor<T extends object>(
+  result: T,
+  list: ListName | undefined,
+  bare: () => string,
+): T & WithCursor {
+  Object.defineProperty(result, CURSOR, { value: list === undefined ? bare : () => boundCursor(list, bare()) });
   return Object.defineProperty(result, "cursor", property) as T & WithCursor;
 }
 
 /**
- * The cursor of a list's first page. The client sends the bare form, which members of release 0.3 read too.
+ * The cursor of a list's first page. The client sends the bare form, which members of release 0.3 read too. Without a `list`, the node checks it.
  * @throws ValidationError if the cursor is not one of this list.
  */
-export function startOf(list: ListName, cursor: unknown): string | undefined {
+export function startOf(list: ListName | undefined, cursor: unknown): string | undefined {
   if (cursor === undefined || cursor === null || cursor === "") return undefined;
-  const bare = typeof cursor === "string" ? bareCursor(list, cursor) : undefined;
+  // A member closes the connection on a huge message.
+  const text = typeof cursor === "string" && cursor.length <= sharedLimits.smallFrameBytesMax ? cursor : undefined;
+  const bare = text && list ? bareCursor(list, text) : text;
   if (bare === undefined) throw new ValidationError("bad-parameter", FOREIGN_CURSOR);
   return bare;
 }

@@ -68,6 +68,8 @@ export function checkLaterOptions(options: object, own: readonly string[]): void
   for (const name in options) {
     const check = laterChecks.get(name);
     if (check === undefined || !own.includes(name)) continue;
+    // The bounds of a find may have any type that an index has (find.ts).
+    if (check === isText && own.includes("equal")) continue;
     const value = (options as Record<string, unknown>)[name];
     const problem = value === undefined ? undefined : check(value, name);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);

@@ -28,7 +28,8 @@ export interface ValueSource<Found extends object> {
 
 /** One list with values. An `Item` is what its pages have for each result. */
 export interface ValueList<Item> {
-  readonly name: ListName;
+  /** Undefined if the node binds the cursors to the list, and checks them. */
+  readonly name: ListName | undefined;
   /** Names the list in errors. */
   readonly place: string;
   /** The key of a range. Its items and results have only a sort key. */

@@ -1,10 +1,12 @@
 /** The items of one key in a bucket that is consistent and ordered. Each call is the bucket's own, for the item with that sort key. */
 import type { WithCursor } from "../buckets/cursors.js";
+import { findOf } from "../buckets/find.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
-import { rangeOf, type Sorted } from "../buckets/value-lists.js";
+import { rangeOf, type Listed, type Sorted } from "../buckets/value-lists.js";
 import { itemOf, type ItemKey } from "../key.js";
 import type {
   ConsistentDeleteOptions,
+  ConsistentFindOptions,
   ConsistentPatchOptions,
   ConsistentPutOptions,
   ConsistentRangeOptions,
@@ -39,6 +41,8 @@ export interface ConsistentCollection<T> extends ConsistentItemCalls<string, T> 
    * no snapshot: an item that is written meanwhile may or may not appear.
    */
   range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
+  /** As `ConsistentBucket.find`, for an index with `local: true`. It lists only this key's items, and asks only its owners. */
+  find(index: string, options?: ConsistentFindOptions): AsyncGenerator<Sorted<Listed<Versioned<T>>> & WithCursor, void>;
 }
 
 export function consistentCollectionOf<T>(
@@ -58,6 +62,11 @@ export function consistentCollectionOf<T>(
     async *range(options = {}) {
       const each = await registers.listing("consistent range", options, true);
       yield* rangeOf(registers.sourceFor(each), key, each);
+    },
+    async *find(index, options = {}) {
+      const each = await registers.listing("consistent find", options, true);
+      // A key that is undefined by mistake must not turn this into a search of the whole bucket.
+      yield* findOf<Versioned<T>, Sorted<ItemKey>>(registers.sourceFor(each), index, key ?? "", each);
     },
   };
 }

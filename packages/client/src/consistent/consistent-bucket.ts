@@ -4,6 +4,7 @@ import { NO_OPTIONS } from "../buckets/asked.js";
 import { checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
 import type { WithCursor } from "../buckets/cursors.js";
 import { errorAt } from "../buckets/error-at.js";
+import { findOf } from "../buckets/find.js";
 import { tell } from "../buckets/found.js";
 import { ownTypeOf } from "../buckets/kept.js";
 import { copyOfOptions, taken } from "../buckets/known-options.js";
@@ -17,7 +18,7 @@ import { entriesOf, type Listed } from "../buckets/value-lists.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
-import { copyOfKey, shownKey, type Key } from "../key.js";
+import { copyOfKey, shownKey, type ItemKey, type Key } from "../key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../waits/deadline.js";
 import { consistentCollectionOf, type ConsistentCollection } from "./collection.js";
@@ -25,6 +26,7 @@ import type {
   ConsistentBatchOperation,
   ConsistentDeleteOptions,
   ConsistentEntry,
+  ConsistentFindOptions,
   ConsistentPatchOptions,
   ConsistentPutOptions,
   ConsistentPutOutcome,
@@ -213,6 +215,18 @@ export class ConsistentBucket<T> {
   async *entries(options: KeysOptions & CursorOptions = {}): AsyncGenerator<Listed<Versioned<T>> & WithCursor, void> {
     const each = await this.registers.listing("consistent entries", options);
     yield* entriesOf(this.registers.sourceFor(each), each);
+  }
+
+  /**
+   * Lists the JSON values that match in one of the bucket's indexes, as `Documents.find` does. It shows each write that was acknowledged
+   * before it began. It is no snapshot, so it cannot keep a field unique: use a transaction for that.
+   */
+  async *find(
+    index: string,
+    options: ConsistentFindOptions = {},
+  ): AsyncGenerator<Listed<Versioned<T>> & WithCursor, void> {
+    const each = await this.registers.listing("consistent find", options);
+    yield* findOf<Versioned<T>, ItemKey>(this.registers.sourceFor(each), index, undefined, each);
   }
 
   /** As {@link Bucket.watch}. It shows only writes that have taken effect. The keys of one transaction are separate changes. */

@@ -1,4 +1,5 @@
 /** The options and results of a consistent bucket's calls. They have no quorums and no contexts: a majority decides, and a key has one version. */
+import type { FindOptions } from "../buckets/find.js";
 import type { Trace } from "@kvorum/core/client";
 import type { Outcome } from "../buckets/many.js";
 import type {
@@ -57,6 +58,8 @@ export interface ConsistentPatchOptions
 export interface ConsistentUpdateOptions extends Pick<UpdateOptions<never>, "signal" | "timeout" | "explain" | "ttl"> {}
 
 export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | "resolve"> {}
+
+export interface ConsistentFindOptions extends Omit<FindOptions, "r"> {}
 
 /** One key to write with `putMany`. `ttl` and `expires` replace those of the call. */
 export interface ConsistentEntry<T>

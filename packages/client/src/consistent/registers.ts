@@ -57,14 +57,14 @@ export class Registers<T> {
 
   /** Checks the options of a list, waits until the bucket is consistent, and returns them with the bucket's timeout. */
   async listing<O extends CallOptions>(
-    call: "keys" | "consistent entries" | "consistent range",
+    call: "keys" | "consistent entries" | "consistent range" | "consistent find",
     options: O,
     isOrdered = this.options.ordered === true,
   ): Promise<O> {
     options = copyOfOptions(call, options);
     checkOptions(taken(call, options));
-    // The members check the kind of a range themselves.
-    const check = call === "consistent range" ? "ensureOnce" : "confirmUnlessDeleted";
+    // The members check the kind of a range themselves, and a deleted bucket has no index.
+    const check = call === "consistent range" || call === "consistent find" ? "ensureOnce" : "confirmUnlessDeleted";
     await at(this.name, this.kinds[check](this.name, isOrdered, this.deadline(options)));
     return { ...options, timeout: options.timeout ?? this.options.timeout };
   }

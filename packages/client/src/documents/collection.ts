@@ -1,9 +1,10 @@
 /** The documents of one key in an ordered bucket. */
 import type { WithCursor } from "../buckets/cursors.js";
+import type { FindOptions } from "../buckets/find.js";
 import type { Written } from "../buckets/found.js";
 import type { PatchOptions, PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
-import type { Sorted } from "../buckets/value-lists.js";
+import type { Listed, Sorted } from "../buckets/value-lists.js";
 import { itemOf, type ItemKey } from "../key.js";
 import type { Answers } from "../question.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
@@ -38,16 +39,18 @@ export interface DocumentCollection<T, out Missing extends undefined = undefined
   readonly key: string;
   /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
   range(options?: Omit<RangeOptions<T>, "resolve">): AsyncGenerator<Sorted<Document<T>> & WithCursor, void>;
+  /** As `Documents.find`, for an index with `local: true`. It lists only this key's documents, and asks only its owners. */
+  find(index: string, options?: FindOptions): AsyncGenerator<Sorted<Listed<Document<T>>> & WithCursor, void>;
 }
 
 export function collectionOf<T, Missing extends undefined>(
   documents: DocumentCalls<ItemKey, T, Missing>,
   key: string,
-  range: DocumentCollection<T>["range"],
+  lists: Pick<DocumentCollection<T>, "range" | "find">,
 ): DocumentCollection<T, Missing> {
   return {
     key,
-    range,
+    ...lists,
     get: async (sort, options) => await documents.get(itemOf(key, sort), options),
     update: async (sort: string, change: (current: T) => T | Promise<T>, options?: object) =>
       await documents.update(itemOf(key, sort), change, options as { initial: T }),

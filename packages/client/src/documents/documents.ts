@@ -4,6 +4,7 @@ import type { Bucket } from "../buckets/bucket.js";
 import { putEach, runBatch } from "../buckets/bulk-calls.js";
 import type { WithCursor } from "../buckets/cursors.js";
 import { errorAt } from "../buckets/error-at.js";
+import { findOf, type FindOptions } from "../buckets/find.js";
 import { tell, type Written } from "../buckets/found.js";
 import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
 import { conflictsOf } from "../buckets/lists.js";
@@ -170,6 +171,15 @@ export class Documents<T, out Missing extends undefined = undefined> {
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#steps.options.timeout, ...options });
   }
 
+  /**
+   * Lists the documents whose merged value matches in one of the bucket's indexes: `kv.configure(name, { indexes })`. They come in the
+   * index's order, and then by key and sort key. It is no snapshot. While the index is being built, each page is retried until its timeout.
+   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if the options don't suit the index.
+   */
+  find(index: string, options: FindOptions = {}): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
+    return this.#find(index, undefined, options);
+  }
+
   /** Lists the documents that have questions, in no particular order. It reads each key that has several versions. */
   async *conflicts(options: ListOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
     checkOptions(taken("conflicts", options));
@@ -192,13 +202,28 @@ export class Documents<T, out Missing extends undefined = undefined> {
 
   /** The documents of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
   collection(key: string): DocumentCollection<T, Missing> {
-    return collectionOf<T, Missing>(this, key, (options = {}) => this.#range(key, options));
+    return collectionOf<T, Missing>(this, key, {
+      range: (options = {}) => this.#range(key, options),
+      // A key that is undefined by mistake must not turn this into a search of the whole bucket.
+      find: (index, options = {}) => this.#find(index, key ?? "", options),
+    });
   }
 
   async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>> & WithCursor, void> {
     checkOptions(taken("documents.range", options));
     const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
     yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });
+  }
+
+  async *#find<Names>(
+    index: string,
+    key: string | undefined,
+    options: FindOptions,
+  ): AsyncGenerator<Document<T> & Names & WithCursor, void> {
+    options = copyOfOptions("documents.find", options);
+    checkOptions(taken("documents.find", options));
+    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
+    yield* findOf<Document<T>, Names>(this.#sourceFor(options), index, key, { ...options, timeout, r });
   }
 
   #sourceFor(options: CallOptions): ValueSource<Document<T>> {

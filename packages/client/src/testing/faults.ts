@@ -20,7 +20,16 @@ import type {
 } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { TransportAround } from "../transports/around.js";
-import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery } from "../transports/transport.js";
+import type {
+  ChangePage,
+  ConflictQuery,
+  EntryPage,
+  FindPage,
+  FindQuery,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+} from "../transports/transport.js";
 import { pause } from "../waits/aborts.js";
 
 export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit" | "watch";
@@ -99,6 +108,12 @@ export class FaultyTransport extends TransportAround {
 
   override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return this.#run("list", [{ bucket, key }], options, () => this.inner.range(bucket, key, query, options));
+  }
+
+  override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    return this.#run("list", [query.key === undefined ? { bucket } : { bucket, key: query.key }], options, () =>
+      this.inner.find(bucket, query, options),
+    );
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

@@ -19,7 +19,17 @@ import type {
   TransactOptions,
   WriteResult,
 } from "../request-options.js";
-import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
+import type {
+  ChangePage,
+  ConflictQuery,
+  EntryPage,
+  FindPage,
+  FindQuery,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+  Transport,
+} from "./transport.js";
 
 export class TransportAround implements Transport {
   constructor(readonly inner: Transport) {}
@@ -70,6 +80,10 @@ export class TransportAround implements Transport {
 
   range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return this.inner.range(bucket, key, query, options);
+  }
+
+  find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    return this.inner.find(bucket, query, options);
   }
 
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

@@ -3,6 +3,7 @@ import {
   editBytesMax,
   bucketChangeProblem,
   bucketProblem,
+  type FoundPage,
   type ItemPage,
   type BucketChange,
   type BucketConfig,
@@ -26,6 +27,7 @@ import {
   DEFAULT_CONTENT_TYPE,
   entryPageOf,
   expiryOf,
+  findPageOf,
   kindOf,
   NO_CONTEXT,
   putCommandOf,
@@ -51,7 +53,17 @@ import { onAbort } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
 import { KeepAlive, keptAlive } from "../waits/keep-alive.js";
 import { changePageOf } from "./change-page.js";
-import type { ChangePage, ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
+import type {
+  ChangePage,
+  ConflictQuery,
+  EntryPage,
+  FindPage,
+  FindQuery,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+  Transport,
+} from "./transport.js";
 
 /** The functions of an embedded node that a transport uses. */
 export type EmbeddedApi = Pick<
@@ -191,6 +203,14 @@ export class NodeTransport implements Transport {
     return rangePageOf(items, cursor);
   }
 
+  async find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    checkBucket(bucket);
+    const { items, cursor } = await this.#ask<FoundPage>(options, (timeoutMs, reply) =>
+      this.#options.api.find({ bucket, ...query }, { door: "embedded", timeoutMs }, reply),
+    );
+    return findPageOf(items, cursor);
+  }
+
   async listConflicts(
     { bucket, limit, cursor, deletes = false }: ConflictQuery,
     options: CallOptions,
@@ -213,7 +233,8 @@ export class NodeTransport implements Transport {
 
   async bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig> {
     checkBucket(bucket);
-    return this.#ask(options, (timeoutMs, reply) => this.#options.api.readBucketConfig(bucket, timeoutMs, reply));
+    const { api } = this.#options;
+    return ownCopy(await this.#ask(options, (timeoutMs, reply) => api.readBucketConfig(bucket, timeoutMs, reply)));
   }
 
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
@@ -221,7 +242,9 @@ export class NodeTransport implements Transport {
     const { api } = this.#options;
     const problem = bucketChangeProblem(change, api.bucketConfig(bucket).n);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    return this.#changeBucket("client-set-bucket", options, (reply) => api.setBucketConfig(bucket, change, reply));
+    return ownCopy(
+      await this.#changeBucket("client-set-bucket", options, (reply) => api.setBucketConfig(bucket, change, reply)),
+    );
   }
 
   async deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
@@ -319,6 +342,9 @@ export class NodeTransport implements Transport {
     return api.keyOf(bucket, key, kindOf(options), sort).id;
   }
 }
+
+/** A program may edit the rules and indexes that it has read, and the node computes its entries from those objects. */
+const ownCopy = (config: BucketConfig): BucketConfig => JSON.parse(JSON.stringify(config)) as BucketConfig;
 
 function checkBucket(bucket: string): void {
   const problem = bucketProblem(bucket);

@@ -27,7 +27,16 @@ import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
 import { TransportAround } from "./around.js";
 import { operationIds } from "./operation-ids.js";
-import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
+import type {
+  ConflictQuery,
+  EntryPage,
+  FindPage,
+  FindQuery,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+  Transport,
+} from "./transport.js";
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
@@ -113,6 +122,10 @@ export class RetryingTransport extends TransportAround {
 
   override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return this.#run("read", options, (each) => this.inner.range(bucket, key, query, each));
+  }
+
+  override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    return this.#run("read", options, (each) => this.inner.find(bucket, query, each));
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

@@ -15,7 +15,7 @@ import type {
 } from "../request-options.js";
 import type { QuorumReport, ReadResult } from "../read-result.js";
 import { TransportAround } from "./around.js";
-import type { ConflictQuery, EntryPage, KeyQuery, RangePage, RangeQuery } from "./transport.js";
+import type { ConflictQuery, EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
 
 /**
  * Name of the tracing channel. Node's `tracingChannel` derives the names of its events: `tracing:kvorum.request:start`, `…:asyncEnd`,
@@ -33,6 +33,7 @@ export interface RequestTrace {
     | "list-keys"
     | "list-entries"
     | "range"
+    | "find"
     | "list-conflicts"
     | "bucket-config"
     | "set-bucket-config"
@@ -102,6 +103,10 @@ export class TracedTransport extends TransportAround {
 
   override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return watched("range", bucket, (trace) => this.inner.range(bucket, key, query, withTrace(options, trace)), key);
+  }
+
+  override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    return watched("find", bucket, (trace) => this.inner.find(bucket, query, withTrace(options, trace)), query.key);
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

@@ -6,6 +6,7 @@ import type {
   BucketChange,
   BucketConfig,
   ConflictPage,
+  FindQuery as NodeFindQuery,
   KeyPage,
   Operation,
   Primitives,
@@ -49,6 +50,13 @@ export interface ConflictQuery extends PageQuery {
 export interface RangeQuery
   extends PageQuery, Pick<RangeOptions<never>, "prefix" | "start" | "end" | "reverse" | "r"> {}
 
+export type FindQuery = Omit<NodeFindQuery, "bucket" | "bytesMax">;
+
+export interface FindPage {
+  readonly items: readonly (ItemKey & { readonly read: ReadResult; readonly cursor: string })[];
+  readonly cursor: string | null;
+}
+
 export interface EntryPage {
   readonly entries: readonly (ItemKey & { readonly read: ReadResult })[];
   readonly cursor: string | null;
@@ -80,6 +88,7 @@ export interface Transport {
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
   listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
   range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage>;
+  find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage>;
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig>;

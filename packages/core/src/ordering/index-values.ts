@@ -55,12 +55,19 @@ function shortened(text: string): string {
 }
 
 /** The filter's bounds on the part that follows `equal`. The prefix keeps them to their type. */
-export function boundsOfFilter({ prefix, start, end }: IndexFilter): Partial<Record<"prefix" | "start" | "end", string>> {
+export function boundsOfFilter({
+  prefix,
+  start,
+  end,
+}: IndexFilter): Partial<Record<"prefix" | "start" | "end", string>> {
   const bounds = {
     ...(start !== undefined && { start: partOfValue(start) }),
     ...(end !== undefined && { end: partOfValue(end) }),
   };
-  return { ...bounds, prefix: prefix === undefined ? (bounds.start ?? bounds.end ?? "").charAt(0) : partOfValue(prefix) };
+  return {
+    ...bounds,
+    prefix: prefix === undefined ? (bounds.start ?? bounds.end ?? "").charAt(0) : partOfValue(prefix),
+  };
 }
 
 /** What is wrong with the filter for any index. Its fields may hold anything, because they come from JSON or plain JavaScript. */

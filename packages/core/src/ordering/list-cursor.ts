@@ -8,7 +8,7 @@
  *    and `r`, which may change from page to page. Client and node must build equal names.
  * 2. The node reads its pages inside `withBoundCursors` (node/ranges/bound-cursors.ts).
  * 3. The client lists through `resultsOf` (client/src/buckets/value-lists.ts), and supplies the bare cursor behind each
- *    result. If the client cannot compute a result's position, the node sends {@link cursorBehind} with each result.
+ *    result. If the client cannot compute a result's position, the node sends a cursor with each result, as for a find.
  */
 import { hashOfId, idOf, keyKindOf } from "../base/key-id.js";
 import type { Primitives } from "../base/primitives.js";
@@ -19,7 +19,16 @@ export { cursorBehind };
 
 export type ListName =
   | readonly [kind: "keys" | "items" | "entries", bucket: string, prefix: string]
-  | readonly [kind: "range", bucket: string, key: string, prefix: string, reverse: boolean];
+  | readonly [kind: "range", bucket: string, key: string, prefix: string, reverse: boolean]
+  /** Only a node knows the index's `paths`. So it binds the cursors of a find itself, and accepts no bare ones. */
+  | readonly [
+      kind: "find",
+      bucket: string,
+      paths: readonly string[],
+      equal: readonly string[],
+      prefix: string | null,
+      reverse: boolean,
+    ];
 
 /** The bare cursor of a list of keys is these bytes, FF FF 01, and then that of `entries`. No cursor of release 0.2 begins like this. */
 export const KEY_CURSOR_MARK = "__8B";

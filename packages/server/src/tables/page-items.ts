@@ -5,10 +5,7 @@ import { stateIn } from "../dynamodb/items/merging.js";
 import { computed } from "../pacing.js";
 
 /** @throws NodeFailure */
-export async function storedIn(
-  primitives: Primitives,
-  items: readonly PageItem[],
-): Promise<Uint8Array[]> {
+export async function storedIn(primitives: Primitives, items: readonly PageItem[]): Promise<Uint8Array[]> {
   const stored: Uint8Array[] = [];
   for (const item of items) {
     const { value } = item;

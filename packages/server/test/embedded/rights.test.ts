@@ -15,6 +15,8 @@ const calls = {
   put: [["write"], (transport) => transport.put("b", "k", new Uint8Array(1), {})],
   listKeys: [["list"], (transport) => transport.listKeys("b", page, {})],
   listEntries: [["list", "read"], (transport) => transport.listEntries("b", page, {})],
+  find: [["list", "read"], (transport) => transport.find("c", { index: "all", limit: 1 }, {})],
+  "local find": [["read"], (transport) => transport.find("c", { index: "own", key: "k", limit: 1 }, {})],
   listConflicts: [["list"], (transport) => transport.listConflicts({ bucket: "b", limit: 1 }, {})],
   bucketConfig: [["read"], (transport) => transport.bucketConfig("b", {})],
   setBucketConfig: [["configure"], (transport) => transport.setBucketConfig("b", { ttl: 60 }, {})],
@@ -24,6 +26,8 @@ const calls = {
 test.each(Object.entries(calls))("I156: an embedded program's %s needs its rights", async (_, [needed, call]) => {
   const { node, primitives, close } = await memoryNode();
   onTestFinished(close);
+  const indexes = { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } };
+  await new Promise((reply) => node.setBucketConfig("c", { ordered: true, indexes }, reply));
   const withRights = (rights: string[]) => {
     const access = { identify: () => ({ name: "app", isValid: true, may: (right) => rights.includes(right) }) };
     const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });

@@ -8,7 +8,11 @@ export const COLOURS = ["blue", "red"] as const;
 
 export const BY_COLOUR: IndexDefinition = {
   id: "by-colour",
-  keysOf: ({ value }) => [String.fromCharCode(...value).split(" ").slice(1)],
+  keysOf: ({ value }) => [
+    String.fromCharCode(...value)
+      .split(" ")
+      .slice(1),
+  ],
 };
 
 /** The indexes of which one member has heard. They differ only in their ids. */

@@ -60,7 +60,10 @@ export class BucketAdmin {
 
   /** The step of {@link set} on this member, without regard to the bucket's links. */
   *apply(bucket: string, change: BucketChange): Task<Outcome<true>> {
-    const refusal = this.#kindRefusal(bucket, change) ?? (yield* this.#indexesRefusal(bucket, change)) ?? (yield* this.#keysRefusal(bucket, change));
+    const refusal =
+      this.#kindRefusal(bucket, change) ??
+      (yield* this.#indexesRefusal(bucket, change)) ??
+      (yield* this.#keysRefusal(bucket, change));
     return refusal ?? (yield* wait<Outcome<true>>((done) => this.#options.buckets.set(bucket, change, done)));
   }
 
@@ -69,7 +72,8 @@ export class BucketAdmin {
     const { buckets, membership, releases, quorum } = this.#options;
     const named = Object.entries(indexes ?? {});
     if (named.length === 0) return undefined;
-    if (bucket === SYSTEM_BUCKET) return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and has no indexes`);
+    if (bucket === SYSTEM_BUCKET)
+      return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and has no indexes`);
     const [local] = named.find(([, index]) => index.local === true) ?? [];
     if (local !== undefined && ordered !== true && buckets.config(bucket).ordered !== true) {
       const detail = `the index ${local} is local, which needs an ordered bucket; set ordered in the same change, or run ${bucketCommand(bucket, "--ordered")} while ${bucket} is empty`;

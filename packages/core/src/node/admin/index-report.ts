@@ -17,7 +17,11 @@ export interface IndexReportOptions extends Members {
 /** A member that hangs still seems alive for a while, and a page of the console must not wait for it. */
 const ASK_MS = 1_000;
 
-export function* indexReport(options: IndexReportOptions, bucket: string, timeoutMs: number): Task<Outcome<IndexView[]>> {
+export function* indexReport(
+  options: IndexReportOptions,
+  bucket: string,
+  timeoutMs: number,
+): Task<Outcome<IndexView[]>> {
   const problem = bucketProblem(bucket);
   if (problem !== undefined) return fail("bad-parameter", problem);
   const named = options.configuredIndexes.named(bucket);

@@ -39,7 +39,14 @@ export interface CountingParts {
 /** The numbers that the coordinator counts. */
 export type RequestStats = Pick<
   NodeStats,
-  "orderBuilt" | "indexListsCut" | "requestsInFlight" | "siblingWarnings" | "mergedUpdates" | "retiredActors" | "transactions" | "watch"
+  | "orderBuilt"
+  | "indexListsCut"
+  | "requestsInFlight"
+  | "siblingWarnings"
+  | "mergedUpdates"
+  | "retiredActors"
+  | "transactions"
+  | "watch"
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {

@@ -33,7 +33,8 @@ export function indexNameProblem(name: unknown): string | undefined {
 /** What is wrong with the setting, as a sentence; undefined if it is {@link IndexSettings}. */
 export function indexSettingsProblem(indexes: unknown): string | undefined {
   const { indexesMax, indexesBytesMax } = sharedLimits;
-  if (!isRecord(indexes)) return 'indexes are an object that maps names to indexes, such as {"byDue":{"paths":["/due"]}}';
+  if (!isRecord(indexes))
+    return 'indexes are an object that maps names to indexes, such as {"byDue":{"paths":["/due"]}}';
   const named = Object.entries(indexes);
   if (named.length > indexesMax) return `a bucket has at most ${indexesMax} indexes, not ${named.length}`;
   for (const [name, index] of named) {
@@ -58,7 +59,9 @@ function settingProblem(index: unknown): string | undefined {
   for (const path of paths as unknown[])
     if (typeof path !== "string" || path === "" || namesOfPointer(path) === undefined)
       return `has the path ${shown(path)}, which is no JSON Pointer to a field: a path begins with "/", as in "/due", and has "~0" for "~" and "~1" for "/" in a name`;
-  const stars = namesOfPaths({ paths }).flat().filter((name) => name === EACH).length;
+  const stars = namesOfPaths({ paths })
+    .flat()
+    .filter((name) => name === EACH).length;
   return stars > 1 ? `has ${stars} times ${EACH} in its paths, and may have it once` : undefined;
 }
 

@@ -1,11 +1,10 @@
 /** Searches by the indexes in a bucket's settings: checks a query against its index, and turns its JSON values into a span (I1000). */
-import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyKind } from "../../base/key-id.js";
 import { keyProblem } from "../../base/names.js";
-import { bytesOfText } from "../../merging/values.js";
 import { boundsOfFilter, indexFilterProblem, partOfValue } from "../../ordering/index-values.js";
-import { cursorOf, cutBehind, restAt, restOf } from "../../ordering/span.js";
+import { bareCursor, boundCursor, type ListName } from "../../ordering/list-cursor.js";
+import { cursorBehind, restAt } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { FindQuery, FoundPage } from "../api/bucket-indexes.js";
 import { EACH, indexNameProblem, namesOfPaths } from "../api/index-settings.js";
@@ -23,13 +22,11 @@ export interface FindsParts extends PageIntakeParts {
 interface Search extends PagePlan {
   readonly index: ConfiguredIndex;
   readonly query: IndexQuery;
-  /** Puts a checksum in front of a cursor of the span, which ties it to this search. */
-  readonly seal: (cursor: string) => string;
+  readonly list: ListName;
 }
 
-const SEAL_CHARS = 8;
 const FOREIGN_CURSOR =
-  "the cursor is not one that this search gave: index, key, equal and reverse must be the same, and the bounds must include it; start again without it";
+  "the cursor is not one that this search gave: it is damaged, or belongs to another bucket, index, key, equal, prefix or direction; start again without it";
 
 export class Finds {
   constructor(
@@ -38,13 +35,15 @@ export class Finds {
   ) {}
 
   find(asked: FindQuery, options: RequestOptions, reply: Reply<FoundPage>): void {
-    const { bucket, key, limit, bytesMax, r, cursor } = asked;
+    const { bucket, key, limit, bytesMax, r } = asked;
     const problem =
-      indexNameProblem(asked.index) ?? indexFilterProblem(asked) ?? (key === undefined ? undefined : keyProblem(key, true));
+      indexNameProblem(asked.index) ??
+      indexFilterProblem(asked) ??
+      (key === undefined ? undefined : keyProblem(key, true));
     if (problem !== undefined) return reply(fail("bad-parameter", problem));
     let search: Search;
     const answer: Reply<ItemPage> = (outcome) => reply(outcome.ok ? ok(foundPage(outcome.value, search)) : outcome);
-    takePage(this.parts, { bucket, limit, bytesMax, r, cursor: cursor?.slice(SEAL_CHARS) }, options, answer, {
+    takePage(this.parts, { bucket, limit, bytesMax, r }, options, answer, {
       plan: (kind) => {
         const planned = this.#plan(asked, kind);
         // This member may have missed a change of the indexes, so it hears a majority before it refuses (I520).
@@ -56,9 +55,8 @@ export class Finds {
   }
 
   #plan(asked: FindQuery, kind: KeyKind): Outcome<Search> {
-    const { configuredIndexes, environment } = this.parts;
-    const { bucket, key, limit, reverse = false } = asked;
-    const all = configuredIndexes.named(bucket);
+    const { bucket, key, limit, cursor, reverse = false } = asked;
+    const all = this.parts.configuredIndexes.named(bucket);
     const index = all.find(({ name }) => name === asked.index);
     if (index === undefined) {
       const known = all.length === 0 ? "it has none" : `it has ${all.map(({ name }) => name).join(", ")}`;
@@ -69,16 +67,11 @@ export class Finds {
     // `IndexQuery.key` only chooses the owners, which also have the items of other keys.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
     const query = { bucket, index: index.definition.id, key, equal, ...boundsOfFilter(asked), reverse, limit };
-    // Without the index's id, so that a cursor outlives a change of the merge rules.
-    const terms = JSON.stringify([bucket, index.paths, key, equal]);
-    const { primitives } = environment;
-    const seed = primitives.hash64(bytesOfText(terms, primitives.text));
-    const seal = (cursor: string): string => {
-      const hash = primitives.hash64(bytesOfText(cursor, primitives.text), seed);
-      return (hash >> 32n).toString(16).padStart(SEAL_CHARS, "0") + cursor;
-    };
-    const search = { ...this.indexes.plan(query, kind), index, query, seal };
-    return asked.cursor === undefined || isOwn(asked.cursor, search) ? ok(search) : fail("bad-parameter", FOREIGN_CURSOR);
+    // The name has the paths and not the index's id, so that a cursor outlives a change of the merge rules.
+    const list = ["find", bucket, index.paths, equal, asked.prefix ?? null, reverse] as const;
+    const plan = this.indexes.plan(query, kind);
+    const span = cursor === undefined ? plan.span : restAt(plan.span, plan.head, bareCursor(list, cursor) ?? "");
+    return span === undefined ? fail("bad-parameter", FOREIGN_CURSOR) : ok({ ...plan, span, index, query, list });
   }
 }
 
@@ -87,7 +80,8 @@ function mismatchOf({ key, equal = [], prefix, start, end }: FindQuery, index: C
   const { paths, local = false } = index;
   if (local && key === undefined) return "is local, so a search needs the key whose items it lists";
   if (!local && key !== undefined) return "is not local, so it is searched in the whole bucket, without a key";
-  if (equal.length > paths.length) return `has only the paths ${paths.join(", ")}, and equal has ${equal.length} values`;
+  if (equal.length > paths.length)
+    return `has only the paths ${paths.join(", ")}, and equal has ${equal.length} values`;
   if (equal.length === paths.length && [prefix, start, end].some((bound) => bound !== undefined))
     return `has no path left for prefix, start or end, because equal has a value for each of ${paths.join(", ")}`;
   const listed = namesOfPaths(index).findIndex((names) => names.includes(EACH));
@@ -95,17 +89,11 @@ function mismatchOf({ key, equal = [], prefix, start, end }: FindQuery, index: C
   return `has an entry for each element at ${paths[listed]}, so equal needs a value for each of ${paths.slice(0, listed + 1).join(", ")}`;
 }
 
-/** A cursor from other bounds could lie behind the whole span, and would give an empty list. */
-function isOwn(sealed: string, { seal, span, head }: Search): boolean {
-  const cursor = sealed.slice(SEAL_CHARS);
-  const rest = seal(cursor) === sealed ? restAt(span, head, cursor) : undefined;
-  return rest !== undefined && cursorOf(rest, head) === cursor && compareBytes(rest.from, rest.to) <= 0;
-}
-
-function foundPage({ items, cursor }: ItemPage, { seal, span, head }: Search): FoundPage {
-  const behind = (position: Uint8Array): string => seal(cursorOf(restOf(span, cutBehind(span, position)), head));
+function foundPage({ items, cursor }: ItemPage, { list, span, head }: Search): FoundPage {
+  const behind = (position: Uint8Array): string =>
+    boundCursor(list, cursorBehind(position.subarray(head.length), span.reverse));
   return {
     items: items.map((item) => Object.assign(item, { cursor: behind(item.position as Uint8Array) })),
-    cursor: cursor === null ? null : seal(cursor),
+    cursor: cursor === null ? null : boundCursor(list, cursor),
   };
 }

@@ -213,9 +213,12 @@ export class Indexes implements IndexReads {
       confirms({ position }, item) {
         const [name, { key }] = [nameAt(position), item];
         const isHere = (indexKey: readonly string[]): boolean =>
-          equalBytes(indexPosition(primitives.text, indexKey, name), position) || injectedBugs.has("candidate-not-checked");
+          equalBytes(indexPosition(primitives.text, indexKey, name), position) ||
+          injectedBugs.has("candidate-not-checked");
         item.position = position;
-        return shownValues(primitives, item.state, definition).some((value) => definition.keysOf(value, key).some(isHere));
+        return shownValues(primitives, item.state, definition).some((value) =>
+          definition.keysOf(value, key).some(isHere),
+        );
       },
     };
   }

@@ -276,7 +276,9 @@ export class Buckets {
     // Another member may have made a change that does not suit a consistent bucket before it knew that this is one.
     const { consistency, ordered } = values;
     const suiting =
-      consistency === "consistent" ? { consistency, ...(ordered && { ordered }), ttl: values.ttl, indexes: values.indexes } : values;
+      consistency === "consistent"
+        ? { consistency, ...(ordered && { ordered }), ttl: values.ttl, indexes: values.indexes }
+        : values;
     const { ttl, merge, changes, indexes, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
     const config = {
       n,

@@ -51,7 +51,8 @@ export function documentIndexes(
   const byId = new Map<string, IndexDefinition>();
   const definitions = new Map<string, IndexDefinition>();
   for (const [name, index] of named) {
-    const terms = JSON.stringify([MERGE_VERSION, release02?.certainFrom, release02?.until]) + termsOfIndex(index, bucket);
+    const terms =
+      JSON.stringify([MERGE_VERSION, release02?.certainFrom, release02?.until]) + termsOfIndex(index, bucket);
     const id = primitives.hash64(bytesOfText(terms, primitives.text)).toString(16);
     const [paths, isLocal] = [namesOfPaths(index), index.local === true];
     const keysOf: IndexDefinition["keysOf"] = (value, key, onCut) => {

@@ -56,7 +56,8 @@ export class EntryWriter implements EntriesToKeep {
       const [oldValues, values] = [valuesToIndex(states, kept, before?.body), valuesToIndex(states, kept, after?.body)];
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
-        if (!this.injectedBugs.has("candidate-not-checked")) old = old.concat(indexEntries(states, kept, key.id, oldValues));
+        if (!this.injectedBugs.has("candidate-not-checked"))
+          old = old.concat(indexEntries(states, kept, key.id, oldValues));
         now = now.concat(indexEntries(states, kept, key.id, values, this.#onCut), this.#firstMarks(kept));
       }
       for (const build of indexes.builds)
@@ -96,6 +97,7 @@ export class EntryWriter implements EntriesToKeep {
 }
 
 function areEqual(some: readonly IndexedValue[], others: readonly IndexedValue[]): boolean {
-  const isSame = (a: IndexedValue, b: IndexedValue): boolean => a.contentType === b.contentType && equalBytes(a.value, b.value);
+  const isSame = (a: IndexedValue, b: IndexedValue): boolean =>
+    a.contentType === b.contentType && equalBytes(a.value, b.value);
   return some.length === others.length && some.every((value, at) => isSame(value, others[at] as IndexedValue));
 }

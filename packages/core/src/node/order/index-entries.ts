@@ -23,7 +23,9 @@ export function valuesToIndex(
   if (!isRegisterBody(body)) return indexedValues(primitives, states.decode(body), indexes[0]?.definition);
   const { value, intent } = decodeRegister(primitives.text, body).content;
   const change = intent && decodeIntent(primitives.text, intent).change;
-  return [value, change].filter((each) => typeof each === "object").map(({ bytes, contentType }) => ({ value: bytes, contentType }));
+  return [value, change]
+    .filter((each) => typeof each === "object")
+    .map(({ bytes, contentType }) => ({ value: bytes, contentType }));
 }
 
 export function indexEntries(

@@ -164,3 +164,32 @@ it("a cluster asks for credentials once one of its members was started with that
   cluster.settle();
   expect(["n1", "n2", "n3"].map((name) => mayRead(cluster, name, ""))).toEqual([false, false, false]);
 });
+
+test("I1004: a find needs list and read, or with the key of a local index only read", () => {
+  const cluster = guarded(1);
+  const indexes = { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } };
+  cluster.wait((done) => cluster.node("n1").setBucketConfig("b", { ordered: true, indexes }, done));
+  const find = {
+    kind: "client-find",
+    bucket: "b",
+    filter: "{}",
+    reverse: false,
+    limit: 1,
+    r: undefined,
+    cursor: "",
+  } as const;
+  const answersWith = (rights: readonly ("read" | "list")[], bucket = "b"): string[] => {
+    const credential = create(cluster, "n1", `${rights.join("-")}-${bucket}`, { rights, buckets: [bucket] });
+    const client = stranger(cluster, { credential });
+    const searches = [
+      { index: "all", key: undefined },
+      { index: "own", key: "k" },
+      { index: "all", key: "k" },
+    ];
+    return searches.map((search) => client.ask({ ...find, ...search }));
+  };
+  expect(answersWith(["read", "list"])).toEqual(["client-find-said", "client-find-said", "bad-parameter"]);
+  expect(answersWith(["read"])).toEqual(["forbidden", "client-find-said", "bad-parameter"]);
+  for (const answers of [answersWith(["list"]), answersWith(["read", "list"], "other")])
+    expect(answers).toEqual(["forbidden", "forbidden", "forbidden"]);
+});

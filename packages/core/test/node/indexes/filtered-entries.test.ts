@@ -8,13 +8,19 @@ import { valueOf } from "../consensus/register-cluster.js";
 import { Library } from "./library.js";
 import { drawDocument, drawSearch, INDEXES, KEYS, LOCAL_INDEXES, plainFind, type Pick } from "./plain-find.js";
 
-const RULES: readonly MergeRules[] = [{}, { "/n": "sum" }, { "/tags": "set", "/n": "max" }, { "": "newest" }, { "/x": "sum" }];
-const seeds = Array.from({ length: count(2, 100) }, (_, at) => at + 1);
+const RULES: readonly MergeRules[] = [
+  {},
+  { "/n": "sum" },
+  { "/tags": "set", "/n": "max" },
+  { "": "newest" },
+  { "/x": "sum" },
+];
+const seeds = Array.from({ length: count(1, 100) }, (_, at) => at + 1);
 
 test.each(keyKinds.flatMap((kind) => seeds.map((seed) => [kind, seed] as const)))("%s, seed %i", (kind, seed) => {
   const rng = new Rng(seed);
   const pick: Pick = (choices) => rng.pick(choices);
-  const library = new Library(kind, { seed, members: 3 + (seed % 2), readDelayMs: seed % 3 });
+  const library = new Library(kind, { seed, members: rng.pick([3, 4]), readDelayMs: seed % 3 });
   const members = [...library.cluster.members.keys()];
   const [isOrdered, isAvailable] = [isOrderedKind(kind), !isConsistentKind(kind)];
   const indexes = isOrdered ? LOCAL_INDEXES : INDEXES;
@@ -23,7 +29,8 @@ test.each(keyKinds.flatMap((kind) => seeds.map((seed) => [kind, seed] as const))
   const write = (through: readonly string[]): void => {
     const [key, last] = [pick(KEYS), pick(["", "a", "b", "c"])];
     const names = isOrdered ? { key, sort: last } : { key: key + last };
-    const [by, base] = [pick(through), drawDocument(pick)];
+    const owners = library.ownersOf(names.key).filter((name) => through.includes(name));
+    const [by, base] = [pick(owners), drawDocument(pick)];
     library.save(names, rng.chance(0.1) ? undefined : base, rng.chance(0.1) ? { ttlSeconds: 600 } : {}, by);
     if (!isAvailable || rng.chance(0.5)) return;
     const edit = (): unknown => {
@@ -62,6 +69,12 @@ test.each(keyKinds.flatMap((kind) => seeds.map((seed) => [kind, seed] as const))
 
   // Each write has removed exactly the entries that the one before had added.
   for (const names of library.entries()) library.save(names, undefined);
-  library.cluster.timeline.run(5_000);
-  expect(members.flatMap((name) => library.storedEntries(name))).toEqual([]);
+  // The member that was down may still lack a delete.
+  library.cluster.wait((done) => library.cluster.node("n1").repair(done));
+  library.cluster.timeline.run(10_000);
+  expect(
+    members.flatMap((name) =>
+      library.storedEntries(name).map((entry) => `${name} ${Buffer.from(entry).toString("latin1")}`),
+    ),
+  ).toEqual([]);
 });

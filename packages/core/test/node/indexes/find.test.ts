@@ -7,10 +7,11 @@ import { Releases } from "../../../src/node/membership/releases.js";
 import { documentIndexes } from "../../../src/node/order/document-indexes.js";
 import type { Transacted } from "../../../src/wire/transaction-messages.js";
 import { testPrimitives } from "../../primitives.js";
-import { failureOf, valueOf } from "../consensus/register-cluster.js";
+import { valueOf } from "../consensus/register-cluster.js";
 import { UNREPAIRED } from "../ranges/shelf.js";
 import { Library, type Asked } from "./library.js";
 
+const failureOf = (outcome: Outcome<unknown>) => (outcome.ok ? undefined : outcome.failure);
 const ALL = ["n1", "n2", "n3"];
 const byN = { paths: ["/n"] };
 const byTag = { paths: ["/tags/*", "/n"] };
@@ -49,7 +50,11 @@ test("a document that matches only as a merge is found once a read has brought i
   const { cluster } = library;
   library.save("k", { n: 10 }, { w: "all" });
   const context = cluster.contextOf("n1", "k");
-  const pairs = [["n1", "n2"], ["n1", "n3"], ["n2", "n3"]] as const;
+  const pairs = [
+    ["n1", "n2"],
+    ["n1", "n3"],
+    ["n2", "n3"],
+  ] as const;
   for (const [a, b] of pairs) cluster.cut(a, b);
   for (const by of ["n1", "n2"]) library.save("k", { n: 9 }, { context, w: 1 }, by);
   cluster.timeline.run(10_000);
@@ -62,7 +67,11 @@ test("a document that matches only as a merge is found once a read has brought i
 
 test("I1003: a rule that reaches an index builds it again, and other changes keep it", () => {
   const library = indexed({ indexes: { byN } }, "plain", { members: 1 });
-  const ids = (): string[] => library.cluster.node("n1").indexesOf("b").map(({ id }) => id);
+  const ids = (): string[] =>
+    library.cluster
+      .node("n1")
+      .indexesOf("b")
+      .map(({ id }) => id);
   library.save("k", { n: 10 });
   library.race("k", [{ n: 9 }, { n: 7 }]);
   const before = ids();
@@ -188,7 +197,10 @@ test("I1006: a build shows its progress, gives no shorter list, misses no write,
   for (let at = 0; at < 40; at++) library.save(`k${at}`, { n: 1 });
   for (const name of ALL) cluster.member(name).storage.readDelayMs = 100;
   valueOf(library.configure({ indexes: { byN } }));
-  expect(failureOf(library.findPage({ index: "byN" }, "n1", 500))).toMatchObject({ code: "overloaded", retryAfterMs: 1_000 });
+  expect(failureOf(library.findPage({ index: "byN" }, "n1", 500))).toMatchObject({
+    code: "overloaded",
+    retryAfterMs: 1_000,
+  });
   expect(library.views()).toMatchObject([{ name: "byN", paths: ["/n"], local: false, ready: false, progress: 0 }]);
   expect(ALL.map((name) => cluster.node(name).ready())).toEqual([true, true, true]);
   for (let at = 0; at < 40; at += 4) library.save(`k${at}`, { n: 2 });
@@ -289,7 +301,19 @@ test("indexes stay through changes that do not name them, and a local one needs 
 
 test("the largest indexes fit into a bucket's fact beside the largest rules", () => {
   const library = new Library("ordered", { members: 1 });
-  const change = { merge: { [`/${"m".repeat(3_060)}`]: "sum" }, indexes: { i: { paths: [`/${"p".repeat(579)}`] } } } as const;
+  const change = {
+    merge: { [`/${"m".repeat(3_060)}`]: "sum" },
+    indexes: { i: { paths: [`/${"p".repeat(579)}`] } },
+  } as const;
   expect([change.merge, change.indexes].map((each) => JSON.stringify(each).length)).toEqual([3_071, 600]);
-  valueOf(library.configure({ ...change, ttl: 3_000_000_000, r: "quorum", w: "quorum", changes: "digests", conflicts: "siblings" }));
+  valueOf(
+    library.configure({
+      ...change,
+      ttl: 3_000_000_000,
+      r: "quorum",
+      w: "quorum",
+      changes: "digests",
+      conflicts: "siblings",
+    }),
+  );
 });

@@ -51,7 +51,8 @@ export class Library extends Shelf {
     const rows: Row[] = [];
     for (let [pages, cursor]: [number, string | null | undefined] = [0, asked.cursor]; cursor !== null; pages++) {
       const page: FoundPage = valueOf(this.findPage({ ...asked, cursor }, through[pages % through.length]));
-      if (page.items.length > (asked.limit ?? 100) || pages > 5_000) throw new Error("a page is too long, or none is the last");
+      if (page.items.length > (asked.limit ?? 100) || pages > 5_000)
+        throw new Error("a page is too long, or none is the last");
       rows.push(...page.items.map((item) => this.#shown(item)));
       cursor = page.cursor;
     }
@@ -70,13 +71,17 @@ export class Library extends Shelf {
   }
 
   views(by = "n1"): readonly IndexView[] {
-    return valueOf(this.cluster.wait<Outcome<readonly IndexView[]>>((done) => this.cluster.node(by).listIndexes("b", 5_000, done)));
+    return valueOf(
+      this.cluster.wait<Outcome<readonly IndexView[]>>((done) => this.cluster.node(by).listIndexes("b", 5_000, done)),
+    );
   }
 
   /** What the member's store has in the space of indexes. */
   storedEntries(name = "n1"): readonly Uint8Array[] {
     const span = spanUnder(Uint8Array.of(spaces.index));
-    return this.cluster.wait((done) => this.cluster.member(name).storage.range(span, Infinity, (found) => done(found ?? [])));
+    return this.cluster.wait((done) =>
+      this.cluster.member(name).storage.range(span, Infinity, (found) => done(found ?? [])),
+    );
   }
 
   /** As a reader merges it. */

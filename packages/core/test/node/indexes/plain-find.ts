@@ -9,7 +9,8 @@ export interface Row {
 
 export type Search = IndexFilter & { readonly key?: string | undefined; readonly reverse?: boolean | undefined };
 
-const rankOf = (value: IndexValue): number => (value === null ? 0 : ["", "boolean", "number", "string"].indexOf(typeof value));
+const rankOf = (value: IndexValue): number =>
+  value === null ? 0 : ["", "boolean", "number", "string"].indexOf(typeof value);
 
 export function compareValues(a: IndexValue, b: IndexValue): number {
   if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
@@ -41,7 +42,9 @@ export function plainFind<R extends Row>(rows: readonly R[], paths: readonly str
     const isMatch = isEqual && isWithin(search, rest[0] ?? null) && (key ?? row.key) === row.key;
     return isMatch ? [{ row, order: [...rest, row.key, row.sort ?? ""] }] : [];
   });
-  matching.sort((a, b) => a.order.map((value, at) => compareValues(value, b.order[at] as IndexValue)).find(Boolean) ?? 0);
+  matching.sort(
+    (a, b) => a.order.map((value, at) => compareValues(value, b.order[at] as IndexValue)).find(Boolean) ?? 0,
+  );
   return (reverse ? matching.toReversed() : matching).map(({ row }) => row);
 }
 

@@ -71,16 +71,12 @@ function queryOf(
 
 function indexed(context: Context, selection: Selection, index: Index, room: Room): Batches {
   const { after, ...asked } = queryOf(selection, index);
-  return batches(
-    context,
-    selection,
-    room,
-    (query, reply) =>
-      context.node.indexes.query(
-        { ...query, ...asked, after: query.cursor === undefined ? after : undefined },
-        context.options("read"),
-        reply,
-      ),
+  return batches(context, selection, room, (query, reply) =>
+    context.node.indexes.query(
+      { ...query, ...asked, after: query.cursor === undefined ? after : undefined },
+      context.options("read"),
+      reply,
+    ),
   );
 }
 

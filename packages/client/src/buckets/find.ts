@@ -1,0 +1,61 @@
+/** Searches by an index of a bucket's settings. It is the same for documents and consistent buckets (decision 86). */
+import { indexFilterProblem, indexNameProblem, keyProblem, type IndexFilter } from "@kvorum/core/client";
+import { ValidationError } from "../errors.js";
+import { shownKey } from "../key.js";
+import type { FindPage } from "../transports/transport.js";
+import type { WithCursor } from "./cursors.js";
+import type { RangeOptions } from "./options.js";
+import { resultsOf, type ValueList, type ValueSource } from "./value-lists.js";
+
+/**
+ * `equal` gives the values of the index's first paths, and `prefix`, `start` and `end` apply to the next one. The order is null,
+ * false, true, numbers, strings by their UTF-8 bytes. A missing field, an object and a list count as null.
+ */
+export interface FindOptions extends IndexFilter, Omit<RangeOptions<never>, keyof IndexFilter | "resolve"> {}
+
+/** A search that ignored one of these would list documents that the program has meant to leave out. */
+const NO_FILTERS = ["key", "equals", "eq", "where", "filter"];
+
+/** `key`: that of a collection, for a local index. */
+export function findOf<Found extends object, Names>(
+  source: ValueSource<Found>,
+  index: string,
+  key: string | undefined,
+  options: FindOptions,
+): AsyncGenerator<Found & Names & WithCursor, void, undefined> {
+  const { bucket, transport, consistent } = source;
+  const { prefix, start, end, reverse } = options;
+  const unknown = NO_FILTERS.find((name) => (options as Record<string, unknown>)[name] !== undefined);
+  // Checked here, because JSON would turn undefined and NaN into null, and a date into a string.
+  const problem =
+    (unknown &&
+      `find() has no option ${unknown}: it filters by equal, prefix, start and end, and collection(key) searches one key`) ??
+    indexNameProblem(index) ??
+    indexFilterProblem(options) ??
+    (key === undefined ? undefined : keyProblem(key, true));
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  const query = {
+    index,
+    key,
+    equal: options.equal?.slice(),
+    prefix,
+    start,
+    end,
+    reverse,
+    r: consistent ? undefined : options.r,
+  };
+  type Item = FindPage["items"][number];
+  const list: ValueList<Item> = {
+    name: undefined,
+    place: key === undefined ? bucket : shownKey(bucket, key),
+    async ask(page, each) {
+      const { items, cursor } = await transport.find(bucket, { ...query, ...page }, { ...each, consistent });
+      return [items, cursor];
+    },
+    behind:
+      ({ cursor }) =>
+      () =>
+        cursor,
+  };
+  return resultsOf<Found, Names, Item>(source, list, options);
+}

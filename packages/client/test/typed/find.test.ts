@@ -1,0 +1,159 @@
+/** `find` on the fake: documents, collections and consistent buckets (I1000). */
+import { expect, expectTypeOf, test } from "vitest";
+import { z } from "zod";
+import { json, OverloadedError, ValidationError } from "@kvorum/client";
+import { Rng } from "@kvorum/core";
+import { count } from "../../../core/test/counts.js";
+import {
+  drawDocument,
+  drawSearch,
+  INDEXES,
+  KEYS,
+  LOCAL_INDEXES,
+  plainFind,
+  type Pick,
+} from "../../../core/test/node/indexes/plain-find.js";
+import { collect, fake, rejection } from "./support.js";
+
+const byN = { paths: ["/n"] };
+const seeds = Array.from({ length: count(1, 50) }, (_, at) => at + 1);
+const cases = [false, true].flatMap((consistent) =>
+  [false, true].flatMap((ordered) => seeds.map((seed) => ({ consistent, ordered, seed }))),
+);
+
+test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consistent, ordered, seed }) => {
+  const kv = await fake();
+  const rng = new Rng(seed);
+  const pick: Pick = (choices) => rng.pick(choices);
+  const indexes = ordered ? LOCAL_INDEXES : INDEXES;
+  await kv.configure("b", {
+    ordered,
+    indexes,
+    ...(consistent ? { consistency: "consistent" } : { merge: { "/tags": "set" } }),
+  });
+  const documents = kv.documents<object>("b");
+  // Both have the same calls, so the test uses one type for them.
+  const bucket = consistent ? (kv.consistentBucket("b", { codec: json() }) as never) : documents;
+  for (let left = 60; left > 0; left--) {
+    const [key, last, ancestor] = [pick(KEYS), pick([..."abcdefgh"]), drawDocument(pick)];
+    const names = ordered ? { key, sort: last } : key + last;
+    const edits = ["n", "tags", pick(["n", "s", "o"])].map((field) => ({
+      ...ancestor,
+      [field]: drawDocument(pick)[field],
+    }));
+    if (rng.chance(0.1)) await bucket.delete(names);
+    else if (consistent || rng.chance(0.5)) await bucket.put(names, ancestor);
+    else await kv.injectConflict(documents, names, edits, { ancestor });
+  }
+  const entries = await collect(bucket.entries());
+  let shown = 0;
+  for (const [index, { paths }] of Object.entries(indexes)) {
+    for (let left = 12; left > 0; left--) {
+      const search = drawSearch(pick, index as "byN");
+      const { key, ...options } = { ...search, pageSize: pick([1, 3, 100]) };
+      const source = key === undefined ? bucket : bucket.collection(key);
+      const [all, expected] = [await collect(source.find(index, options)), plainFind(entries, paths, search)];
+      expect(all, JSON.stringify([index, search])).toEqual(expected);
+      const at = rng.below(all.length + 1);
+      const next = await collect(source.find(index, { ...options, cursor: all[at - 1]?.cursor, limit: 2 }));
+      expect(next).toEqual(expected.slice(at, at + 2));
+      shown += all.length;
+    }
+  }
+  expect(shown).toBeGreaterThan(30);
+});
+
+test("I1001: a result is what get gives, also with a merged text, a schema and a conflict", async () => {
+  const kv = await fake();
+  await kv.configure("b", { merge: { "/text": "text" }, indexes: { byText: { paths: ["/text", "/n"] } } });
+  const notes = kv.documents("b", { schema: z.object({ text: z.string(), n: z.number() }) });
+  const edits = [
+    { text: "A\nb\nc\n", n: 1 },
+    { text: "a\nb\nC\n", n: 2 },
+  ];
+  await kv.injectConflict(notes, "k", edits, { ancestor: { text: "a\nb\nc\n", n: 0 } });
+  const found = await collect(notes.find("byText", { equal: ["A\nb\nC\n", 2] }));
+  expect(found).toEqual([{ key: "k", ...(await notes.get("k")) }]);
+  expect(found[0]?.questions.map(({ path }) => path)).toEqual(["/n"]);
+  expectTypeOf(found[0]?.value.n).toEqualTypeOf<number | undefined>();
+
+  await kv.documents("b").put("bad", { text: 1 });
+  expect(await rejection(collect(notes.find("byText")))).toMatchObject({ message: expect.stringContaining("b/bad") });
+});
+
+test("a find waits for the build of its index, and gives up at its timeout", async () => {
+  const kv = await fake();
+  const documents = kv.documents("b");
+  await documents.putMany(Array.from({ length: 300 }, (_, n) => ({ key: `k${n}`, value: { n } })));
+  await kv.configure("b", { indexes: { byN } });
+  expect(await collect(documents.find("byN"))).toHaveLength(300);
+  kv.injectFailure({ operation: "list", how: "overloaded", times: 2 });
+  expect(await collect(documents.find("byN", { start: 298 }))).toHaveLength(2);
+  kv.injectFailure({ operation: "list", how: "overloaded", times: 1_000 });
+  expect(await rejection(collect(documents.find("byN", { timeout: 50 })))).toBeInstanceOf(OverloadedError);
+});
+
+test("I1007: a search that cannot be answered as it was meant is refused", async () => {
+  const kv = await fake();
+  await kv.configure("b", { ordered: true, indexes: { byN, mine: { ...byN, local: true } } });
+  const documents = kv.documents("b");
+  await documents.collection("k").put("s", { n: 1 });
+  const [entry] = await collect(documents.entries());
+  const [result] = await collect(documents.find("byN"));
+  const refused: readonly (readonly [AsyncIterable<unknown>, RegExp])[] = [
+    [documents.find({ equal: [1] } as never), /an index's name/],
+    [documents.find("byN", { equal: [undefined as never] }), /equal\[0\] .* not undefined/],
+    [documents.find("byN", { equal: 1 as never }), /equal is a list/],
+    [documents.find("byN", { end: new Date() as never }), /end .* not an object/],
+    [documents.find("byN", { equals: [2] } as never), /no option equals/],
+    [documents.find("byN", { key: "other" } as never), /collection\(key\)/],
+    [documents.find("byN", { cursor: entry?.cursor }), /cursor/],
+    [documents.find("byN", { cursor: "x".repeat(1e6) }), /cursor/],
+    [documents.entries({ cursor: result?.cursor }), /cursor/],
+    [documents.find("mine"), /is local/],
+    [documents.collection("k").find("byN"), /is not local/],
+    [documents.collection(undefined as never).find("byN"), /key is empty/],
+    [kv.consistentBucket("c", { codec: json() }).find("byN", { r: 1 } as never), /r cannot be 1/],
+  ];
+  for (const [list, message] of refused) {
+    const error = await rejection(collect(list));
+    expect(error).toBeInstanceOf(ValidationError);
+    expect(error.message).toMatch(message);
+  }
+  expect(await rejection(collect(documents.find("byM")))).toMatchObject({ code: "not-found" });
+});
+
+const nine = Object.fromEntries([..."abcdefghi"].map((name) => [name, byN]));
+
+test.each([
+  [[byN], /maps names to indexes/],
+  [new Map([["byN", byN]]), /maps names to indexes/],
+  [nine, /at most 8 indexes, not 9/],
+  [{ "..": byN }, /an index's name is .* not "\.\."/],
+  [{ byN: ["/n"] }, /byN must be an object/],
+  [{ byN: { path: "/n" } }, /byN has no "path"/],
+  [{ byN: { paths: "/n" } }, /a list of 1-4 JSON Pointers/],
+  [{ byN: { paths: [] } }, /a list of 1-4 JSON Pointers/],
+  [{ byN: { paths: ["/a", "/b", "/c", "/d", "/e"] } }, /a list of 1-4 JSON Pointers/],
+  [{ byN: { paths: ["n"] } }, /the path "n", which is no JSON Pointer/],
+  [{ byN: { paths: ["/a~2"] } }, /no JSON Pointer/],
+  [{ byN: { paths: ["/a/*", "/b/*"] } }, /2 times \*/],
+  [{ byN: { paths: ["/a/*/*"] } }, /2 times \*/],
+  [{ byN: { paths: ["/n"], local: "yes" } }, /true or false/],
+  [{ byN: { paths: ["/n"], local: true } }, /needs an ordered bucket/],
+  [{ byN: { paths: [`/${"é".repeat(290)}`] } }, /603 bytes as JSON, and the limit is 600/],
+])("the indexes %o are refused, and nothing changes", async (indexes, message) => {
+  const kv = await fake();
+  const error = await rejection(kv.configure("b", { ttl: 60, indexes: indexes as never }));
+  expect(error).toMatchObject({ code: "bad-parameter", message: expect.stringMatching(message) });
+  expect(await kv.configuration("b")).not.toHaveProperty("ttl");
+});
+
+test("a program may edit the settings that it has read, and pass them back", async () => {
+  const kv = await fake();
+  await kv.configure("b", { indexes: { byN } });
+  const config = await kv.configuration("b");
+  Object.assign(config.indexes as object, { byM: { paths: ["/m"] } });
+  expect((await kv.configuration("b")).indexes).toEqual({ byN });
+  expect(await kv.configure("b", config)).toEqual(config);
+});
