@@ -165,7 +165,7 @@ it("a cluster asks for credentials once one of its members was started with that
   expect(["n1", "n2", "n3"].map((name) => mayRead(cluster, name, ""))).toEqual([false, false, false]);
 });
 
-test("I1004: a find needs list and read, or with the key of a local index only read", () => {
+it("I1004: a find needs list and read, or with the key of a local index only read", () => {
   const cluster = guarded(1);
   const indexes = { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } };
   cluster.wait((done) => cluster.node("n1").setBucketConfig("b", { ordered: true, indexes }, done));
