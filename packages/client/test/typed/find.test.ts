@@ -35,7 +35,7 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
   // Both have the same calls, so the test uses one type for them.
   const bucket = consistent ? (kv.consistentBucket("b", { codec: json() }) as never) : documents;
   for (let left = 60; left > 0; left--) {
-    const [key, last, ancestor] = [pick(KEYS), pick([..."abcdefgh"]), drawDocument(pick)];
+    const [key, last, ancestor] = [pick(KEYS), pick("a b c d e f g h".split(" ")), drawDocument(pick)];
     const names = ordered ? { key, sort: last } : key + last;
     const edits = ["n", "tags", pick(["n", "s", "o"])].map((field) => ({
       ...ancestor,
@@ -123,7 +123,7 @@ test("I1007: a search that cannot be answered as it was meant is refused", async
   expect(await rejection(collect(documents.find("byM")))).toMatchObject({ code: "not-found" });
 });
 
-const nine = Object.fromEntries([..."abcdefghi"].map((name) => [name, byN]));
+const nine = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`i${at}`, byN]));
 
 test.each([
   [[byN], /maps names to indexes/],

@@ -330,7 +330,15 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   listIndexes(bucket: string, timeoutMs: number, reply: api.Reply<readonly IndexView[]>): void {
-    const options = { ...this.#parts, indexes: this.indexes, doorReports: this.doorReports };
+    const { environment, peers, membership, configuredIndexes } = this.#parts;
+    const options = {
+      environment,
+      peers,
+      membership,
+      configuredIndexes,
+      indexes: this.indexes,
+      doorReports: this.doorReports,
+    };
     this.#intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
       this.#admin.requests.run(indexReport(options, bucket, leftMs), answer),
     );
