@@ -1,7 +1,7 @@
 /** Sends this node's state of a key to an owner. A node that is no owner sends its receipts first (I590). */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { run, waitFor, type Cancel, type Task } from "../../base/task.js";
+import { waitFor, type Task } from "../../base/task.js";
 import type { Message } from "../../wire/messages.js";
 import type { Placements } from "../membership/placements.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
@@ -33,14 +33,4 @@ export function* sendToOwner(
   // An owner answers so when it has stored a stray (requests/stray-fence.ts).
   const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
   return isStray || (reply.kind === "stored" && reply.status === "durable");
-}
-
-export function handOver(
-  parts: HandOverParts,
-  to: string,
-  key: KeyId,
-  body: Uint8Array,
-  done: (isKept: boolean) => void,
-): Cancel {
-  return run(sendToOwner(parts, to, key, body), done);
 }

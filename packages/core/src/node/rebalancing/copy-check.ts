@@ -4,10 +4,10 @@
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { all, wait, waitFor, type Task } from "../../base/task.js";
+import { all, wait, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
 import type { Environment } from "../environment.js";
-import { handOver, type HandOverParts } from "../handoff/hand-over.js";
+import { sendToOwner, type HandOverParts } from "../handoff/hand-over.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
 import { recordOf, type Held } from "../replica/held.js";
@@ -96,9 +96,7 @@ export class CopyCheck {
   /** Gives whether the owner has stored the copy. One that has changed since it was found is not sent. */
   *#send(owner: string, { key, digest }: ForeignCopy): Task<boolean> {
     const record = recordOf(yield* wait<Held>((done) => this.#options.replica.read(key, done)));
-    if (record?.digest !== digest) return false;
-    const what = `${owner} to store a copy`;
-    return yield* waitFor<boolean>(what, (done) => handOver(this.#options, owner, key, record.body, done));
+    return record?.digest === digest && (yield* sendToOwner(this.#options, owner, key, record.body));
   }
 }
 
