@@ -22,25 +22,3 @@ export function inSeries<T>(items: readonly T[], work: (item: T, next: () => voi
   let at = 0;
   repeat((again) => (at < items.length ? work(items[at++] as T, again) : done()));
 }
-
-/** Works on `atOnce` items at a time, and gives the results in their order. */
-export function together<T, Result = void>(
-  items: readonly T[],
-  work: (item: T, done: (result: Result) => void) => void,
-  done: (results: Result[]) => void,
-  atOnce = Infinity,
-): void {
-  const results: Result[] = [];
-  let [begun, ended] = [0, 0];
-  if (items.length === 0) return done(results);
-  repeat((again) => {
-    while (begun < items.length && begun - ended < atOnce) {
-      const at = begun++;
-      work(items[at] as T, (result) => {
-        results[at] = result;
-        if (++ended === items.length) done(results);
-        else again();
-      });
-    }
-  });
-}

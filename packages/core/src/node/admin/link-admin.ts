@@ -197,12 +197,7 @@ export class LinkAdmin implements LinkAdminApi {
     const kept = yield* wait<Outcome<true>>((done) => linkFacts.publish(link.id, "removed", true, done));
     // Facts can't be removed, but the largest can be emptied.
     if (kept.ok && link.ca) linkFacts.publish(link.id, "ca", "", () => {});
-    if (kept.ok && link.pairing)
-      positions.update(
-        link,
-        () => undefined,
-        () => {},
-      );
+    if (kept.ok && link.pairing) positions.forget(link);
     return kept;
   }
 

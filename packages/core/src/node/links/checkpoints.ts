@@ -1,6 +1,5 @@
 /** The heartbeats of a connection. They make the other site save its position, and tell until when both sites are in sync. */
-import type { Outcome } from "../../base/failure.js";
-import { sleep, waitFor, type Task } from "../../base/task.js";
+import { sleep, type Task } from "../../base/task.js";
 import { furthest } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import type { LinkMessage } from "../../links/messages.js";
@@ -105,9 +104,7 @@ export class Checkpoints {
     });
     for (let attempt = 1; ; attempt++) {
       if (this.syncedAtMs > 0) this.#savedAtMs = environment.clock.monotonicMs();
-      const outcome = yield* waitFor<Outcome<unknown>>("a majority to save its position", (done) =>
-        positions.update(link, change, done),
-      );
+      const outcome = yield* positions.update(link, change);
       if (outcome.ok) return;
       const reason = `${siteText(link, true)} can't save its position: ${outcome.failure.detail}`;
       if (attempt === SAVE_ATTEMPTS) yield* channel.quit({ state: "blocked", reason });

@@ -50,7 +50,7 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const memberCalls = new MemberCalls({ ...shared, feedService, copyService: new CopyService(shared) });
   const majorities = new Majorities({ ...shared, memberCalls });
   const reports = new LinkReports(shared);
-  const positions = new SavedPositions(environment, parts.states, node, parts.placements);
+  const positions = new SavedPositions(environment, feedScope, parts.states, node, parts.placements);
   const half = environment.settings.linkBytesMax / 2;
   const [sendingRoom, receivingRoom] = [new Room(half), new Room(half)];
   const links = new Links({

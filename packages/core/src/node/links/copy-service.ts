@@ -1,13 +1,13 @@
 /** Shows and stores this member's copies for a link, a batch at a time. */
-import { together } from "../../base/repeat.js";
+import { all, wait, type Task } from "../../base/task.js";
 import type { ArrivalRules } from "../../links/arrival.js";
-import type { Storage } from "../../ports/storage.js";
+import type { Storage, StorageError } from "../../ports/storage.js";
 import type { AskCopies, ShownCopy, StoreCopies } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
-import { recordOf } from "../replica/held.js";
+import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import { DISK_FULL, NOT_AGREED } from "./feed-service.js";
@@ -37,56 +37,59 @@ const READS_AT_ONCE = 16;
 export class CopyService {
   constructor(readonly options: CopyServiceOptions) {}
 
-  show(ask: AskCopies, answer: (message: Message) => void): void {
-    const { storage, placements, fence, replica, linked } = this.options;
-    if (linked.agreedOn(ask) === undefined) return answer(NOT_AGREED);
+  *show(ask: AskCopies): Task<Message> {
+    const { storage, replica, linked } = this.options;
+    if (linked.agreedOn(ask) === undefined) return NOT_AGREED;
     const { setbacks } = replica.writer;
-    let left = ask.bytesMax;
-    const read = (asked: AskCopies["keys"][number], done: (copy: ShownCopy) => void): void => {
-      const key = placements.keyOf(asked.id);
-      const isOwner = (): boolean => placements.isOwner(key.partition) && fence.serves(key.partition, asked);
-      const wasOwner = isOwner();
-      replica.read(key, (held) => {
-        const { body = NO_STATE, digest = 0n } = recordOf(held) ?? {};
-        const isSent = digest !== asked.unless && body.length <= left;
-        if (isSent) left -= body.length;
-        done({
-          status: wasOwner && isOwner() ? held.kind : "unknown",
-          digest,
-          bytes: body.length,
-          body: isSent ? body : NO_STATE,
-        });
-      });
-    };
-    const finish = (copies: ShownCopy[]): void => {
-      const said = { kind: "link-copies-said", copies } as const;
-      if (copies.every(({ bytes }) => bytes === 0)) return answer(said);
-      storage.apply({}, (error) =>
-        answer(error === undefined && replica.writer.setbacks === setbacks ? said : DISK_FULL),
-      );
-    };
-    together(ask.keys, read, finish, READS_AT_ONCE);
+    const room = { bytes: ask.bytesMax };
+    const reads = ask.keys.map((asked) => this.#read(asked, room));
+    const copies = yield* all(reads, READS_AT_ONCE);
+    const said = { kind: "link-copies-said", copies } as const;
+    if (copies.every(({ bytes }) => bytes === 0)) return said;
+    // A read also shows writes that are not flushed yet, and no state may leave this site before it is on disk.
+    const error = yield* wait<StorageError | undefined>((done) => storage.apply({}, done));
+    return error === undefined && replica.writer.setbacks === setbacks ? said : DISK_FULL;
   }
 
-  /** Also the tombstone of a key that is absent here: an older state may be on its way from a third site. */
-  store(ask: StoreCopies, from: string, answer: (message: Message) => void): void {
+  *store(ask: StoreCopies, from: string): Task<Message> {
+    if (this.options.linked.agreedOn(ask) === undefined) return NOT_AGREED;
+    return { kind: "link-stored", problems: yield* all(ask.states.map((sent) => this.#merge(sent, from))) };
+  }
+
+  /** The state itself is left out if the asking member has it already, or if the reply has no `room` left for it. */
+  *#read(asked: AskCopies["keys"][number], room: { bytes: number }): Task<ShownCopy> {
+    const { placements, fence, replica } = this.options;
+    const key = placements.keyOf(asked.id);
+    const isOwner = (): boolean => placements.isOwner(key.partition) && fence.serves(key.partition, asked);
+    const wasOwner = isOwner();
+    const held = yield* wait<Held>((done) => replica.read(key, done));
+    const { body = NO_STATE, digest = 0n } = recordOf(held) ?? {};
+    const isSent = digest !== asked.unless && body.length <= room.bytes;
+    if (isSent) room.bytes -= body.length;
+    const status = wasOwner && isOwner() ? held.kind : "unknown";
+    return { status, digest, bytes: body.length, body: isSent ? body : NO_STATE };
+  }
+
+  /**
+   * Gives the problem in words, or "" when the state is on disk. It also stores the tombstone of a key that is absent here,
+   * because an older state may be on its way from a third site.
+   */
+  *#merge(sent: StoreCopies["states"][number], from: string): Task<string> {
     const { placements, fence, replica, states, linked, arrivalRules } = this.options;
-    if (linked.agreedOn(ask) === undefined) return answer(NOT_AGREED);
-    const merge = (sent: StoreCopies["states"][number], done: (problem: string) => void): void => {
-      const [key, arrived] = [placements.keyOf(sent.id), states.receive(sent.body)];
-      if (!fence.admits(key.partition, sent, from)) return done(MOVED);
-      if (arrived === undefined) return done(PROBLEMS.refused);
-      if (linked.environment.injectedBugs.has("absent-tombstone-dropped") && replica.glance(key) === "absent")
-        if (arrived.state.siblings.every(({ deleted }) => deleted)) return done("");
-      // Without other owners, the other site's state is all that can heal a damaged record (I662).
-      const isComplete = placements.of(key.partition).all.length === 1;
-      let problem: string | undefined;
-      const end = (status: StoredStatus): void =>
-        done(fence.serves(key.partition, sent) ? (problem ? `says that ${problem}` : PROBLEMS[status]) : MOVED);
-      replica.merge(key, arrived, isComplete, end, undefined, {
+    const [key, arrived] = [placements.keyOf(sent.id), states.receive(sent.body)];
+    if (!fence.admits(key.partition, sent, from)) return MOVED;
+    if (arrived === undefined) return PROBLEMS.refused;
+    if (linked.environment.injectedBugs.has("absent-tombstone-dropped") && replica.glance(key) === "absent")
+      if (arrived.state.siblings.every(({ deleted }) => deleted)) return "";
+    // Without other owners, the other site's state is all that can heal a damaged record (I662).
+    const isComplete = placements.of(key.partition).all.length === 1;
+    let problem: string | undefined;
+    const status = yield* wait<StoredStatus>((done) =>
+      replica.merge(key, arrived, isComplete, done, undefined, {
         mayGrow: (held, merged) => (problem = arrivalRules.growthProblem(held, merged)) === undefined,
-      });
-    };
-    together(ask.states, merge, (problems) => answer({ kind: "link-stored", problems }));
+      }),
+    );
+    if (!fence.serves(key.partition, sent)) return MOVED;
+    return problem ? `says that ${problem}` : PROBLEMS[status];
   }
 }

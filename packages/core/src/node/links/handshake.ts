@@ -24,7 +24,7 @@ import type { LinkFacts } from "../membership/link-facts.js";
 import { invalid, type Channel } from "./channel.js";
 import type { LinkLosses } from "./link-losses.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import type { SavedPosition, SavedPositions } from "./saved-positions.js";
+import type { SavedPositions } from "./saved-positions.js";
 import { parseSettings } from "./shared-settings.js";
 
 export interface HandshakeOptions {
@@ -144,7 +144,9 @@ export class Handshake {
     if (linked.hasAdopted(link, greeting)) return;
     const make = (made: Reply<true>): void =>
       linkFacts.get(link.id) === link ? adopt(link, greeting, made) : made(ok(true));
-    yield* this.#demand<true>("a majority to take the other site's settings", (done) => onQuorum(make, done));
+    yield* this.#demand(
+      waitFor<Outcome<true>>("a majority to take the other site's settings", (done) => onQuorum(make, done)),
+    );
     const now = linkFacts.get(link.id);
     if (now?.terms !== link.terms || now.pairing !== link.pairing || !linked.hasAdopted(now, greeting))
       return yield* this.channel.quit(CHANGED);
@@ -159,29 +161,23 @@ export class Handshake {
       linkFacts.get(link.id) === link && linkFacts.successorOf(link) === undefined
         ? linkFacts.publish(link.id, "pairing", pairing, made)
         : made(ok(true));
-    yield* this.#demand<true>("a majority to store the pairing", (done) => onQuorum(make, done));
+    yield* this.#demand(waitFor<Outcome<true>>("a majority to store the pairing", (done) => onQuorum(make, done)));
     const now = linkFacts.get(link.id);
     if (now?.terms !== link.terms || JSON.stringify(now.pairing) !== JSON.stringify(pairing))
       return yield* this.channel.quit(CHANGED);
     // Each pairing has its own saved position, so that of the former one is deleted.
-    if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing))
-      positions.update(
-        link,
-        () => undefined,
-        () => {},
-      );
+    if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing)) positions.forget(link);
     this.link = now;
   }
 
   *#sendPosition(): Task {
-    const { positions } = this.options;
-    const saved = yield* this.#demand<SavedPosition>("its saved position", (done) => positions.read(this.link, done));
+    const saved = yield* this.#demand(this.options.positions.read(this.link));
     this.channel.send({ kind: "resume", cursors: saved.cursors });
   }
 
   /** Waits for a step at this site, and ends the connection if it fails. */
-  *#demand<T>(what: string, begin: (done: Reply<T>) => void): Task<T> {
-    const outcome = yield* waitFor<Outcome<T>>(what, begin);
+  *#demand<T>(step: Task<Outcome<T>>): Task<T> {
+    const outcome = yield* step;
     return outcome.ok ? outcome.value : yield* this.channel.quit(this.#blocked(outcome.failure.detail));
   }
 

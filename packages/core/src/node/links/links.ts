@@ -3,7 +3,7 @@
  * Two callers only repeat each other's work, so they need no election.
  */
 import { hashOfToken, hexOf } from "../../access/token.js";
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { fail, ok } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Cancel, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
@@ -22,7 +22,6 @@ import { Channel, FLOOD } from "./channel.js";
 import { Exchange, type ExchangeOptions } from "./exchange.js";
 import { CHANGED, Handshake, INVALID_GREETING, isValidGreeting, type HandshakeOptions } from "./handshake.js";
 import type { LinkReports } from "./reports.js";
-import type { SavedPosition } from "./saved-positions.js";
 
 export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
   readonly jobs: Jobs;
@@ -223,7 +222,7 @@ export class Links implements LinkApi {
   *#loadTimes(running: Running): Task {
     const [{ environment, positions, reports }, { link }] = [this.#options, running];
     running.loadAtMs = Infinity;
-    const read = yield* waitFor<Outcome<SavedPosition>>("its saved position", (done) => positions.read(link, done));
+    const read = yield* positions.read(link);
     if (read.ok)
       return reports.publish(link, { syncedAtMs: read.value.syncedAtMs, lastContactAtMs: read.value.savedAtMs });
     running.scope.noteFailure(`its saved position can't be read: ${read.failure.detail}`);

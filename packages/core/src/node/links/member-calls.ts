@@ -1,6 +1,6 @@
 /** Asks members on behalf of a link, this one like any other. */
 import { limits } from "../../base/limits.js";
-import type { Cancel } from "../../base/task.js";
+import { run, type Cancel } from "../../base/task.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -40,8 +40,7 @@ export class MemberCalls {
   handle(request: LinkRequest, from: string, answer: (reply: Message) => void): void {
     const { feedService, copyService } = this.options;
     if (request.kind === "link-feed") feedService.handle(request, answer);
-    else if (request.kind === "link-copies") copyService.show(request, answer);
-    else copyService.store(request, from, answer);
+    else run(request.kind === "link-copies" ? copyService.show(request) : copyService.store(request, from), answer);
   }
 }
 

@@ -1,16 +1,19 @@
 /** Keeps a link's position in the other site's feeds as a key of `_kvorum`, so that any member can go on from there. */
 import { Reader, Writer } from "../../base/bytes.js";
-import { ok } from "../../base/failure.js";
+import { ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
+import type { Scope } from "../../base/scope.js";
+import { waitFor, type Task } from "../../base/task.js";
 import { furthest, type Cursor } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
 import { readCursors, writeCursors } from "../../links/messages.js";
 import { pairingText } from "../../links/pairing.js";
 import { unlessMalformed } from "../../links/shapes.js";
+import type { Got } from "../../wire/messages.js";
 import { NO_CHANGES, type PutCommand } from "../../wire/put-messages.js";
-import type { NodeApi, Reply } from "../api/api.js";
+import type { NodeApi } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { States } from "../replica/states.js";
@@ -22,55 +25,68 @@ export interface SavedPosition {
   readonly savedAtMs: number;
 }
 
+/** Returns undefined to delete the position. */
+type Change = (saved: SavedPosition) => SavedPosition | undefined;
+
 const VERSION = 1;
 const BY_NODE = { door: "node", timeoutMs: limits.requestTimeoutMs } as const;
 
 export class SavedPositions {
   constructor(
     readonly environment: Environment,
+    /** Outlasts the connections. */
+    readonly scope: Scope,
     readonly states: States,
     readonly node: Pick<NodeApi, "request" | "get" | "put">,
     readonly placements: Placements,
   ) {}
 
-  read(link: SiteLink, reply: Reply<SavedPosition & { readonly context: Uint8Array }>): void {
+  *read(link: SiteLink): Task<Outcome<SavedPosition & { readonly context: Uint8Array }>> {
+    const { node, placements } = this;
     const id = this.#idOf(link);
     const command = { kind: "get", id, r: "quorum", sloppy: false, local: false, hops: 0 } as const;
-    this.node.get(this.node.request(id, BY_NODE), command, (got) => {
-      if (!got.ok) return this.#replaceIfDamaged(id, () => reply(got));
-      const { body, context } = got.value;
-      const { siblings } = this.states.stateOf(body.length === 0 ? undefined : { body });
-      const all = siblings.flatMap(({ value }) => unlessMalformed(() => this.#decode(value)) ?? []);
-      const latest = (time: "syncedAtMs" | "savedAtMs"): number => Math.max(0, ...all.map((each) => each[time]));
-      const cursors = furthest(all.flatMap((each) => each.cursors));
-      reply(
-        ok({ cursors, syncedAtMs: latest("syncedAtMs"), savedAtMs: latest("savedAtMs"), context: context.slice() }),
-      );
-    });
+    const got = yield* waitFor<Outcome<Got>>("its saved position", (done) =>
+      node.get(node.request(id, BY_NODE), command, done),
+    );
+    if (!got.ok) {
+      // A sole owner's damaged record stays unreadable until the next write. Beside an intact position, an empty one changes nothing.
+      if (placements.of(placements.keyOf(id).partition).all.length <= 1)
+        yield* this.#write(id, { cursors: [], syncedAtMs: 0, savedAtMs: 0 }, new Uint8Array());
+      return got;
+    }
+    const { body, context } = got.value;
+    const { siblings } = this.states.stateOf(body.length === 0 ? undefined : { body });
+    const all = siblings.flatMap(({ value }) => unlessMalformed(() => this.#decode(value)) ?? []);
+    const latest = (time: "syncedAtMs" | "savedAtMs"): number => Math.max(0, ...all.map((each) => each[time]));
+    const cursors = furthest(all.flatMap((each) => each.cursors));
+    return ok({ cursors, syncedAtMs: latest("syncedAtMs"), savedAtMs: latest("savedAtMs"), context: context.slice() });
   }
 
-  /** `change` returns undefined to delete the position. */
-  update(link: SiteLink, change: (saved: SavedPosition) => SavedPosition | undefined, reply: Reply<unknown>): void {
-    this.read(link, (read) => {
-      if (!read.ok) return reply(read);
-      this.#write(this.#idOf(link), change(read.value), read.value.context, reply);
-    });
+  /** The write is a task of its own, so that a connection which ends meanwhile does not lose its progress. */
+  update(link: SiteLink, change: Change): Task<Outcome<unknown>> {
+    return waitFor(
+      "a majority to save its position",
+      (done) => void this.scope.start(this.#update(link, change), done),
+    );
   }
 
-  /** A sole owner's damaged record stays unreadable until the next write. Beside an intact position, an empty one changes nothing. */
-  #replaceIfDamaged(id: Uint8Array, done: () => void): void {
-    const { placements } = this;
-    if (placements.of(placements.keyOf(id).partition).all.length > 1) return done();
-    this.#write(id, { cursors: [], syncedAtMs: 0, savedAtMs: 0 }, new Uint8Array(), done);
+  /** Deletes the position in the background. If that fails, only a small key stays behind. */
+  forget(link: SiteLink): void {
+    this.scope.start(this.#update(link, () => undefined));
   }
 
-  #write(id: Uint8Array, changed: SavedPosition | undefined, context: Uint8Array, reply: Reply<unknown>): void {
+  *#update(link: SiteLink, change: Change): Task<Outcome<unknown>> {
+    const read = yield* this.read(link);
+    return read.ok ? yield* this.#write(this.#idOf(link), change(read.value), read.value.context) : read;
+  }
+
+  #write(id: Uint8Array, changed: SavedPosition | undefined, context: Uint8Array): Task<Outcome<unknown>> {
     const command: PutCommand = {
       ...{ kind: "put", id, value: changed && this.#encode(changed), contentType: "application/octet-stream" },
       ...{ context, w: "quorum", sloppy: false, ifAbsent: false, operation: undefined, hops: 0 },
       ...(changed && { ttlSeconds: 0, changes: NO_CHANGES }),
     };
-    this.node.put(this.node.request(id, BY_NODE), command, reply);
+    return waitFor("the write of a position", (done) => this.node.put(this.node.request(id, BY_NODE), command, done));
   }
 
   /** A connection of an earlier pairing may still write, so each pairing has its own key. */
