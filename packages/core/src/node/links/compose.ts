@@ -47,7 +47,12 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const shared = { ...parts, ...ofNode, linked, arrivalRules };
   const numbering = new Numbering(shared);
   const feedService = new FeedService({ ...shared, scope: feedScope, numbering });
-  const memberCalls = new MemberCalls({ ...shared, feedService, copyService: new CopyService(shared) });
+  const memberCalls = new MemberCalls({
+    ...shared,
+    scope: feedScope,
+    feedService,
+    copyService: new CopyService(shared),
+  });
   const majorities = new Majorities({ ...shared, memberCalls });
   const reports = new LinkReports(shared);
   const positions = new SavedPositions(environment, feedScope, parts.states, node, parts.placements);

@@ -1,6 +1,7 @@
 /** Asks members on behalf of a link, this one like any other. */
 import { limits } from "../../base/limits.js";
-import { run, type Cancel } from "../../base/task.js";
+import type { Scope } from "../../base/scope.js";
+import type { Cancel } from "../../base/task.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -13,6 +14,7 @@ export type LinkRequest = MessageOf<"link-feed" | "link-copies" | "link-store">;
 
 export interface MemberCallsOptions {
   readonly environment: Environment;
+  readonly scope: Scope;
   readonly peers: Peers;
   readonly membership: Membership;
   readonly feedService: FeedService;
@@ -38,9 +40,13 @@ export class MemberCalls {
   }
 
   handle(request: LinkRequest, from: string, answer: (reply: Message) => void): void {
-    const { feedService, copyService } = this.options;
+    const { scope, feedService, copyService } = this.options;
     if (request.kind === "link-feed") feedService.handle(request, answer);
-    else run(request.kind === "link-copies" ? copyService.show(request) : copyService.store(request, from), answer);
+    else
+      scope.start(
+        request.kind === "link-copies" ? copyService.show(request) : copyService.store(request, from),
+        answer,
+      );
   }
 }
 
