@@ -54,8 +54,8 @@ export function noteFailure(reason: string): Task {
 }
 
 /** Runs tasks side by side, `atOnce` at a time, and gives their results in their order. They are stopped with the task that waits for them. */
-export function all<T>(tasks: readonly Task<T>[], atOnce?: number): Task<T[]>;
 export function all<A, B>(tasks: readonly [Task<A>, Task<B>]): Task<[A, B]>;
+export function all<T>(tasks: readonly Task<T>[], atOnce?: number): Task<T[]>;
 export function all<T>(tasks: readonly Task<T>[], atOnce = Infinity): Task<T[]> {
   return waitFor(undefined, (done, owner) => {
     const results: T[] = [];

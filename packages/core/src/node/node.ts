@@ -347,8 +347,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   explain(id: Uint8Array, timeoutMs: number, reply: api.Reply<api.Explanation>): void {
-    const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.explainer.explain(id, bounded(timeoutMs), answer);
+    this.#admin.requests.take(this.#admin.explainer.explain(id, bounded(timeoutMs)), reply);
   }
 
   place(id: Uint8Array): api.PlaceView {
@@ -403,7 +402,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   confirm(timeoutMs: number, reply: api.Reply<true>): void {
-    this.#admin.confirmations.confirm(bounded(timeoutMs), reply);
+    this.#admin.requests.run(this.#admin.confirmations.confirm(bounded(timeoutMs)), reply);
   }
 
   knowsBucket(bucket: string): boolean {

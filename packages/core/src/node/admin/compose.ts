@@ -42,7 +42,6 @@ type MadeHere =
   | "scope"
   | "requests"
   | "quorum"
-  | "hearMajority"
   | "linkedWithDead"
   | "fallbacksOf"
   | "overview"
@@ -74,13 +73,10 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
   const node = { ...parts, ...ofNode, antiEntropy, recordRepair, intake, replicaService, requests, scope };
 
   const quorum = new AdminQuorum(node);
-  const confirmations = new Confirmations({
-    ...node,
-    hearMajority: (reply) => requests.run(quorum.hearMajority(), reply),
-  });
+  const confirmations = new Confirmations({ ...node, quorum });
   const bucketAdmin = new BucketAdmin({ ...node, quorum });
   const changing = { ...node, quorum, bucketAdmin };
-  intake.confirm = (timeoutMs, reply) => confirmations.confirm(timeoutMs, reply);
+  intake.confirm = (timeoutMs, reply) => requests.run(confirmations.confirm(timeoutMs), reply);
   environment.access.seemsCutOff = () => confirmations.seemsCutOff();
   environment.access.onQuorum = <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) =>
     requests.change(quorum.change<T>(waitFor("the disk", make), { isUrgent }), reply);

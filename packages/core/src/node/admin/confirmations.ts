@@ -2,18 +2,22 @@
  * A member that has not heard of a table, a bucket's kind or a token may only have missed its creation. So it hears a
  * majority before it says that there is none (I520).
  */
-import { fail } from "../../base/failure.js";
+import { fail, type Outcome } from "../../base/failure.js";
+import type { Scope } from "../../base/scope.js";
+import { first, sleep, waitFor, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
 import type { Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { Membership } from "../membership/membership.js";
+import type { AdminQuorum } from "./admin-quorum.js";
 
 export interface ConfirmationsOptions {
   readonly environment: Environment;
   readonly catchUp: CatchUp;
   readonly membership: Membership;
-  readonly hearMajority: (reply: Reply<true>) => void;
+  readonly scope: Scope;
+  readonly quorum: AdminQuorum;
 }
 
 const UNHEARD = fail(
@@ -37,31 +41,33 @@ export class Confirmations {
     return !catchUp.isDone() || !this.#areMost((name) => membership.seemsAlive(name));
   }
 
-  confirm(timeoutMs: number, reply: Reply<true>): void {
-    const { environment, catchUp, membership } = this.#options;
-    if (catchUp.isDone() && !this.#areMost((name) => membership.seemsOf(name) !== "down")) return reply(UNHEARD);
-    let isAnswered = false;
-    const answer: Reply<true> = (outcome) => {
-      if (isAnswered) return;
-      isAnswered = true;
-      cancel();
-      this.#waiting.delete(answer);
-      reply(outcome);
-    };
-    const cancel = environment.clock.after(timeoutMs, () => answer(UNHEARD));
-    this.#waiting.add(answer);
-    this.#run();
+  *confirm(timeoutMs: number): Task<Outcome<true>> {
+    const { catchUp, membership } = this.#options;
+    if (catchUp.isDone() && !this.#areMost((name) => membership.seemsOf(name) !== "down")) return UNHEARD;
+    return yield* first(this.#giveUpAfter(timeoutMs), this.#nextExchange());
   }
 
-  #run(): void {
-    if (this.#isRunning || this.#waiting.size === 0) return;
-    const served = [...this.#waiting];
-    this.#isRunning = true;
-    this.#options.hearMajority((outcome) => {
-      for (const answer of served) answer(outcome.ok ? outcome : UNHEARD);
-      this.#isRunning = false;
-      this.#run();
+  *#giveUpAfter(timeoutMs: number): Task<Outcome<true>> {
+    yield* sleep(this.#options.environment.clock, timeoutMs, undefined);
+    return UNHEARD;
+  }
+
+  #nextExchange(): Task<Outcome<true>> {
+    return waitFor("a majority to tell its changes", (done) => {
+      this.#waiting.add(done);
+      if (!this.#isRunning) this.#options.scope.start(this.#exchangeWhileAwaited());
+      return () => void this.#waiting.delete(done);
     });
+  }
+
+  *#exchangeWhileAwaited(): Task {
+    this.#isRunning = true;
+    while (this.#waiting.size > 0) {
+      const served = [...this.#waiting];
+      const outcome = yield* this.#options.quorum.hearMajority();
+      for (const answer of served) if (this.#waiting.delete(answer)) answer(outcome.ok ? outcome : UNHEARD);
+    }
+    this.#isRunning = false;
   }
 
   #areMost(counts: (name: string) => boolean): boolean {

@@ -2,16 +2,17 @@
  * `explain`: shows the state of a key on each of its owners, and what fallbacks store for them. It asks all of them and
  * changes nothing (I21). `agree` compares only the owners, because fallbacks have not handed over their copies yet.
  */
-import { ok } from "../../base/failure.js";
+import { ok, type Outcome } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
 import { isRegister } from "../../base/key-id.js";
+import { all, waitFor, type Task } from "../../base/task.js";
 import { compareBallots, NO_BALLOT, VersionTexts } from "../../consensus/ballot.js";
 import { decodeRegister, isRegisterBody, type Register } from "../../consensus/register.js";
 import { digestOf } from "../../replication/record.js";
 import { formatDot } from "../../versions/actor.js";
 import { versionsOf } from "../../versions/key-state.js";
 import type { Message } from "../../wire/messages.js";
-import type { Explanation, RegisterView, ReplicaView, Reply } from "../api/api.js";
+import type { Explanation, RegisterView, ReplicaView } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
@@ -20,6 +21,7 @@ import type { States } from "../replica/states.js";
 import type { ReplicaRequest, ReplicaService } from "../requests/replica-service.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Gathered, Peers } from "../rpc/peers.js";
+import { gather } from "../rpc/waits.js";
 
 export interface ExplainerOptions {
   readonly environment: Environment;
@@ -40,48 +42,40 @@ export class Explainer {
     this.#options = options;
   }
 
-  /** `refusals`: how often an owner has had another epoch. */
-  explain(id: Uint8Array, timeoutMs: number, reply: Reply<Explanation>, refusals = 0): void {
-    const { environment, peers, membership, placements, fence, replicaService, fallbacksOf } = this.#options;
+  *explain(id: Uint8Array, timeoutMs: number): Task<Outcome<Explanation>> {
+    const { environment, membership, placements, fence, fallbacksOf } = this.#options;
     const { self, clock } = environment;
     const { partition, hash } = placements.keyOf(id);
-    const preferenceList = placements.of(partition).all;
-    const isOwner = preferenceList.includes(self);
-    const fallbacks = isOwner ? fallbacksOf(partition) : [self, ...fallbacksOf(partition)];
     const deadlineAtMs = clock.monotonicMs() + timeoutMs;
-    let owners: Gathered | undefined;
-    let others: Gathered | undefined;
-    const done = (): void => {
-      if (owners === undefined || others === undefined) return;
+    for (let refusals = 0; ; refusals++) {
+      const preferenceList = placements.of(partition).all;
+      const isOwner = preferenceList.includes(self);
+      const fallbacks = isOwner ? fallbacksOf(partition) : [self, ...fallbacksOf(partition)];
+      const { epoch, phase } = placements.epochOf(partition);
+      const [owners, others] = yield* all([
+        this.#ask(preferenceList, { kind: "fetch", id, epoch, phase }, deadlineAtMs),
+        // Registers have no fallbacks.
+        this.#ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, deadlineAtMs),
+      ]);
+      // An owner refuses if it knows other owners of the partition. When both sides agree on them, all are asked again.
+      const isLevel = yield* waitFor<boolean>("the key's current owners", (done) =>
+        fence.reconcileFirst(partition, owners, done),
+      );
+      if (isLevel && clock.monotonicMs() < deadlineAtMs && refusals < preferenceList.length) continue;
       const primaries = this.#viewsOf(hash, "primary", owners);
       const keepers = this.#viewsOf(hash, "fallback", others).filter(({ digest }) => digest !== null);
       const hasAnswered = primaries.every((replica) => replica.reply === "ok" || replica.reply === "not-found");
       const agree = hasAnswered && new Set(primaries.map(({ digest }) => digest)).size === 1;
       const coordinator = isOwner ? self : (preferenceList.find((name) => membership.seemsAlive(name)) ?? self);
-      reply(ok({ partition, preferenceList, coordinator, replicas: [...primaries, ...keepers], agree }));
-    };
-    const ask = (names: readonly string[], message: ReplicaRequest, take: (replies: Gathered) => void): void => {
-      const answerSelf = (answer: (reply: Message) => void): void => replicaService.handle(message, answer);
-      peers.gather(names, message, deadlineAtMs, answerSelf, (replies) => {
-        // In the order of `names`, not of the replies.
-        take(new Map(names.map((name) => [name, replies.get(name) ?? { kind: "lost" }])));
-      });
-    };
-    const { epoch, phase } = placements.epochOf(partition);
-    ask(preferenceList, { kind: "fetch", id, epoch, phase }, (replies) =>
-      fence.reconcileFirst(partition, replies, (isLevel) => {
-        const leftMs = deadlineAtMs - clock.monotonicMs();
-        if (isLevel && leftMs > 0 && refusals < preferenceList.length)
-          return this.explain(id, leftMs, reply, refusals + 1);
-        owners = replies;
-        done();
-      }),
-    );
-    // Registers have no fallbacks.
-    ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, (replies) => {
-      others = replies;
-      done();
-    });
+      return ok({ partition, preferenceList, coordinator, replicas: [...primaries, ...keepers], agree });
+    }
+  }
+
+  /** Gives the replies in the order of `names`, not in that of their arrival. */
+  *#ask(names: readonly string[], request: ReplicaRequest, deadlineAtMs: number): Task<Gathered> {
+    const { peers, replicaService } = this.#options;
+    const replies = yield* gather(peers, names, request, deadlineAtMs, (say) => replicaService.handle(request, say));
+    return new Map(names.map((name) => [name, replies.get(name) ?? { kind: "lost" }]));
   }
 
   #viewsOf(keyHash: bigint, role: ReplicaView["role"], replies: Gathered): ReplicaView[] {
