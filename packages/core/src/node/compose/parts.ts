@@ -315,6 +315,7 @@ export class NodeParts {
     this.backups = composeBackups(this);
     this.streams = this.registers.outboxes = new Streams({
       environment,
+      scope: this.jobs.scope("streams"),
       backupPauses: this.backups.pauses,
       deadlines: this.deadlines,
       peers: this.peers,

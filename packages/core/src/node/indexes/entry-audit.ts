@@ -3,18 +3,20 @@
  * index keys can't be read. Checking the entries that queries get finds first those that cost the most.
  */
 import { idPrefixOf } from "../../base/key-id.js";
-import { repeat } from "../../base/repeat.js";
+import { sleep, type Task } from "../../base/task.js";
 import { nameAt } from "../../ordering/index-positions.js";
 import { concat } from "../../ordering/span.js";
 import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
+import type { Jobs } from "../jobs.js";
 import type { Placements } from "../membership/placements.js";
 import type { Build } from "../order/builds.js";
 
 export interface EntryAuditParts {
   readonly environment: Environment;
+  readonly jobs: Jobs;
   readonly placements: Placements;
-  readonly entryCheck: Pick<EntryCheck, "suspect">;
+  readonly entryCheck: Pick<EntryCheck, "removeIfStale">;
 }
 
 /** So audits read at most 50 records a second, and none at a start. */
@@ -28,19 +30,20 @@ export class EntryAudit {
   }
 
   offer(bucket: string, { head }: Build, positions: readonly Uint8Array[]): void {
+    const { environment, jobs } = this.parts;
+    if (positions.length > 0 && environment.clock.monotonicMs() >= this.#dueAtMs)
+      jobs.add("index audit", this.#audit(bucket, head, positions));
+  }
+
+  *#audit(bucket: string, head: Uint8Array, positions: readonly Uint8Array[]): Task {
     const { environment, placements, entryCheck } = this.parts;
     const { clock, primitives } = environment;
-    if (positions.length === 0 || clock.monotonicMs() < this.#dueAtMs) return;
     this.#dueAtMs = Infinity;
     const prefix = idPrefixOf(primitives, bucket, "", "plain");
-    let at = 0;
-    repeat((again) => {
-      const position = positions[at++];
-      if (position === undefined) this.#dueAtMs = clock.monotonicMs() + PAUSE_MS.least;
-      else
-        clock.after(PAUSE_MS.eachEntry, () =>
-          entryCheck.suspect(placements.keyOf(concat(prefix, nameAt(position))), concat(head, position), again),
-        );
-    });
+    for (const position of positions) {
+      yield* sleep(clock, PAUSE_MS.eachEntry, "the next entry");
+      yield* entryCheck.removeIfStale(placements.keyOf(concat(prefix, nameAt(position))), concat(head, position));
+    }
+    this.#dueAtMs = clock.monotonicMs() + PAUSE_MS.least;
   }
 }

@@ -3,8 +3,11 @@
  * give up at any time: the outboxes keep the changes, and the upkeep of registers offers them again (I481).
  */
 import { Writer } from "../../base/bytes.js";
+import type { Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { noteFailure, waitFor, type Cancel, type Task } from "../../base/task.js";
 import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.js";
 import type { Change } from "../../consensus/streams/outbox.js";
 import { countFitting, EMPTY_OUTBOX, nameOf, writeEntries, type Entry } from "../../consensus/streams/shard.js";
@@ -15,11 +18,12 @@ import type { Deadlines } from "../rpc/deadlines.js";
 import type { ShardPages } from "./shard-pages.js";
 
 export interface PublisherOptions {
+  readonly scope: Scope;
   readonly pages: ShardPages;
   readonly deadlines: Deadlines;
   /** The member that should append, other than those that have failed. */
   readonly appenderOf: (passed: readonly string[]) => string | undefined;
-  readonly ask: (member: string, message: Append, done: (reply: Message | NoReply) => void) => void;
+  readonly ask: (member: string, message: Append, done: (reply: Message | NoReply) => void) => Cancel | void;
 }
 
 interface Queued extends Entry {
@@ -75,7 +79,7 @@ export class Publisher {
       this.#queue.set(name, { name, id, hash, version, floor, record });
       this.#queueBytes += QUEUED_BYTES + record.length;
     }
-    if (!this.#isSending) this.#send([]);
+    if (!this.#isSending) this.#options.scope.start(this.#publish());
   }
 
   /** Calls `done` when the change is in the shard, but soon in any case: a stream that is down must not stop its table. */
@@ -91,29 +95,37 @@ export class Publisher {
     this.#waiting.set(name, end);
   }
 
-  /** `passed`: the members that have failed with the last batch. */
-  #send(passed: readonly string[]): void {
+  /** Sends one batch after the other, until the queue is empty or no member can append. */
+  *#publish(): Task {
+    this.#isSending = true;
+    while (this.#queue.size + this.#floorless.size > 0) if (!(yield* this.#publishBatch())) yield* this.#giveUp();
+    this.#isSending = false;
+  }
+
+  /** Tries the members that may append in turn. Gives false if that leads nowhere. */
+  *#publishBatch(): Task<boolean> {
     const { pages, appenderOf, ask } = this.#options;
-    this.#isSending = this.#queue.size + this.#floorless.size > 0;
-    if (!this.#isSending) return;
-    const member = appenderOf(passed);
-    if (member === undefined) return this.#giveUp();
-    const batch = this.#nextBatch();
-    const floor = batch.reduce((least, each) => Math.min(least, each.floor), Number.MAX_SAFE_INTEGER);
-    const writer = new Writer(pages.parts.environment.primitives.text);
-    writeEntries(writer, batch);
-    ask(member, { kind: "append", shard: pages.shard, floor, entries: writer.view() }, (reply) => {
+    const failed: string[] = [];
+    for (let member; (member = appenderOf(failed)) !== undefined; failed.push(member)) {
+      const [appender, batch] = [member, this.#nextBatch()];
+      const floor = batch.reduce((least, each) => Math.min(least, each.floor), Number.MAX_SAFE_INTEGER);
+      const writer = new Writer(pages.parts.environment.primitives.text);
+      writeEntries(writer, batch);
+      const reply = yield* waitFor<Message | NoReply>(`${appender} to append to a stream`, (done) =>
+        ask(appender, { kind: "append", shard: pages.shard, floor, entries: writer.view() }, done),
+      );
       this.#hasFailed = reply.kind !== "appended";
-      if (reply.kind !== "appended") return this.#send([...passed, member]);
-      if (!reply.isDone) return this.#search(floor, reply.length);
+      if (reply.kind !== "appended") continue;
+      if (!reply.isDone) return yield* this.#search(floor, reply.length);
       this.#known = { length: reply.length, atMs: this.#nowMs };
       this.#finish(batch);
       // Each round gives its outbox the floor that is known now, and offers it again.
       const floorless = [...this.#floorless.values()];
       this.#floorless.clear();
       for (const id of floorless) this.#empty(id, NO_BALLOT, () => {});
-      this.#send([]);
-    });
+      return true;
+    }
+    return false;
   }
 
   #nextBatch(): Queued[] {
@@ -122,7 +134,7 @@ export class Publisher {
   }
 
   /** Looks for the queued changes in the pages that the appender does not remember: those above `floor` up to `last`. */
-  #search(floor: number, last: number): void {
+  *#search(floor: number, last: number): Task<boolean> {
     const { pages } = this.#options;
     // Those that are queued later may be in a page that was passed already.
     const sought = new Map([...this.#queue].filter(([, each]) => each.floor >= floor));
@@ -131,12 +143,13 @@ export class Publisher {
       found.push(...entries.flatMap((entry) => sought.get(nameOf(entry)) ?? []));
       return number > floor + 1;
     };
-    pages.walk(last, -1, visit, (walked) => {
-      if (!walked.ok) return this.#giveUp();
-      for (const each of sought.values()) each.floor = Math.max(each.floor, last);
-      if (!pages.parts.environment.injectedBugs.has("stream-repeats-not-skipped")) this.#finish(found);
-      this.#send([]);
-    });
+    const walked = yield* waitFor<Outcome<number>>("the pages of a stream", (done) =>
+      pages.walk(last, -1, visit, done),
+    );
+    if (!walked.ok) return false;
+    for (const each of sought.values()) each.floor = Math.max(each.floor, last);
+    if (!pages.parts.environment.injectedBugs.has("stream-repeats-not-skipped")) this.#finish(found);
+    return true;
   }
 
   /** The shard has these changes, and with each one all earlier ones of its key. */
@@ -161,8 +174,8 @@ export class Publisher {
     parts.registers.run(id, operation, this.#nowMs + limits.requestTimeoutMs, done);
   }
 
-  #giveUp(): void {
-    this.#isSending = false;
+  *#giveUp(): Task {
+    yield* noteFailure("no member could append to a stream; the changes stay with their items, and are sent again");
     this.#hasFailed = true;
     this.#queue.clear();
     this.#queueBytes = 0;

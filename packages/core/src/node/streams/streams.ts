@@ -1,6 +1,7 @@
 /** Streams, as the rest of the node sees them (decision 77): proposers hand over outboxes, and doors read shards. */
 import { Reader } from "../../base/bytes.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
+import type { Scope } from "../../base/scope.js";
 import type { Recorder } from "../../consensus/round.js";
 import type { Outbox } from "../../consensus/streams/outbox.js";
 import { CREATE_PAGE, EMPTY_OUTBOX, readEntries, RENEW_ANCHOR } from "../../consensus/streams/shard.js";
@@ -22,6 +23,7 @@ import { readShard, seekInShard } from "./shard-reader.js";
 
 export interface StreamsOptions {
   readonly environment: Environment;
+  readonly scope: Scope;
   readonly backupPauses: BackupPauses;
   readonly deadlines: Deadlines;
   readonly peers: Peers;
@@ -94,10 +96,11 @@ export class Streams implements Outboxes, StreamAccess {
   #publisherOf(shard: string): Publisher {
     const known = this.#publishers.get(shard);
     if (known !== undefined) return known;
-    const { environment, deadlines, peers, placements, registers } = this.#options;
+    const { environment, scope, deadlines, peers, placements, registers } = this.#options;
     const pages = new ShardPages(this.#options, shard);
     const { partition } = placements.keyOf(pages.anchorId);
     const publisher = new Publisher({
+      scope,
       pages,
       deadlines,
       appenderOf: (passed) => registers.proposerOf(partition, passed),
