@@ -144,12 +144,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.catchUp.begin();
     membership.start(addresses);
     this.#parts.releases.start();
-    settleOwnZone(this.#parts);
+    this.#parts.jobs.add("zone change", settleOwnZone(this.#parts));
     this.#parts.order.start();
     this.#parts.jobs.add("key count", keyCount.run(identity.partitions));
     this.#parts.entryCount.start();
     overwritten.start();
-    this.#parts.journal.start();
+    this.#parts.jobs.add("journal", this.#parts.journal.run());
     this.#parts.buckets.start();
     this.#parts.tombstones.start();
     this.#admin.start();
@@ -181,7 +181,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       if (!(isBusy || mayFinish) || parts.failed) break;
     }
     yield* parts.handoff.finish(limits.handoffStopMs);
-    parts.quiet();
+    parts.jobs.stop();
     // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
     yield* wait((done) => storage.apply({}, done));
     yield* wait((done) => storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())] }, done));

@@ -5,6 +5,7 @@
  */
 import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
+import { sleep, type Task } from "../base/task.js";
 import type { Clock } from "../ports/clock.js";
 import { MemoryStorage } from "../ports/memory-storage.js";
 import type { Storage } from "../ports/storage.js";
@@ -42,7 +43,6 @@ export class Journal {
   /** The machine's, until the node has the cluster's. */
   clock: JournalOptions["clock"];
   readonly #options: JournalOptions;
-  #cancel: (() => void) | undefined;
 
   constructor(options: JournalOptions) {
     const { primitives, storage, partitions, settings } = options;
@@ -108,12 +108,10 @@ export class Journal {
     for (const volume of kind === undefined ? [this.dot, this.ballot] : [this[kind]]) volume.lose();
   }
 
-  start(): void {
-    for (const volume of this.volumes) volume.tidy();
-    this.#cancel = this.clock.after(TIDY_EVERY_MS, () => this.start());
-  }
-
-  stop(): void {
-    this.#cancel?.();
+  *run(): Task {
+    for (;;) {
+      for (const volume of this.volumes) volume.tidy();
+      yield* sleep(this.clock, TIDY_EVERY_MS, "the next removal of old records");
+    }
   }
 }

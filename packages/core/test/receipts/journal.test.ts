@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { limits } from "../../src/base/limits.js";
 import { HASH_MAX, type StoredRecord } from "../../src/ports/storage.js";
 import { addExcerpt, readExcerpt } from "../../src/receipts/excerpts.js";
+import { run } from "../../src/base/task.js";
 import { Journal } from "../../src/receipts/journal.js";
 import type { ReceiptKind } from "../../src/wire/receipt-messages.js";
 import { count } from "../counts.js";
@@ -84,8 +85,10 @@ class Member {
     return [...this.durable].filter(([n, atMs]) => this.copies(n) === 0 && atMs > (this.volume.horizon?.atMs ?? -1));
   }
 
+  #stop = () => {};
+
   cutPower(hasLosses = false) {
-    this.journal.stop();
+    this.#stop();
     this.storage.cutPower();
     this.storage = new TestStorage(this.#after, this.storage.disk);
     this.#open(false, hasLosses);
@@ -99,7 +102,7 @@ class Member {
       after: timeline.after.bind(timeline),
     };
     this.journal = new Journal({ primitives, storage, clock, settings, partitions, injectedBugs: new Set() });
-    this.journal.load({ isFirstStart, hasLosses }, () => this.journal.start());
+    this.journal.load({ isFirstStart, hasLosses }, () => (this.#stop = run(this.journal.run())));
     timeline.run(10);
   }
 }

@@ -10,13 +10,8 @@ type Parts = Omit<ExpiriesOptions, "deleteExpired" | "scope"> &
 export function composeOwnChanges(parts: Parts, boot: number): OwnChanges {
   const { environment, storage, states, order, entries } = parts;
   const deleteExpired = (id: Uint8Array): void => parts.upkeep.visit(id);
-  const expiring = {
-    environment,
-    order,
-    entries,
-    deleteExpired,
-    scope: parts.jobs.scope("expiries of watched buckets"),
-  };
+  const scope = parts.jobs.scope("watched buckets");
+  const expiring = { environment, order, entries, deleteExpired, scope };
   const expiriesOf: OwnChangesOptions["expiriesOf"] = (bucket, onExpired) => new Expiries(expiring, bucket, onExpired);
-  return new OwnChanges({ environment, storage, states, boot, expiriesOf });
+  return new OwnChanges({ environment, scope, storage, states, boot, expiriesOf });
 }

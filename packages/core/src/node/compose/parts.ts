@@ -143,7 +143,7 @@ export class NodeParts {
 
     // rpc
     this.deadlines = new Deadlines(clock);
-    this.budget = new Budget(clock);
+    this.budget = new Budget(clock, this.jobs.scope("budget of background work"));
     this.epochs = new InFlightEpochs(settings.messageLifeMs, clock.monotonicMs());
     this.calls = new Calls(options.network, clock, this.epochs);
     const { deadlines, budget, epochs, calls } = this;
@@ -163,6 +163,7 @@ export class NodeParts {
     this.membership = new Membership({
       environment,
       clock,
+      scope: this.jobs.scope("gossip"),
       facts,
       calls,
       starts,
@@ -387,18 +388,8 @@ export class NodeParts {
   /** Ends all background work, and tells the operator why the node cannot continue. */
   end(kind: "storage" | "identity" | "copy", reason: string): void {
     this.ended = true;
-    this.quiet();
-    this.#onFatal(kind, reason);
-  }
-
-  /** Ends all background work. */
-  quiet(): void {
     this.jobs.stop();
-    this.registers.stop();
-    this.changes.stop();
-    this.budget.stop();
-    this.membership.stop();
-    this.journal.stop();
+    this.#onFatal(kind, reason);
   }
 
   /**

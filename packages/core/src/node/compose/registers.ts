@@ -2,12 +2,14 @@
 import { limits } from "../../base/limits.js";
 import type { TimeBounds } from "../consensus/api.js";
 import { Registers, type RegistersOptions } from "../consensus/registers.js";
+import type { Jobs } from "../jobs.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { ReapTime } from "../tombstones/reap-time.js";
 
-type Parts = Omit<RegistersOptions, "time" | "mergeFrom" | "hasLeft" | "receiptService"> & {
+type Parts = Omit<RegistersOptions, "scope" | "time" | "mergeFrom" | "hasLeft" | "receiptService"> & {
+  readonly jobs: Jobs;
   readonly membership: Membership;
   readonly clock: ClusterClock;
   readonly rebalancing: Rebalancing;
@@ -42,7 +44,8 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     suffrage,
     journal,
     receiptService: parts.receipts.receiptService,
-    mergeFrom: (partition, from, done) => parts.rebalancing.mergeFrom(partition, from, done),
+    scope: parts.jobs.scope("consensus catch-up"),
+    mergeFrom: (partition, from) => parts.rebalancing.mergeFrom(partition, from),
     time,
     hasLeft: () => parts.rebalancing.departure.isRemoved,
   });

@@ -70,7 +70,6 @@ export class Registers implements RegisterAccess {
   readonly answers: Answers;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
-  readonly #terms: Terms;
   readonly #parts: ErrandParts;
   readonly #stalls: Stalls;
 
@@ -97,7 +96,6 @@ export class Registers implements RegisterAccess {
     const { environment, deadlines, placements, buckets, hasLeft } = options;
     this.#options = options;
     this.#acceptor = acceptor;
-    this.#terms = terms;
     this.#parts = {
       environment,
       deadlines,
@@ -216,10 +214,6 @@ export class Registers implements RegisterAccess {
   /** Must be called at each round of gossip. */
   tick(): void {
     this.#stalls.tick();
-  }
-
-  stop(): void {
-    this.#terms.stop();
   }
 
   /** Undefined if the value may have expired. No reader is told that before a round has deleted it: clocks differ. */

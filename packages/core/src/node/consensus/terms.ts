@@ -7,6 +7,8 @@
  *
  * Terms are in memory only, so a restart ends them. There is no lease: any owner can take over in one round trip.
  */
+import type { Scope } from "../../base/scope.js";
+import type { Cancel, Task } from "../../base/task.js";
 import { compareTerms, NO_BALLOT, termAfter, type Ballot, type Term } from "../../consensus/ballot.js";
 import type { Electorate } from "../../consensus/majorities.js";
 import type { Placement } from "../../ring/placement.js";
@@ -32,8 +34,10 @@ export interface TermsOptions {
   readonly owners: Owners;
   readonly pace: Pace;
   readonly stats: ConsensusStats;
-  /** Merges a partition from a member, in the background. Returns a function that stops it. */
-  readonly mergeFrom: (partition: number, member: string, done: (isMerged: boolean) => void) => () => void;
+  /** Its end also ends this node's terms. */
+  readonly scope: Scope;
+  /** Merges a partition from a member, and gives whether that has succeeded. */
+  readonly mergeFrom: (partition: number, member: string) => Task<boolean>;
 }
 
 /** A catch-up compares the whole partition. It is worth that if a term needs this many read rounds. */
@@ -50,7 +54,7 @@ export class Tenure {
   readRounds = 0;
   /** Before this time no catch-up begins. */
   catchUpAtMs = 0;
-  stopCatchUp: (() => void) | undefined;
+  stopCatchUp: Cancel | undefined;
 
   constructor(
     readonly partition: number,
@@ -78,6 +82,7 @@ export class Terms {
 
   constructor(options: TermsOptions) {
     this.#options = options;
+    options.scope.onStop(() => this.#tenures.forEach((tenure) => this.end(tenure)));
   }
 
   /** Undefined unless this node is the partition's proposer. */
@@ -103,10 +108,6 @@ export class Terms {
       this.#highest.set(partition, outrankedBy);
   }
 
-  stop(): void {
-    for (const tenure of this.#tenures.values()) this.end(tenure);
-  }
-
   /** Calls `done` with this node's term, after winning one if it has none. */
   hold(partition: number, done: Waiter): void {
     const tenure = this.of(partition);
@@ -129,17 +130,18 @@ export class Terms {
     const others = placements.of(tenure.partition).named.reads.filter((name) => name !== environment.self);
     if (!others.every((name) => tenure.promised.has(name))) return;
     tenure.catchUpAtMs = Infinity;
-    this.#catchUp(tenure, others);
+    tenure.stopCatchUp = this.#options.scope.start(this.#catchUp(tenure, others));
   }
 
-  #catchUp(tenure: Tenure, [next, ...rest]: readonly string[]): void {
+  *#catchUp(tenure: Tenure, others: readonly string[]): Task {
     const { environment, mergeFrom } = this.#options;
-    if (next === undefined) return void (tenure.isCaughtUp = true);
-    if (this.#tenures.get(tenure.partition) !== tenure) return;
-    tenure.stopCatchUp = mergeFrom(tenure.partition, next, (isMerged) => {
-      if (isMerged) this.#catchUp(tenure, rest);
-      else tenure.catchUpAtMs = environment.clock.monotonicMs() + CATCH_UP_PAUSE_MS;
-    });
+    for (const member of others) {
+      if (this.#tenures.get(tenure.partition) !== tenure) return;
+      if (yield* mergeFrom(tenure.partition, member)) continue;
+      tenure.catchUpAtMs = environment.clock.monotonicMs() + CATCH_UP_PAUSE_MS;
+      return;
+    }
+    tenure.isCaughtUp = true;
   }
 
   /** The candidate's own promise is on its disk before it asks for others. Else it could use a term again after a crash. */

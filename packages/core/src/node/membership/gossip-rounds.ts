@@ -5,6 +5,8 @@
 import { MalformedError, Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Rng } from "../../base/rng.js";
+import type { Scope } from "../../base/scope.js";
+import { sleep, type Task } from "../../base/task.js";
 import { decodeGossip, encodeGossip } from "../../gossip/codec.js";
 import type { GossipMessage } from "../../gossip/messages.js";
 import { choosePeers } from "../../gossip/peers.js";
@@ -25,6 +27,7 @@ const SPREAD_FANOUT = 6;
 export interface RoundsOptions {
   readonly primitives: Primitives;
   readonly clock: ClusterClock;
+  readonly scope: Scope;
   readonly rng: Rng;
   readonly calls: Calls;
   readonly facts: FactStore;
@@ -39,9 +42,7 @@ export class GossipRounds {
   readonly #options: RoundsOptions;
   readonly #writer: Writer;
   #lastMs: number | undefined;
-  #cancel: (() => void) | undefined;
-  #spreading: (() => void) | undefined;
-  #stopped = false;
+  #isSpreading = false;
   bytesSent = 0;
 
   constructor(options: RoundsOptions) {
@@ -51,18 +52,21 @@ export class GossipRounds {
 
   /** For how long the next round has been due. It is far above 0 only if this process was paused. */
   get lateMs(): number {
-    const { clock, intervalMs } = this.#options;
-    return this.#lastMs === undefined || this.#stopped ? 0 : clock.monotonicMs() - this.#lastMs - intervalMs;
+    const { clock, scope, intervalMs } = this.#options;
+    return this.#lastMs === undefined || scope.isStopped ? 0 : clock.monotonicMs() - this.#lastMs - intervalMs;
   }
 
   /**
    * Starts with the seeds. If a seed belongs to another cluster, it refuses this node before the node serves any
    * request.
    */
-  begin(): void {
-    if (this.#stopped || this.#cancel !== undefined) return;
-    this.#open(this.#options.peers().seeds);
-    this.#round();
+  *run(): Task {
+    const { clock, intervalMs, peers } = this.#options;
+    this.#open(peers().seeds);
+    for (;;) {
+      this.#round();
+      yield* sleep(clock, intervalMs, "the next round");
+    }
   }
 
   /**
@@ -70,11 +74,11 @@ export class GossipRounds {
    * heartbeats show whether a member is alive.
    */
   spread(): void {
-    if (this.#stopped || this.#cancel === undefined) return;
-    this.#spreading ??= this.#options.clock.after(SPREAD_DELAY_MS, () => {
-      this.#spreading = undefined;
-      if (this.#stopped) return;
-      const { rng, peers } = this.#options;
+    const { scope, rng, peers } = this.#options;
+    if (this.#lastMs === undefined || this.#isSpreading) return;
+    this.#isSpreading = true;
+    scope.after(SPREAD_DELAY_MS, () => {
+      this.#isSpreading = false;
       this.#open(choosePeers(rng, peers(), SPREAD_FANOUT));
     });
   }
@@ -86,12 +90,6 @@ export class GossipRounds {
       entries: [{ key: START_KEY, value, version: 1 }],
     }));
     link.reply(0, this.#encode({ kind: "ack2", deltas }));
-  }
-
-  stop(): void {
-    this.#spreading?.();
-    this.#stopped = true;
-    this.#cancel?.();
   }
 
   /**
@@ -115,14 +113,13 @@ export class GossipRounds {
   }
 
   #round(): void {
-    const { clock, facts, rng, intervalMs, peers, addressOf, onRound } = this.#options;
+    const { clock, facts, rng, peers, addressOf, onRound } = this.#options;
     const now = clock.monotonicMs();
     onRound(this.lateMs);
     this.#lastMs = now;
     facts.gossip.beat();
     const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);
     this.#open([...new Set([...choosePeers(rng, peers()), ...disputed])]);
-    this.#cancel = clock.after(intervalMs, () => this.#round());
   }
 
   /** All get the same message, because making it takes time for each member of the cluster. */

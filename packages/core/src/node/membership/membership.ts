@@ -5,6 +5,8 @@
  */
 import { HybridClock, NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { waitFor, type Task } from "../../base/task.js";
 import type { AskStart, StartAnswer, StartMark } from "../../wire/start-messages.js";
 import type { Received } from "../../gossip/state.js";
 import type { Address, Link } from "../../ports/network.js";
@@ -31,6 +33,7 @@ export interface MembershipOptions {
   readonly environment: Environment;
   /** The environment's clock. Gossip gives it the readings of the other members' clocks. */
   readonly clock: ClusterClock;
+  readonly scope: Scope;
   readonly facts: FactStore;
   readonly calls: Calls;
   /** The current start of this node, preceded by the earlier ones that no other member has confirmed. */
@@ -95,6 +98,7 @@ export class Membership {
     this.#rounds = new GossipRounds({
       primitives,
       clock,
+      scope: options.scope,
       rng: rng.fork("membership"),
       calls,
       facts: store,
@@ -142,12 +146,15 @@ export class Membership {
     // The first address goes to disk at once: if the members exchange their addresses soon after, they find each other
     // only at their former ones.
     if (former === undefined) store.publish(facts.addressKey, this.#ownAddressFact(), () => {});
-    if (former === undefined || former === addresses.address) return this.#rounds.begin();
-    this.#contact.greetFormer({ instance: identity.instance, address: former }, () => this.#rounds.begin());
+    this.#options.scope.start(this.#gossip(former === addresses.address ? undefined : former));
   }
 
-  stop(): void {
-    this.#rounds.stop();
+  /** `former`: this node's address before this start, if it has changed. */
+  *#gossip(former: Address | undefined): Task {
+    const { instance } = this.#options.environment.identity;
+    if (former !== undefined)
+      yield* waitFor("its former address", (done) => this.#contact.greetFormer({ instance, address: former }, done));
+    yield* this.#rounds.run();
   }
 
   /** The member's status: up, suspect or down, or `leaving` if it was asked to leave. */

@@ -4,7 +4,7 @@
  * (transfers.ts), deletes that of partitions which other members own now (sweeper.ts), and ends a member that has handed
  * over everything (departure.ts). This file creates those parts, and tells them of each change.
  */
-import type { Cancel } from "../../base/task.js";
+import type { Task } from "../../base/task.js";
 import { authorOf, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
@@ -71,9 +71,8 @@ export class Rebalancing {
   }
 
   /** Merges a partition from a member once, for a proposer that wants to answer reads alone (consensus/terms.ts). */
-  mergeFrom(partition: number, from: string, done: (isMerged: boolean) => void): Cancel {
-    const source = new TransferSource(this.#options, partition, from);
-    return this.#options.jobs.scope("consensus catch-up").start(source.run(), done);
+  mergeFrom(partition: number, from: string): Task<boolean> {
+    return new TransferSource(this.#options, partition, from).run();
   }
 
   /** A member reports which assignments it has and which partitions it has merged. */

@@ -4,6 +4,8 @@
  * delay every hint. replication/pace.ts decides how many bytes a second may be used.
  */
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { sleep } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import { Pace } from "../../replication/pace.js";
 
@@ -27,13 +29,16 @@ export class Budget {
   #bytes: number = limits.backgroundBurstBytes;
   #filledAtMs: number;
   #windowAtMs: number;
-  #timer: (() => void) | undefined;
+  #isWaiting = false;
   #flowing = false;
-  #stopped = false;
 
-  constructor(readonly clock: Clock) {
+  constructor(
+    readonly clock: Clock,
+    private readonly scope: Scope,
+  ) {
     this.#filledAtMs = clock.monotonicMs();
     this.#windowAtMs = this.#filledAtMs;
+    scope.onStop(() => this.#waiting.forEach((pieces) => pieces.clear()));
   }
 
   /**
@@ -41,7 +46,7 @@ export class Budget {
    * the piece.
    */
   spend(kind: BackgroundKind, bytes: number, go: () => void): () => void {
-    if (this.#stopped) return () => {};
+    if (this.scope.isStopped) return () => {};
     const piece: Piece = { bytes: Math.max(bytes, PIECE_BYTES_MIN), go };
     const waiting = this.#waitingOf(kind);
     waiting.add(piece);
@@ -60,12 +65,6 @@ export class Budget {
     let count = 0;
     for (const pieces of this.#waiting.values()) count += pieces.size;
     return count;
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#timer?.();
-    for (const pieces of this.#waiting.values()) pieces.clear();
   }
 
   /**
@@ -116,11 +115,13 @@ export class Budget {
   }
 
   #wait(): void {
-    if (this.#timer !== undefined || this.#stopped) return;
+    if (this.#isWaiting) return;
+    this.#isWaiting = true;
     // At most one window, because more bytes may be allowed in the next one.
     const untilMs = Math.ceil((1 - this.#bytes) / (this.pace.bytesPerSecond / 1_000));
-    this.#timer = this.clock.after(Math.min(Math.max(untilMs, 1), limits.backgroundWindowMs), () => {
-      this.#timer = undefined;
+    const pauseMs = Math.min(Math.max(untilMs, 1), limits.backgroundWindowMs);
+    this.scope.start(sleep(this.clock, pauseMs, "its next bytes"), () => {
+      this.#isWaiting = false;
       this.#flow();
     });
   }

@@ -6,6 +6,8 @@
 import { fail } from "../../base/failure.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { sleep, type Task } from "../../base/task.js";
 import { compareBallots, NO_BALLOT } from "../../consensus/ballot.js";
 import { decodeRegister, hasIntent, isRegisterBody } from "../../consensus/register.js";
 import type { Storage } from "../../ports/storage.js";
@@ -19,6 +21,7 @@ import { LogMemory, nameOf, NoticeLog } from "./notice-log.js";
 
 export interface OwnChangesOptions {
   readonly environment: Environment;
+  readonly scope: Scope;
   readonly storage: Pick<Storage, "apply">;
   readonly states: Pick<States, "outline">;
   /** The number of this start. */
@@ -51,13 +54,18 @@ export class OwnChanges {
   readonly memory: LogMemory;
   /** One sequence for all buckets. So a log that begins anew lies above every cursor into the old one. */
   #number = 0;
-  #isStopped = false;
-  #cancelLook: (() => void) | undefined;
+  #isLooking = false;
 
   constructor(options: OwnChangesOptions) {
     this.#options = options;
     this.#names = new BucketNames(options.environment.primitives);
     this.memory = new LogMemory(options.environment.settings.watchBufferBytes);
+    options.scope.onStop(() => {
+      for (const [bucket, watched] of this.#watched) {
+        for (const end of [...watched.waiting]) end();
+        this.#end(bucket, watched);
+      }
+    });
   }
 
   /**
@@ -83,8 +91,8 @@ export class OwnChanges {
   }
 
   handle(question: AskChanges, answer: (reply: Message) => void): void {
-    const { environment, storage } = this.#options;
-    if (this.#isStopped) return answer({ kind: "failed", failure: fail("stopping", "this node is stopping").failure });
+    const { environment, scope, storage } = this.#options;
+    if (scope.isStopped) return answer({ kind: "failed", failure: fail("stopping", "this node is stopping").failure });
     const watched = this.#watched.get(question.bucket) ?? this.#begin(question.bucket);
     if (watched === undefined) return answer({ kind: "failed", failure: TOO_MANY_BUCKETS.failure });
     watched.askedAtMs = environment.clock.monotonicMs();
@@ -107,15 +115,6 @@ export class OwnChanges {
       watched.log.restart(watched.deletedAt);
       watched.expiries.restart();
       for (const end of [...watched.waiting]) end();
-    }
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancelLook?.();
-    for (const [bucket, watched] of this.#watched) {
-      for (const end of [...watched.waiting]) end();
-      this.#end(bucket, watched);
     }
   }
 
@@ -164,16 +163,19 @@ export class OwnChanges {
     const watched: Watched = { log, expiries, waiting: new Set(), isGathering: false, askedAtMs: 0, deletedAt: 0 };
     this.#watched.set(bucket, watched);
     expiries.restart();
-    this.#cancelLook ??= this.#options.environment.clock.after(LOOK_MS, () => this.#look());
+    if (!this.#isLooking) this.#options.scope.start(this.#endUnwatched());
     return watched;
   }
 
-  #look(): void {
+  *#endUnwatched(): Task {
     const { clock } = this.#options.environment;
-    for (const [bucket, watched] of this.#watched) {
-      if (clock.monotonicMs() - watched.askedAtMs > limits.watchKeptMs) this.#end(bucket, watched);
+    this.#isLooking = true;
+    while (this.#watched.size > 0) {
+      yield* sleep(clock, LOOK_MS, "the next look for buckets that are no longer watched");
+      for (const [bucket, watched] of this.#watched)
+        if (clock.monotonicMs() - watched.askedAtMs > limits.watchKeptMs) this.#end(bucket, watched);
     }
-    this.#cancelLook = this.#watched.size === 0 ? undefined : clock.after(LOOK_MS, () => this.#look());
+    this.#isLooking = false;
   }
 
   #end(bucket: string, { log, expiries }: Watched): void {

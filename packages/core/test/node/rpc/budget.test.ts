@@ -1,6 +1,7 @@
 /** Requests of clients slow down background work, but never stop it (I39). */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";
+import { Scope } from "../../../src/base/scope.js";
 import { Budget } from "../../../src/node/rpc/budget.js";
 import { Timeline } from "../timeline.js";
 
@@ -8,11 +9,13 @@ const KIB = 1024;
 
 function world() {
   const timeline = new Timeline();
-  const budget = new Budget({
+  const clock = {
     monotonicMs: () => timeline.nowMs,
     wallMs: () => timeline.nowMs,
     after: (delayMs, run) => timeline.after(delayMs, run),
-  });
+  };
+  const scope = new Scope(clock);
+  const budget = new Budget(clock, scope);
   const sent = { bytes: 0 };
   /** Requests budget without end, 64 KiB at a time. */
   const pump = (): void => void budget.spend("transfers", 64 * KIB, () => ((sent.bytes += 64 * KIB), pump()));
@@ -28,7 +31,7 @@ function world() {
     }
     return sent.bytes - before;
   };
-  return { timeline, budget, pump, second };
+  return { timeline, scope, budget, pump, second };
 }
 
 describe("the budget for background work", () => {
@@ -65,7 +68,7 @@ describe("the budget for background work", () => {
   });
 
   it("does not start cancelled work, and nothing after it was stopped", () => {
-    const { timeline, budget } = world();
+    const { timeline, scope, budget } = world();
     const went: string[] = [];
     budget.spend("repair", 10 * limits.backgroundBurstBytes, () => went.push("large"));
     const cancel = budget.spend("repair", 1, () => went.push("cancelled"));
@@ -75,7 +78,7 @@ describe("the budget for background work", () => {
     expect(went).toEqual(["large", "small"]);
     budget.spend("repair", 10 * limits.backgroundBurstBytes, () => {});
     budget.spend("repair", 1, () => went.push("too late"));
-    budget.stop();
+    scope.stop();
     timeline.run(10_000);
     expect(went).toEqual(["large", "small"]);
     expect(budget.waiting).toBe(0);
