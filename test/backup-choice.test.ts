@@ -3,6 +3,7 @@
  * Backups of four real members in a folder, when files are lost, members are down and the cluster is replaced: what the
  * commands say, and which backup comes back.
  */
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { chmod, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -135,8 +136,9 @@ it("a node of another cluster at a member's address is not backed up in its plac
 
 it("a backup that holds another node as a member is refused", async () => {
   const catalogue = path("place", "backups", `${whole.name}.json`);
-  const swapped = (await readFile(catalogue, "utf8")).replace('"format":2', '"format":1').replace(whole.cluster, "0");
-  await writeFile(catalogue, swapped.replace(/,"check":"\w+"/, ""));
+  const swapped = (await readFile(catalogue, "utf8")).replace(whole.cluster, "0").replace(/,"check":"\w+"}\n/, "}");
+  const check = createHash("sha256").update(swapped).digest("hex");
+  await writeFile(catalogue, `${swapped.slice(0, -1)},"check":"${check}"}`);
   const refused = await restore("--at", whole.name, "--data", path("swapped"));
   expect(refused).toMatchObject({ code: 5, stderr: expect.stringContaining(`is n1 of cluster ${whole.cluster}`) });
 });

@@ -28,6 +28,7 @@ import { problemError } from "./exit.js";
 import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
 import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
+import type { Held } from "../doors/rest/backups/snapshots.js";
 import { downloadSnapshot } from "./snapshot-download.js";
 import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type Entry } from "./http/envelope.js";
 import { bucketSegment, keyPath, namesPath, itemOf, query, type Parameters } from "./http/paths.js";
@@ -271,11 +272,11 @@ export class KvorumApi {
   }
 
   /**
-   * A snapshot of the node's data folder, as a stream. The contents of the files whose ids are in `have` are left out;
-   * without `have`, the stream has version 1.
+   * A snapshot of the node's data folder, as a stream. The bytes that are `held` are left out; without `held`, the
+   * stream has version 1.
    */
-  async backup(have?: readonly string[], cut?: number): Promise<Readable> {
-    const body = have && Buffer.from(JSON.stringify({ have, cut }));
+  async backup(held?: Held, cut?: number): Promise<Readable> {
+    const body = held && Buffer.from(JSON.stringify({ ...held, cut }));
     return await downloadSnapshot(async (headers) => {
       const order =
         body && ({ method: "POST", body, headers: { ...headers, "content-type": "application/json" } } as const);

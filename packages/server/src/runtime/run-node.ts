@@ -117,8 +117,10 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
         probing,
         await readMeta(config.engine, folder.storagePath, primitives).catch(asStorageError),
       );
-    const { storage, stats, snapshot } = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
-    const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path) : undefined;
+    const { storage, stats, snapshot, truncations } = await openMigrated(folder, openStorage, primitives, log).catch(
+      asStorageError,
+    );
+    const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path, truncations) : undefined;
     const parts = { storage, stats, snapshot, snapshots, certificates, memory, availableBytes: available.bytes };
     return await startOn(config, folder, primitives, parts, log);
   } catch (error) {

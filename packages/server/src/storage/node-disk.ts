@@ -28,7 +28,11 @@ export class NodeDisk implements Disk {
   /** Ends when the folder is unlocked. */
   readonly #thread: CommitThread;
 
-  constructor(readonly folder: string) {
+  /** `onTruncated` is called when a file was cut, before anything is appended to it again. */
+  constructor(
+    readonly folder: string,
+    readonly onTruncated = (): void => {},
+  ) {
     this.#thread = new CommitThread(pin(folder));
   }
 
@@ -41,7 +45,7 @@ export class NodeDisk implements Disk {
       fs.open(this.#path(name), "r+", (error, descriptor) => {
         if (error) return done(error.code === "ENOENT" ? "absent" : "failed");
         fs.fstat(descriptor, (failed, stats) =>
-          done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread)),
+          done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread, this.onTruncated)),
         );
       });
     });
@@ -50,7 +54,7 @@ export class NodeDisk implements Disk {
   create(name: string, done: (file: DiskFile | DiskError) => void): void {
     this.#unlessMoved(done, () => {
       fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) =>
-        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread)),
+        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread, this.onTruncated)),
       );
     });
   }
@@ -119,6 +123,7 @@ class NodeFile implements DiskFile {
     /** Where the next append begins. */
     public length: number,
     readonly thread: CommitThread,
+    readonly onTruncated: () => void,
   ) {}
 
   append(bytes: Uint8Array, done: Done): void {
@@ -191,6 +196,7 @@ class NodeFile implements DiskFile {
   truncate(length: number, done: Done): void {
     fs.ftruncate(this.descriptor, length, (error) => {
       if (!error) this.length = length;
+      this.onTruncated();
       done(error ? "failed" : undefined);
     });
   }

@@ -21,16 +21,18 @@ export interface LogStorageOptions {
   readonly sizes?: Partial<
     Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
   >;
+  /** See {@link NodeDisk}. */
+  readonly onTruncated?: () => void;
 }
 
 /** Rejects with an error that says what an operator can do. */
-export async function openLogStorage({ path, primitives, sizes }: LogStorageOptions): Promise<LogStorage> {
+export async function openLogStorage({ path, primitives, sizes, onTruncated }: LogStorageOptions): Promise<LogStorage> {
   await mkdir(path, { recursive: true, ...PRIVATE_FOLDER });
   await syncFolder(dirname(path));
   const { blocks, bsize } = await statfs(path);
   const segmentBytes = clamp((blocks * bsize) / SEGMENTS_ON_A_DISK, SEGMENT_BYTES_MIN, limits.segmentBytes);
   const options: LogOptions = {
-    ...{ disk: new NodeDisk(path), primitives, segmentBytes, reserveBytes: segmentBytes, pace },
+    ...{ disk: new NodeDisk(path, onTruncated), primitives, segmentBytes, reserveBytes: segmentBytes, pace },
     ...{ cacheBytes: ampleMemory.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),

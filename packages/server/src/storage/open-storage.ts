@@ -12,6 +12,8 @@ export interface OpenedStorage {
   /** Statistics of the log. LMDB has none. */
   readonly stats?: (() => LogStats) | undefined;
   readonly snapshot?: (() => LogSnapshot) | undefined;
+  /** How often the log has cut one of its files. */
+  readonly truncations?: (() => number) | undefined;
 }
 
 export type OpenStorage = (path: string, primitives: Primitives) => Promise<OpenedStorage>;
@@ -25,8 +27,14 @@ export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<
     case "log":
       return async (path, primitives) => {
         const sizes = { cacheBytes: memory.storeCacheBytes, orderBytes: memory.orderBytes };
-        const storage = await openLogStorage({ path, primitives, sizes });
-        return { storage, stats: () => storage.stats(), snapshot: () => storage.snapshot() };
+        let truncations = 0;
+        const storage = await openLogStorage({ path, primitives, sizes, onTruncated: () => truncations++ });
+        return {
+          storage,
+          stats: () => storage.stats(),
+          snapshot: () => storage.snapshot(),
+          truncations: () => truncations,
+        };
       };
     case "lmdb":
       await loadLmdb().catch(notInstalled);

@@ -1,15 +1,15 @@
 /**
  * A backup as one stream of bytes (docs/formats/backup.md): each file with its name and size, then an end with the
- * number of files and a checksum of all bytes. An incomplete stream has no such end and is refused. The contents of
- * files that the reader already has are left out.
+ * number of files and a checksum of all bytes. An incomplete stream has no such end and is refused. The bytes
+ * that the reader already has are left out.
  */
 import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { DataFolderError } from "../data-folder/errors.js";
 
 export const MAGIC = Buffer.from("KVRMBKUP");
-/** Version 2 has files with ids. Version 1 is sent to readers that name no files that they have. */
-export const STREAM_VERSION = 2;
+/** Version 2 has files with ids, and version 3 leaves out the start of a file. A reader gets the one that its request fits. */
+export const STREAM_VERSION = 3;
 export const marks = { end: 0, file: 1, closed: 2, held: 3 } as const;
 export const DIGEST_BYTES = 32;
 /** mark u8, name length u16, size u64. The name follows. */
@@ -18,8 +18,10 @@ export const FILE_HEAD_BYTES = 11;
 export const END_HEAD_BYTES = 5;
 /** The id of a closed file, which follows its name. */
 export const ID_BYTES = 8;
+/** How much of a file is left out, which follows its name and id in version 3. */
+export const HELD_BYTES = 8;
 
-const READ_BYTES = 256 * 1024;
+export const READ_BYTES = 256 * 1024;
 
 /** A file of a backup. */
 export interface BackupFile {
@@ -31,24 +33,23 @@ export interface BackupFile {
   readonly id?: string | undefined;
 }
 
-/** The ids of the files that the reader has; undefined for a reader that knows no ids. */
-export type HeldIds = ReadonlySet<string> | undefined;
-
-function markOf({ id }: BackupFile, held: HeldIds): number {
-  if (held === undefined || id === undefined) return marks.file;
-  return held.has(id) ? marks.held : marks.closed;
+/** What a stream has. */
+export interface StreamPlan {
+  readonly version: number;
+  readonly files: readonly SentFile[];
 }
 
-/** The length of the whole stream for these files. */
-export function streamBytes(files: readonly BackupFile[], held?: HeldIds): number {
-  let sum = MAGIC.length + 1 + END_HEAD_BYTES + DIGEST_BYTES;
-  for (const file of files) {
-    const mark = markOf(file, held);
-    sum += FILE_HEAD_BYTES + Buffer.byteLength(file.name);
-    if (mark !== marks.file) sum += ID_BYTES;
-    if (mark !== marks.held) sum += file.bytes;
-  }
-  return sum;
+export interface SentFile extends BackupFile {
+  /** The reader has this closed file. */
+  readonly isHeld: boolean;
+  /** So many bytes at its start are left out. */
+  readonly heldBytes: number;
+}
+
+/** The length of the whole stream. */
+export function streamBytes({ version, files }: StreamPlan): number {
+  const own = MAGIC.length + 1 + END_HEAD_BYTES + DIGEST_BYTES;
+  return files.reduce((sum, file) => sum + fileHead(version, file).length + file.bytes - file.heldBytes, own);
 }
 
 /** The state of a stream before one of its files. */
@@ -62,8 +63,7 @@ export interface Checkpoint {
  * files, at most one file is read again for the checksum.
  */
 export async function* backupStream(
-  files: readonly BackupFile[],
-  held?: HeldIds,
+  { version, files }: StreamPlan,
   { offset, checkpoints }: { readonly offset: number; readonly checkpoints: Checkpoint[] } = {
     offset: 0,
     checkpoints: [],
@@ -81,15 +81,18 @@ export async function* backupStream(
     hash.update(bytes);
     return unsent(bytes);
   };
-  if (first < 0) yield said(Buffer.concat([MAGIC, Buffer.from([held === undefined ? 1 : STREAM_VERSION])]));
+  if (first < 0) yield said(Buffer.concat([MAGIC, Buffer.from([version])]));
   for (const [index, file] of files.entries()) {
     if (index < first) continue;
     checkpoints[index] ??= { offset: at, hash: hash.copy() };
-    const mark = markOf(file, held);
-    yield said(fileHead(mark, file));
-    let left = mark === marks.held ? 0 : file.bytes;
+    yield said(fileHead(version, file));
+    let left = file.bytes - file.heldBytes;
     if (left > 0) {
-      const contents = createReadStream(file.path, { end: left - 1, highWaterMark: READ_BYTES });
+      const contents = createReadStream(file.path, {
+        start: file.heldBytes,
+        end: file.bytes - 1,
+        highWaterMark: READ_BYTES,
+      });
       for await (const chunk of contents as AsyncIterable<Buffer>) {
         left -= chunk.length;
         yield said(chunk);
@@ -104,11 +107,16 @@ export async function* backupStream(
   yield unsent(hash.digest());
 }
 
-function fileHead(mark: number, { name, bytes, id }: BackupFile): Buffer {
+export function fileHead(version: number, { name, bytes, id, isHeld, heldBytes }: Omit<SentFile, "path">): Buffer {
+  const mark = version === 1 || id === undefined ? marks.file : isHeld ? marks.held : marks.closed;
   const encoded = Buffer.from(name);
   const head = Buffer.alloc(FILE_HEAD_BYTES);
   head.writeUInt8(mark);
   head.writeUInt16BE(encoded.length, 1);
   head.writeBigUInt64BE(BigInt(bytes), 3);
-  return Buffer.concat([head, encoded, Buffer.from(mark === marks.file ? "" : (id as string), "hex")]);
+  const parts = [head, encoded, Buffer.from(mark === marks.file ? "" : (id as string), "hex")];
+  if (version < 3 || isHeld) return Buffer.concat(parts);
+  const held = Buffer.alloc(HELD_BYTES);
+  held.writeBigUInt64BE(BigInt(heldBytes));
+  return Buffer.concat([...parts, held]);
 }

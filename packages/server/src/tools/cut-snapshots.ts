@@ -37,13 +37,17 @@ export class CutSnapshots {
   }
 
   /** Makes the snapshot the folder `to`. Its open segments go on growing, so the result tells where they end. @throws DataFolderError */
-  async move(id: number, to: string): Promise<LogSnapshot["files"]> {
+  async move(
+    id: number,
+    to: string,
+    { checksIdentity }: { readonly checksIdentity: boolean },
+  ): Promise<LogSnapshot["files"]> {
     const kept = this.#kept.get(id);
     try {
       if (kept === undefined) throw new Error("its time is over");
       await kept.made;
       await rename(kept.folder, to);
-      if ((await ownerOf(join(to, LOG_FOLDER), await createPrimitives())) === undefined)
+      if (checksIdentity && (await ownerOf(join(to, LOG_FOLDER), await createPrimitives())) === undefined)
         throw new Error("its identity can't be read");
       return kept.lengths;
     } catch (error) {

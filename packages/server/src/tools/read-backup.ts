@@ -4,6 +4,7 @@ import {
   DIGEST_BYTES,
   END_HEAD_BYTES,
   FILE_HEAD_BYTES,
+  HELD_BYTES,
   ID_BYTES,
   MAGIC,
   marks,
@@ -26,7 +27,9 @@ export interface StreamedFile {
   readonly id: string | undefined;
   /** The sender left the contents out, because the reader said that it has them. */
   readonly isHeld: boolean;
-  /** To be read completely before the next file. */
+  /** So many bytes at its start were left out: all of a file that is held. */
+  readonly heldBytes: number;
+  /** The other bytes. To be read completely before the next file. */
   readonly contents: AsyncIterable<Buffer>;
 }
 
@@ -69,7 +72,9 @@ async function readFiles(stream: Bytes, store: (file: StreamedFile) => Promise<v
     }
     const id = mark === marks.file ? undefined : (await stream.exactly(ID_BYTES)).toString("hex");
     const isHeld = mark === marks.held;
-    await store({ name, bytes, id, isHeld, contents: stream.next(isHeld ? 0 : bytes) });
+    const heldBytes = isHeld ? bytes : version < 3 ? 0 : Number((await stream.exactly(HELD_BYTES)).readBigUInt64BE());
+    if (heldBytes > bytes) throw new BrokenBackupError("what came is damaged");
+    await store({ name, bytes, id, isHeld, heldBytes, contents: stream.next(bytes - heldBytes) });
   }
 }
 

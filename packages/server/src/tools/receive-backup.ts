@@ -56,7 +56,7 @@ async function receiveFiles(source: AsyncIterable<Uint8Array>, target: string): 
   let format: Buffer | undefined;
   let bytes = 0;
   const files = await readBackup(source, async (file) => {
-    if (file.isHeld) throw new BrokenBackupError("what came leaves out files");
+    if (file.heldBytes > 0) throw new BrokenBackupError("what came leaves out files");
     if (file.name === FORMAT_FILE) {
       if (file.bytes > FORMAT_BYTES_MAX) throw new BrokenBackupError("what came is damaged");
       format = await wholeOf(file.contents);

@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
-import type { Resuming, Snapshot, Snapshots } from "../doors/rest/backups/snapshots.js";
+import type { Held, Resuming, Snapshot, Snapshots } from "../doors/rest/backups/snapshots.js";
 import { backupFolder } from "./backup-folder.js";
 import {
   backupStream,
@@ -17,9 +17,11 @@ import {
   streamBytes,
   type BackupFile,
   type Checkpoint,
-  type HeldIds,
+  type SentFile,
+  type StreamPlan,
 } from "./backup-stream.js";
 import { CutSnapshots } from "./cut-snapshots.js";
+import { HeldPieces } from "./held-pieces.js";
 import { LOG_FOLDER } from "./log-folder.js";
 
 /** While this folder exists, its hard links keep old segments on the disk, so merging frees no space. */
@@ -32,8 +34,7 @@ const KEPT_FOR_SLOW_MS = 3_600_000;
 
 interface Taken {
   readonly name: string | undefined;
-  readonly files: readonly BackupFile[];
-  readonly held: HeldIds;
+  readonly plan: StreamPlan;
   readonly checkpoints: Checkpoint[];
   /** Undefined while no connection reads it. */
   stream?: Readable | undefined;
@@ -42,22 +43,29 @@ interface Taken {
 
 export class FolderSnapshots implements Snapshots {
   readonly cuts: CutSnapshots;
+  readonly #pieces = new HeldPieces();
   #taken: Taken | undefined;
   #isTaking = false;
   #cleared: Promise<void> = Promise.resolve();
 
-  private constructor(readonly data: string) {
+  private constructor(
+    readonly data: string,
+    readonly truncations: () => number,
+  ) {
     this.cuts = new CutSnapshots(data);
   }
 
-  /** Deletes the snapshots that an earlier process has left. The caller must have locked the data folder. */
-  static async open(data: string): Promise<FolderSnapshots> {
+  /**
+   * Deletes the snapshots that an earlier process has left. The caller must have locked the data folder.
+   * `truncations` tells how often the running log has cut a file, as it does when the disk is full.
+   */
+  static async open(data: string, truncations = (): number => 0): Promise<FolderSnapshots> {
     for (const name of await readdir(data))
       if (/^backup(-\d+)?\.tmp$/.test(name)) await rm(join(data, name), { recursive: true, force: true });
-    return new FolderSnapshots(data);
+    return new FolderSnapshots(data, truncations);
   }
 
-  async take(heldIds?: readonly string[], resuming?: Resuming, cut?: number): ReturnType<Snapshots["take"]> {
+  async take(held?: Held, resuming?: Resuming, cut?: number): ReturnType<Snapshots["take"]> {
     const { name, offset = 0 } = resuming ?? {};
     if (name !== undefined && this.#taken?.name === name) return this.#send(this.#taken, offset);
     if (offset > 0 || (cut !== undefined && !this.cuts.has(cut))) return { kind: "gone" };
@@ -67,9 +75,16 @@ export class FolderSnapshots implements Snapshots {
     try {
       await this.#clear();
       const folder = join(this.data, SNAPSHOT_FOLDER);
+      const truncations = this.truncations();
+      // Reading the identity rebuilds the index of all keys. That is too much for a backup that sends only new bytes.
+      const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
       if (cut === undefined) await backupFolder(this.data, folder);
-      const files = await filesOf(folder, cut === undefined ? undefined : await this.cuts.move(cut, folder));
-      this.#taken = { name, files, held: heldIds && new Set(heldIds), checkpoints: [] };
+      const lengths = cut === undefined ? undefined : await this.cuts.move(cut, folder, { checksIdentity });
+      const files = await filesOf(folder, lengths);
+      let plan = await this.#plan(files, held, truncations);
+      // What was remembered about the pieces may have become wrong meanwhile.
+      if (this.truncations() !== truncations) plan = await this.#plan(files, held && { have: held.have }, truncations);
+      this.#taken = { name, plan, checkpoints: [] };
       return this.#send(this.#taken, 0);
     } catch (error) {
       await this.#clear();
@@ -80,13 +95,24 @@ export class FolderSnapshots implements Snapshots {
     }
   }
 
+  async #plan(files: readonly BackupFile[], held: Held | undefined, truncations: number): Promise<StreamPlan> {
+    const have = new Set(held?.have);
+    const sent: SentFile[] = [];
+    for (const file of files) {
+      const isHeld = file.id !== undefined && have.has(file.id);
+      const heldBytes = isHeld ? file.bytes : await this.#pieces.bytesOf(file, held?.pieces ?? [], truncations);
+      sent.push({ ...file, isHeld, heldBytes });
+    }
+    return { version: held === undefined ? 1 : held.pieces === undefined ? 2 : 3, files: sent };
+  }
+
   #send(taken: Taken, offset: number): Snapshot {
-    const { files, held, checkpoints } = taken;
-    const bytes = streamBytes(files, held);
+    const { plan, checkpoints } = taken;
+    const bytes = streamBytes(plan);
     let readAtMs = performance.now();
     async function* contents(): AsyncGenerator<Buffer> {
       if (offset >= bytes) return;
-      for await (const chunk of backupStream(files, held, { offset, checkpoints })) {
+      for await (const chunk of backupStream(plan, { offset, checkpoints })) {
         readAtMs = performance.now();
         if (chunk.length > 0) yield chunk;
       }

@@ -23,7 +23,7 @@ afterEach(() => vi.useRealTimers());
 afterAll(() => rm(data, { recursive: true, force: true }));
 
 async function part(name: string, offset: number): Promise<Snapshot> {
-  const taken = await snapshots.take([], { name, offset });
+  const taken = await snapshots.take({ have: [] }, { name, offset });
   if (taken.kind !== "snapshot") throw new Error(taken.kind);
   return taken;
 }

@@ -1,5 +1,5 @@
 /** `kvorum backups`: what is in a place, and how much of it can be restored. */
-import { bytesOf } from "../../tools/backups/catalogue.js";
+import { bytesOf, listBackups } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
 import { isGood } from "../../tools/backups/coverage.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
@@ -17,8 +17,11 @@ export interface ListOptions {
 export async function showBackups(cli: Cli, address: string, { json, verify = false }: ListOptions): Promise<void> {
   const place = await Place.read(await openStore(address, cli.io.env), { verify });
   const { unreadable } = place;
-  const backups: Judged[] = [];
-  for (const each of place.backups) backups.push(await place.judge(each));
+  const judged: Judged[] = [];
+  for (const each of place.backups) judged.push(await place.judge(each));
+  // A backup that another process has pruned while its files were read is not damaged.
+  const still = await listBackups(place.store);
+  const backups = judged.filter(({ name }) => still.includes(name));
   const flawed = backups.filter(({ isDamaged, state }) => isDamaged || !isGood(state));
   if (verify && flawed.length + unreadable.length > 0) cli.exit = exitCodes.failed;
   const rows = backups.map(({ name, backup, state, members, missing, isDamaged }) => ({

@@ -5,7 +5,7 @@ import { bytesOf, filesOf } from "../../tools/backups/catalogue.js";
 import { lackOf } from "../../tools/backups/choose.js";
 import { ExpiredKeysError } from "../../tools/backups/place-errors.js";
 import { Place } from "../../tools/backups/place.js";
-import { pruneBackups } from "../../tools/backups/prune.js";
+import { pruneBackups, prunes, type Retention } from "../../tools/backups/prune.js";
 import { openStore } from "../../tools/backups/open-store.js";
 import type { BackupStore } from "../../tools/backups/store.js";
 import { MissedMomentError, NoBackupError, takeBackup, type TakenBackup } from "../../tools/backups/take-backup.js";
@@ -15,13 +15,18 @@ import { formatBytes, plural, printable } from "../output.js";
 import { StopRequest } from "../stop-request.js";
 import { sourcesOf } from "./sources.js";
 
-export interface ClusterBackupOptions extends ClientOptions {
+export interface ClusterBackupOptions extends ClientOptions, Retention {
   readonly to: string;
   /** Milliseconds. */
   readonly every?: number;
-  readonly keep?: number;
   readonly encryptTo?: readonly string[];
   readonly verify?: boolean;
+}
+
+interface Destination {
+  readonly store: BackupStore;
+  /** As this process last saw it, so that each backup fetches only the catalogues that are new. */
+  earlier?: Place;
 }
 
 /**
@@ -38,15 +43,16 @@ export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Pr
   const store = await openStore(options.to, cli.io.env);
   for (const key of options.encryptTo ?? []) parseRecipient(key);
   const { every } = options;
-  if (every === undefined) return void (cli.exit = await backUpOnce(cli, store, options));
+  const destination: Destination = { store };
+  if (every === undefined) return void (cli.exit = await backUpOnce(cli, destination, options));
   const stop = new StopRequest(cli.io);
   try {
-    let dueMs = await Promise.race([firstDueMs(cli, store, options, every), stop.requested]);
+    let dueMs = await Promise.race([firstDueMs(cli, destination, options, every), stop.requested]);
     if (dueMs === undefined) return;
     let partials = 0;
     while (await isDue(dueMs, stop)) {
       const startedMs = Date.now();
-      const running = backUpOnce(cli, store, options).catch((error: unknown) => {
+      const running = backUpOnce(cli, destination, options).catch((error: unknown) => {
         if (error instanceof ExpiredKeysError) throw error;
         cli.say(`${new Date().toISOString()} no backup: ${messageOf(error)}; trying again`);
         return exitCodes.failed;
@@ -78,8 +84,8 @@ async function isDue(dueMs: number, stop: StopRequest): Promise<boolean> {
  * A process that is restarted goes on in the rhythm of this cluster's last backup, if that one is whole and not from the
  * future. Otherwise a backup is due now.
  */
-async function firstDueMs(cli: Cli, store: BackupStore, options: ClientOptions, every: number): Promise<number> {
-  const place = await Place.read(store);
+async function firstDueMs(cli: Cli, destination: Destination, options: ClientOptions, every: number): Promise<number> {
+  const place = (destination.earlier = await Place.read(destination.store));
   const api = cli.apiOf(options, 1);
   const view = await api.cluster().catch(() => undefined);
   api.http.close();
@@ -89,13 +95,13 @@ async function firstDueMs(cli: Cli, store: BackupStore, options: ClientOptions, 
 }
 
 /** Each attempt lists the members anew. The last is kept in any case: a torn backup is better than none. */
-async function attempted(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<TakenBackup> {
+async function attempted(cli: Cli, destination: Destination, options: ClusterBackupOptions): Promise<TakenBackup> {
   const { encryptTo: recipients = [], verify = false } = options;
   for (let attempt = 1; ; attempt++) {
     const api = cli.apiOf(options, 1);
     const sources = await sourcesOf(api).finally(() => api.http.close());
     try {
-      return await takeBackup({ ...sources, store, recipients, verify, canRepeat: attempt < ATTEMPTS_MAX });
+      return await takeBackup({ ...sources, ...destination, recipients, verify, canRepeat: attempt < ATTEMPTS_MAX });
     } catch (error) {
       if (!(error instanceof MissedMomentError)) throw error;
       cli.say(printable(`${error.message}; trying again`));
@@ -104,9 +110,10 @@ async function attempted(cli: Cli, store: BackupStore, options: ClusterBackupOpt
   }
 }
 
-async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOptions): Promise<ExitCode> {
-  const { keep } = options;
-  const { place, taken, faults, newBytes } = await attempted(cli, store, options);
+async function backUpOnce(cli: Cli, destination: Destination, options: ClusterBackupOptions): Promise<ExitCode> {
+  const { store } = destination;
+  const { place, taken, faults, newBytes } = await attempted(cli, destination, options);
+  destination.earlier = place;
   const { name, backup, state, members, missing } = taken;
   const { at, cluster, paused } = backup;
   if (state === "lost") throw new NoBackupError(`${name} was written, but can't be restored: ${lackOf(taken)}`);
@@ -126,10 +133,10 @@ async function backUpOnce(cli: Cli, store: BackupStore, options: ClusterBackupOp
   }
   for (const each of place.unreadable) cli.say(printable(`${each.name} can't be restored, and stays: ${each.why}`));
   const others = new Set(place.backups.map((each) => each.backup.cluster).filter((each) => each !== cluster));
-  if (keep !== undefined && others.size > 0) {
+  if (prunes(options) && others.size > 0) {
     cli.say(printable(`this is cluster ${cluster}; --keep leaves the backups of ${[...others].join(", ")} alone`));
   }
-  const removed = keep === undefined ? 0 : await pruneBackups(place, cluster, keep);
+  const removed = await pruneBackups(place, cluster, options);
   if (options.json === true) {
     const report = { name, at, cluster, state, members, missing, bytes, newBytes, paused, removed };
     await cli.printJson({ ...report, to: store.place, files: filesOf(backup).length });

@@ -5,6 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, CutView, MemberView } from "@kvorum/core";
+import type { Held } from "../../doors/rest/backups/snapshots.js";
 import { partitionGroups } from "../../tools/backups/coverage.js";
 import type { Resume } from "../../tools/backups/pause.js";
 import type { BackupOptions, BackupSource } from "../../tools/backups/take-backup.js";
@@ -40,7 +41,7 @@ export async function sourcesOf(
         name,
         away,
         pause: async () => (hasPauses(views.get(name)) ? await pause(connect(member), views) : async () => true),
-        snapshot: (have, cut) => snapshotOf(connect(member), have, cut),
+        snapshot: (held, cut) => snapshotOf(connect(member), held, cut),
       });
     }
     const unknown = [...views.values()].flatMap(({ members }) => members).filter(({ name }) => !sources.has(name));
@@ -108,13 +109,16 @@ async function pause(api: KvorumApi, asked: ReadonlyMap<string, unknown>): Promi
 }
 
 /** The connection is closed when the stream ends. */
-async function snapshotOf(api: KvorumApi, have: readonly string[], cut?: number): Promise<AsyncIterable<Uint8Array>> {
+async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>> {
   for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {
     try {
-      return await api.backup(have, cut);
+      return await api.backup(held, cut);
     } catch (error) {
       // The oldest release has only GET, and always sends all files.
       if (error instanceof CliError && error.problem.status === 405) return await api.backup();
+      // A member of 0.3.0 refuses the field, and one with a small limit on values may refuse the size. They send whole files.
+      if (error instanceof CliError && [400, 413].includes(error.problem.status ?? 0) && held.pieces !== undefined)
+        return await snapshotOf(api, { have: held.have }, cut);
       const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";
       if (isBusy && performance.now() < endMs) continue;
       api.http.close();

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { BackupReport } from "../../tools/backup-folder.js";
+import type { Retention } from "../../tools/backups/prune.js";
 import type { Restored } from "../../tools/restore-folder.js";
 import type { ListOptions } from "../backups/list.js";
 import {
@@ -17,13 +18,12 @@ import { failedError, messageOf, usageError } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";
 import { progressOn } from "./folders.js";
 
-interface BackupOptions extends ClientOptions {
+interface BackupOptions extends ClientOptions, Retention {
   readonly to: string;
   readonly data?: string;
   readonly node?: boolean;
   /** Milliseconds. */
   readonly every?: number;
-  readonly keep?: number;
   readonly encryptTo?: readonly string[];
   readonly verify?: boolean;
 }
@@ -49,6 +49,12 @@ export function addBackupCommands(program: Command, cli: Cli): void {
     .option(
       "--keep <count>",
       "keep so many whole backups of this cluster, and remove older ones",
+      wholeNumber(1, 1_000_000),
+    )
+    .option("--keep-hourly <count>", "also keep the last backup of each of so many hours", wholeNumber(1, 1_000_000))
+    .option(
+      "--keep-daily <count>",
+      "also keep the last backup of each of so many days (UTC)",
       wholeNumber(1, 1_000_000),
     )
     .option("--encrypt-to <key,…>", "encrypt for these public keys (kvorum backup-key)", (text: string) =>
@@ -101,12 +107,13 @@ export function addBackupCommands(program: Command, cli: Cli): void {
 }
 
 const backupHelp = `
-A backup contains every write that was acknowledged before it began. Files that
-the place still holds unchanged are not sent again. The exit code is 6 if a
+A backup contains every write that was acknowledged before it began. Members
+send only the bytes that the place does not hold yet. The exit code is 6 if a
 member is missing or the backup is torn (it may hold half a transaction), and 1
 if there is no backup.
 
---keep never removes a backup for a worse one, nor backups of another cluster.
+With --keep, --keep-hourly or --keep-daily, a backup that none of them keeps is
+removed, but never for a worse one. Backups of other clusters stay.
 
 s3:// takes the variables, profiles and roles of the AWS command line, and
 AWS_ENDPOINT_URL for other servers than Amazon's.`;
@@ -124,14 +131,18 @@ instance, which the others fill. The backup's data would bring back what was
 deleted since.`;
 
 async function backup(cli: Cli, options: BackupOptions): Promise<void> {
-  const { data, node, every, keep, encryptTo, verify, json } = options;
+  const { data, node, every, keep, keepHourly, keepDaily, encryptTo, verify, json } = options;
   const isOne = data !== undefined || node === true;
   if (data !== undefined && (node === true || options.url !== undefined)) {
     throw usageError("--data is a folder on this machine, and --node or --url a running node: give one of the two");
   }
-  if (isOne && ([every, keep, encryptTo, verify].some((flag) => flag !== undefined) || options.to.startsWith("s3:"))) {
+  if (
+    isOne &&
+    ([every, keep, keepHourly, keepDaily, encryptTo, verify].some((flag) => flag !== undefined) ||
+      options.to.startsWith("s3:"))
+  ) {
     throw usageError(
-      "--every, --keep, --encrypt-to, --verify and s3:// are for backups of the whole cluster: leave out --data and --node",
+      "--every, --keep, --keep-hourly, --keep-daily, --encrypt-to, --verify and s3:// are for backups of the whole cluster: leave out --data and --node",
     );
   }
   if (!isOne) {
@@ -170,6 +181,9 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
 
 async function restore(cli: Cli, folder: string | undefined, options: RestoreOptions): Promise<void> {
   const { data, from, member, at, cluster, key, newCluster, rehearse, json } = options;
+  // `history` and others print a space between date and time, at which the shell splits a time that is pasted.
+  if (/^\d{4}-\d\d-\d\d \d\d:\d\d\S*$/.test(`${at} ${folder}`) && from !== undefined)
+    return await restore(cli, undefined, { ...options, at: `${at} ${folder}` });
   if ((folder === undefined) === (from === undefined)) {
     throw usageError(
       "restore takes a backup's folder, or --from with the place of a cluster's backups: one of the two",

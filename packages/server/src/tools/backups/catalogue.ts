@@ -1,32 +1,45 @@
 /**
  * The list of what a backup contains (docs/formats/backup.md): one JSON file for each backup, which is written last. It
- * names the files of all members, some of which were stored by earlier backups.
+ * names the files of all members as lists of pieces, most of which were stored by earlier backups.
  */
 import { createHash } from "node:crypto";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
 import { BACKUP_FILE_NAME, wholeOf } from "../read-backup.js";
-import type { BackupStore } from "./store.js";
+import type { BackupStore, ListedFile } from "./store.js";
 
-export const CATALOGUE_FORMAT = 2;
-const FOLDER = "backups/";
+export const CATALOGUE_FORMAT = 3;
+export const CATALOGUES_FOLDER = "backups/";
 export const FILES_FOLDER = "files/";
 
 const storedName = z.string().regex(/^files\/(?:[A-Za-z0-9_-][A-Za-z0-9._-]*\/){2}[A-Za-z0-9][A-Za-z0-9._-]*$/);
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-const file = z.strictObject({
-  name: z.string().regex(BACKUP_FILE_NAME),
+/** A stretch of a member's file, which is one file in the place. */
+const piece = z.strictObject({
   bytes: z.int().nonnegative(),
   /** Of the contents, before encryption. */
   sha256,
-  /** Set for a file that never changes again. */
-  id: z.string().optional(),
   /** Where its contents are. */
   stored: storedName,
-  /** Size and checksum after encryption, with which the file can be checked without the secret key. From format 2 on. */
+  /** Size and checksum after encryption, with which the piece can be checked without the secret key. From format 2 on. */
   encrypted: z.strictObject({ bytes: z.int().nonnegative(), sha256 }).optional(),
-  /** The file's stamp in the place when its checksum was last known to be right. From format 2 on. */
+  /** Its stamp in the place when its checksum was last known to be right. From format 2 on. */
   stamp: z.string().optional(),
 });
+const fileHead = {
+  name: z.string().regex(BACKUP_FILE_NAME),
+  /** Set for a file that never changes again. */
+  id: z.string().optional(),
+};
+const file = z
+  .strictObject({ ...fileHead, bytes: z.int().nonnegative(), pieces: z.array(piece) })
+  .refine(({ bytes, pieces }) => bytes === pieces.reduce((sum, each) => sum + each.bytes, 0));
+/** Up to format 2, each file is one piece. */
+const wholeFile = piece
+  .extend(fileHead)
+  .transform(({ name, id, ...only }): StoredFile => ({ name, id, bytes: only.bytes, pieces: [only] }));
+const membersWith = <File extends z.ZodType>(each: File) =>
+  z.array(z.strictObject({ name: z.string().min(1), files: z.array(each) })).min(1);
 /** Partitions that have the same owners. */
 const partitionGroup = z.strictObject({
   count: z.int().positive(),
@@ -36,7 +49,7 @@ const partitionGroup = z.strictObject({
   needed: z.int().positive(),
 });
 const backup = z.strictObject({
-  format: z.literal([1, CATALOGUE_FORMAT]),
+  format: z.literal([1, 2, CATALOGUE_FORMAT]),
   createdBy: z.string(),
   /** When it began, in ms since the epoch. It contains everything that was acknowledged before. */
   at: z.int().positive(),
@@ -47,7 +60,7 @@ const backup = z.strictObject({
   via: z.string().optional(),
   /** The public keys for which the files are encrypted; none if they are not. */
   recipients: z.array(z.string()),
-  members: z.array(z.strictObject({ name: z.string().min(1), files: z.array(file) })).min(1),
+  members: membersWith(file),
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /** From format 2 on. */
   partitions: z.array(partitionGroup).optional(),
@@ -55,6 +68,9 @@ const backup = z.strictObject({
   paused: z.boolean().optional(),
 });
 
+const earlierBackup = backup.extend({ members: membersWith(wholeFile) });
+
+export type Piece = z.infer<typeof piece>;
 export type StoredFile = z.infer<typeof file>;
 export type PartitionGroup = z.infer<typeof partitionGroup>;
 export type Backup = z.infer<typeof backup>;
@@ -85,19 +101,30 @@ export function filesOf({ members }: Backup): StoredFile[] {
   return members.flatMap(({ files }) => files);
 }
 
+export function piecesOf(contents: Backup): Piece[] {
+  return filesOf(contents).flatMap(({ pieces }) => pieces);
+}
+
 export function bytesOf(contents: Backup): number {
   return filesOf(contents).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
+/** The catalogues of all backups, in the order of their times. `name` is that of the backup. */
+export async function listCatalogues(store: BackupStore): Promise<readonly ListedFile[]> {
+  return (await store.list(CATALOGUES_FOLDER))
+    .filter(({ name }) => name.endsWith(".json"))
+    .map((listed) => ({ ...listed, name: listed.name.slice(CATALOGUES_FOLDER.length, -".json".length) }))
+    .filter(({ name }) => timeOf(name) !== undefined)
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
 /** The names of all backups, in the order of their times. */
 export async function listBackups(store: BackupStore): Promise<readonly string[]> {
-  const paths = (await store.list(FOLDER)).map(({ name }) => name).filter((path) => path.endsWith(".json"));
-  const names = paths.map((path) => path.slice(FOLDER.length, -".json".length));
-  return names.filter((name) => timeOf(name) !== undefined).toSorted();
+  return (await listCatalogues(store)).map(({ name }) => name);
 }
 
 export async function readBackupOf(store: BackupStore, name: string): Promise<Backup> {
-  const path = `${FOLDER}${name}.json`;
+  const path = `${CATALOGUES_FOLDER}${name}.json`;
   const { check, ...document } = z
     .record(z.string(), z.unknown())
     .catch({})
@@ -106,14 +133,30 @@ export async function readBackupOf(store: BackupStore, name: string): Promise<Ba
   if (typeof format === "number" && format > CATALOGUE_FORMAT) {
     throw new CatalogueError(`${path} has format ${format}, this reads up to ${CATALOGUE_FORMAT}: use a newer Kvorum`);
   }
-  const read = backup.safeParse(document);
+  const read =
+    format === CATALOGUE_FORMAT
+      ? backup.safeParse({ ...document, members: unpacked(document["members"]) })
+      : earlierBackup.safeParse(document);
   const isUnchanged = check === (format === 1 ? undefined : checkOf(document));
   if (!read.success || !isUnchanged || read.data.at !== timeOf(name)) throw new CatalogueError(`${path} is damaged`);
   return read.data;
 }
 
 export async function writeBackup(store: BackupStore, contents: Backup): Promise<void> {
-  await putJson(store, `${FOLDER}${backupName(contents.at)}.json`, { ...contents, check: checkOf(contents) });
+  // Compressed, because this list is all that the backup of an idle cluster stores.
+  const document = { ...contents, members: gzipSync(JSON.stringify(contents.members)).toString("base64") };
+  await putJson(store, `${CATALOGUES_FOLDER}${backupName(contents.at)}.json`, {
+    ...document,
+    check: checkOf(document),
+  });
+}
+
+function unpacked(members: unknown): unknown {
+  try {
+    return JSON.parse(gunzipSync(Buffer.from(members as string, "base64")).toString());
+  } catch {
+    return undefined;
+  }
 }
 
 export async function putJson(store: BackupStore, path: string, document: unknown): Promise<void> {
@@ -125,7 +168,7 @@ function checkOf(document: object): string {
 }
 
 export async function removeBackup(store: BackupStore, name: string): Promise<void> {
-  await store.remove(`${FOLDER}${name}.json`);
+  await store.remove(`${CATALOGUES_FOLDER}${name}.json`);
 }
 
 async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -1,13 +1,16 @@
 /** Backups in a folder, such as that of a mounted network disk. */
 import { createReadStream } from "node:fs";
-import { mkdir, open, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
+import { lchown, mkdir, open, readdir, rename, rm, rmdir, stat, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { PRIVATE_FILE, PRIVATE_FOLDER } from "../../data-folder/private.js";
 import { syncFolder } from "../../data-folder/sync-folder.js";
+import { CATALOGUES_FOLDER } from "./catalogue.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
 /** The end of the name of a file that is being written. A process that was killed may leave one behind. */
 const UNFINISHED = ".part";
+
+const ATTEMPTS_MAX = 5;
 
 export class FolderStore implements BackupStore {
   constructor(readonly place: string) {}
@@ -15,10 +18,10 @@ export class FolderStore implements BackupStore {
   async put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
     const path = join(this.place, name);
     const folder = dirname(path);
-    await mkdir(folder, { recursive: true, ...PRIVATE_FOLDER });
     const unfinished = `${path}${UNFINISHED}`;
-    const file = await open(unfinished, "w", PRIVATE_FILE.mode);
+    const file = await created(unfinished);
     try {
+      await this.#keepOwner(unfinished);
       for await (const chunk of contents) await file.writeFile(chunk);
       await file.datasync();
     } catch (error) {
@@ -31,22 +34,33 @@ export class FolderStore implements BackupStore {
     await syncFolder(folder);
   }
 
+  /** Root may restore from the folder of a service user, who must still be able to write and remove everything in it. */
+  async #keepOwner(path: string): Promise<void> {
+    if (process.getuid?.() !== 0) return;
+    const owner = await stat(join(this.place, CATALOGUES_FOLDER)).catch(unlessGone);
+    if (owner === undefined || owner.uid === 0) return;
+    // A network disk may refuse this to root.
+    for (let each = path; each !== this.place; each = dirname(each))
+      await lchown(each, owner.uid, owner.gid).catch(() => undefined);
+  }
+
   async get(name: string): Promise<AsyncIterable<Uint8Array>> {
     const file = await open(join(this.place, name));
     return createReadStream("", { fd: file });
   }
 
   async list(folder: string): Promise<readonly ListedFile[]> {
-    const files: ListedFile[] = [];
     // Folder by folder, because another process may remove one meanwhile, and the others must still be listed.
-    for (const entry of (await readdir(join(this.place, folder)).catch(unlessGone)) ?? []) {
-      const name = join(folder, entry);
+    const entries = (await readdir(join(this.place, folder), { withFileTypes: true }).catch(unlessGone)) ?? [];
+    const listed = entries.map(async (entry): Promise<readonly ListedFile[]> => {
+      const name = join(folder, entry.name);
+      if (entry.isDirectory()) return await this.list(name);
       const found = await stat(join(this.place, name)).catch(unlessGone);
-      if (found?.isFile() === true)
-        files.push({ name, bytes: found.size, isArchived: false, stamp: `${found.mtimeMs} ${found.ctimeMs}` });
-      else if (found?.isDirectory() === true) files.push(...(await this.list(name)));
-    }
-    return files;
+      if (found?.isDirectory() === true) return await this.list(name);
+      if (found?.isFile() !== true) return [];
+      return [{ name, bytes: found.size, isArchived: false, stamp: `${found.mtimeMs} ${found.ctimeMs}` }];
+    });
+    return (await Promise.all(listed)).flat();
   }
 
   async remove(name: string): Promise<void> {
@@ -59,6 +73,19 @@ export class FolderStore implements BackupStore {
       } catch {
         return;
       }
+    }
+  }
+}
+
+/** Another process removes the folders that it has emptied, also between our making one and our opening the file. */
+async function created(path: string): Promise<FileHandle> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await mkdir(dirname(path), { recursive: true, ...PRIVATE_FOLDER });
+      return await open(path, "w", PRIVATE_FILE.mode);
+    } catch (error) {
+      if (attempt === ATTEMPTS_MAX) throw error;
+      unlessGone(error);
     }
   }
 }

@@ -3,7 +3,16 @@
  * may have removed, archived or changed its files. Listing, pruning, restoring and the next backup all ask this class.
  */
 import { encryptedBytes } from "./age/age-file.js";
-import { FILES_FOLDER, filesOf, listBackups, readBackupOf, type Backup, type StoredFile } from "./catalogue.js";
+import {
+  FILES_FOLDER,
+  filesOf,
+  listBackups,
+  listCatalogues,
+  readBackupOf,
+  type Backup,
+  type Piece,
+  type StoredFile,
+} from "./catalogue.js";
 import { coverageOf, type Coverage } from "./coverage.js";
 import { Meter } from "./meter.js";
 import type { BackupStore, ListedFile } from "./store.js";
@@ -11,6 +20,8 @@ import type { BackupStore, ListedFile } from "./store.js";
 export interface Catalogued {
   readonly name: string;
   readonly backup: Backup;
+  /** Of its catalogue. */
+  readonly stamp?: string | undefined;
 }
 
 export interface Trouble {
@@ -39,27 +50,58 @@ export function orderOf({ order, at }: Backup): number {
   return order ?? at;
 }
 
-export async function readCatalogues(store: BackupStore, names?: readonly string[]): Promise<Catalogues> {
+/** So many catalogues are fetched at once. */
+const READS_MAX = 8;
+
+/** Fetches the catalogues that are not among `known`, or have changed since. The others are returned as they are. */
+export async function readCatalogues(store: BackupStore, known: readonly Catalogued[] = []): Promise<Catalogues> {
   const backups: Catalogued[] = [];
   const unreadable: Trouble[] = [];
-  for (const name of names ?? (await listBackups(store))) {
-    try {
-      backups.push({ name, backup: await readBackupOf(store, name) });
-    } catch (error) {
-      unreadable.push({ name, why: (error as Error).message });
+  const byName = new Map(known.map((each) => [each.name, each]));
+  let last = known.at(-1)?.backup;
+  const listed = (await listCatalogues(store)).values();
+  const reader = async (): Promise<void> => {
+    for (const { name, stamp, isArchived } of listed) {
+      const earlier = byName.get(name);
+      if (earlier !== undefined && stamp !== undefined && earlier.stamp === stamp && !isArchived) {
+        backups.push(earlier);
+        continue;
+      }
+      try {
+        last = sharing(await readBackupOf(store, name), last);
+        backups.push({ name, backup: last, stamp });
+      } catch (error) {
+        unreadable.push({ name, why: (error as Error).message });
+      }
     }
-  }
-  // Another process may have pruned some since they were listed.
-  const still = unreadable.length === 0 ? [] : await listBackups(store);
-  return {
-    backups: backups.toSorted((a, b) => orderOf(a.backup) - orderOf(b.backup)),
-    unreadable: unreadable.filter(({ name }) => still.includes(name)),
   };
+  await Promise.all(Array.from({ length: READS_MAX }, reader));
+  const byTime = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
+  return {
+    backups: backups.toSorted((a, b) => orderOf(a.backup) - orderOf(b.backup) || byTime(a, b)),
+    unreadable: unreadable.toSorted(byTime),
+  };
+}
+
+/** Lets `backup` use the equal entries of `other`, so that a hundred catalogues take little more memory than one. */
+function sharing(backup: Backup, other: Backup | undefined): Backup {
+  const entries = new Map((other === undefined ? [] : filesOf(other)).map((file) => [JSON.stringify(file), file]));
+  const shared = (file: StoredFile): StoredFile => entries.get(JSON.stringify(file)) ?? file;
+  return { ...backup, members: backup.members.map(({ name, files }) => ({ name, files: files.map(shared) })) };
+}
+
+export interface ReadOptions {
+  /** Read all files: a disk can change a file without changing its stamp. */
+  readonly verify?: boolean | undefined;
+  /** The place as this process last saw it. What has not changed since is not read again, unless it is to be verified. */
+  readonly earlier?: Place | undefined;
 }
 
 export class Place implements Catalogues {
   /** The checksums of the files that need not be read, or were read already. */
   readonly #checksums = new Map<string, Promise<string>>();
+  /** The files that could not be read. */
+  readonly #unread = new Set<string>();
 
   private constructor(
     readonly store: BackupStore,
@@ -68,29 +110,41 @@ export class Place implements Catalogues {
     readonly files: ReadonlyMap<string, ListedFile>,
   ) {}
 
-  /**
-   * A file is only read if no catalogue has its present stamp, which means that it was written again or copied. With
-   * `verify`, all files are read: a disk can change a file without changing its stamp.
-   */
-  static async read(store: BackupStore, { verify = false } = {}): Promise<Place> {
-    const { backups, unreadable } = await readCatalogues(store);
+  /** A file is only read if no catalogue has its present stamp, which means that it was written again or copied. */
+  static async read(store: BackupStore, { verify = false, earlier }: ReadOptions = {}): Promise<Place> {
+    const { backups, unreadable } = await readCatalogues(store, verify ? [] : earlier?.backups);
     // After the catalogues, because their files were stored before them.
     const files = new Map((await store.list(FILES_FOLDER)).map((file) => [file.name, file]));
-    const place = new Place(store, backups, unreadable, files);
-    for (const file of verify ? [] : backups.flatMap(({ backup }) => filesOf(backup))) {
-      if (file.stamp === undefined || file.stamp !== files.get(file.stored)?.stamp) continue;
-      place.#checksums.set(file.stored, Promise.resolve((file.encrypted ?? file).sha256));
+    // A backup that another process has pruned meanwhile would seem damaged.
+    const still = new Set(await listBackups(store));
+    const isThere = ({ name }: { readonly name: string }): boolean => still.has(name);
+    const place = new Place(store, backups.filter(isThere), unreadable.filter(isThere), files);
+    if (verify) return place;
+    for (const { pieces } of new Set(backups.flatMap(({ backup }) => filesOf(backup)))) {
+      for (const piece of pieces) {
+        if (piece.stamp === undefined || piece.stamp !== files.get(piece.stored)?.stamp) continue;
+        place.#checksums.set(piece.stored, Promise.resolve((piece.encrypted ?? piece).sha256));
+      }
     }
+    // A file that could not be read gets another chance, and one without a stamp may have changed.
+    if (earlier !== undefined)
+      place.#learn(earlier, (stored) => !earlier.#unread.has(stored) && files.get(stored)?.stamp !== undefined);
     return place;
   }
 
-  /** Looks at the place again, without reading the unchanged files a second time. */
+  /** Looks at the place again within one backup, without reading the unchanged files a second time. */
   async again(): Promise<Place> {
-    const place = await Place.read(this.store);
-    for (const [stored, checksum] of this.#checksums) {
-      if (place.files.get(stored)?.stamp === this.files.get(stored)?.stamp) place.#checksums.set(stored, checksum);
-    }
+    const place = await Place.read(this.store, { earlier: this });
+    place.#learn(this, () => true);
+    for (const stored of this.#unread) place.#unread.add(stored);
     return place;
+  }
+
+  #learn(earlier: Place, isValid: (stored: string) => boolean): void {
+    for (const [stored, checksum] of earlier.#checksums) {
+      const isSame = this.files.has(stored) && this.files.get(stored)?.stamp === earlier.files.get(stored)?.stamp;
+      if (isSame && isValid(stored)) this.#checksums.set(stored, checksum);
+    }
   }
 
   async judge({ name, backup }: Catalogued): Promise<Judged> {
@@ -98,7 +152,7 @@ export class Place implements Catalogues {
     const damaged: Trouble[] = [];
     for (const member of backup.members) {
       let why: string | undefined;
-      for (const file of member.files) why ??= await this.faultOf(file, backup);
+      for (const piece of member.files.flatMap(({ pieces }) => pieces)) why ??= await this.faultOf(piece, backup);
       if (why === undefined) members.push(member.name);
       else damaged.push({ name: member.name, why });
     }
@@ -106,14 +160,14 @@ export class Place implements Catalogues {
     return { name, backup, members, missing, isDamaged: damaged.length > 0, ...coverageOf(backup, members) };
   }
 
-  /** Why a file of `backup` can't be restored; undefined if it can. */
-  async faultOf(file: StoredFile, backup: Backup): Promise<string | undefined> {
-    const { stored } = file;
+  /** Why a piece of `backup` can't be restored; undefined if it can. */
+  async faultOf(piece: Piece, backup: Backup): Promise<string | undefined> {
+    const { stored } = piece;
     const listed = this.files.get(stored);
     if (listed === undefined) return `${stored} is gone`;
     if (listed.isArchived) return `${stored} is archived`;
-    const known = backup.recipients.length === 0 ? file : file.encrypted;
-    const bytes = known?.bytes ?? encryptedBytes(file.bytes, backup.recipients.length);
+    const known = backup.recipients.length === 0 ? piece : piece.encrypted;
+    const bytes = known?.bytes ?? encryptedBytes(piece.bytes, backup.recipients.length);
     if (listed.bytes !== bytes) return `${stored} is damaged: it has ${listed.bytes} bytes instead of ${bytes}`;
     // Format 1 has no checksum of an encrypted file.
     if (known === undefined) return undefined;
@@ -122,6 +176,7 @@ export class Place implements Catalogues {
     try {
       return (await checksum) === known.sha256 ? undefined : `${stored} is damaged`;
     } catch (error) {
+      this.#unread.add(stored);
       return `${stored} can't be read: ${(error as Error).message}`;
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Makes data folders from a backup in a {@link BackupStore}: of one member or of all. Every file is compared with the
+ * Makes data folders from a backup in a {@link BackupStore}: of one member or of all. Every piece is compared with the
  * checksum in the catalogue before a folder is made.
  */
 import { randomBytes, type KeyObject } from "node:crypto";
@@ -12,9 +12,10 @@ import { written } from "../receive-backup.js";
 import { makeJoiningFolder, restoreFolder, type Restored } from "../restore-folder.js";
 import { staged, type StagedFolder } from "../staged-folder.js";
 import { decrypted } from "./age/age-file.js";
-import type { StoredFile } from "./catalogue.js";
+import { backupName, piecesOf, type StoredFile } from "./catalogue.js";
 import { Meter } from "./meter.js";
 import type { Judged } from "./place.js";
+import { removeNote, writeNote } from "./running.js";
 import type { BackupStore } from "./store.js";
 
 export interface RestoreBackupOptions {
@@ -28,7 +29,7 @@ export interface RestoreBackupOptions {
   readonly member: string | undefined;
   /** See {@link restoreFolder}. All members need a label: without one, a new one is drawn. */
   readonly newCluster: string | undefined;
-  /** Called for each piece that was fetched. */
+  /** Called for each chunk that was fetched. */
   readonly onFetched?: (member: string, bytes: number) => void;
 }
 
@@ -37,7 +38,9 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<read
   if (member === undefined) {
     const label = newCluster ?? `${found.name} ${randomBytes(8).toString("hex")}`;
     const targets = found.members.map((name) => join(data, folderName(name)));
-    return await staged(targets, (folder, at) => restoreMember(options, found.members[at] as string, folder, label));
+    return await holding(options, () =>
+      staged(targets, (folder, at) => restoreMember(options, found.members[at] as string, folder, label)),
+    );
   }
   if (newCluster === undefined) {
     // The other members have its data, and newer: nothing needs to be read.
@@ -51,7 +54,19 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<read
       `the backup has no ${member}${why === undefined ? "" : ` (${why})`}; it has ${found.members.join(", ")}`,
     );
   }
-  return await staged([data], (folder) => restoreMember(options, member, folder, newCluster));
+  return await holding(options, () => staged([data], (folder) => restoreMember(options, member, folder, newCluster)));
+}
+
+/** Keeps other processes from pruning the backup's pieces while `read` runs (I963). */
+async function holding<T>({ store, found }: RestoreBackupOptions, read: () => Promise<T>): Promise<T> {
+  const needs = piecesOf(found.backup).map(({ stored }) => stored);
+  // A restore must also work with credentials that may only read.
+  const note = await writeNote(store, backupName(Date.now()), needs).catch(() => undefined);
+  try {
+    return await read();
+  } finally {
+    if (note !== undefined) await removeNote(store, note);
+  }
 }
 
 function folderName(member: string): string {
@@ -91,17 +106,19 @@ async function restoreMember(
 /** The contents of a file, decrypted. They may only be used if this ends without an error. */
 export async function* contentsOf(
   { store, found, identities }: Pick<RestoreBackupOptions, "store" | "found" | "identities">,
-  { stored, bytes, sha256, name }: StoredFile,
+  { name, pieces }: StoredFile,
 ): AsyncGenerator<Uint8Array> {
-  const meter = new Meter();
-  try {
-    const contents = await store.get(stored);
-    yield* meter.through(found.backup.recipients.length === 0 ? contents : decrypted(contents, identities));
-  } catch (error) {
-    throw new DataFolderError(`${stored} of the backup can't be read: ${(error as Error).message}`, { cause: error });
-  }
-  const fetched = meter.end();
-  if (fetched.bytes !== bytes || fetched.sha256 !== sha256) {
-    throw new DataFolderError(`${stored} of the backup (${name}) is damaged: restore another backup (--at)`);
+  for (const { stored, bytes, sha256 } of pieces) {
+    const meter = new Meter();
+    try {
+      const contents = await store.get(stored);
+      yield* meter.through(found.backup.recipients.length === 0 ? contents : decrypted(contents, identities));
+    } catch (error) {
+      throw new DataFolderError(`${stored} of the backup can't be read: ${(error as Error).message}`, { cause: error });
+    }
+    const fetched = meter.end();
+    if (fetched.bytes !== bytes || fetched.sha256 !== sha256) {
+      throw new DataFolderError(`${stored} of the backup (${name}) is damaged: restore another backup (--at)`);
+    }
   }
 }

@@ -1,12 +1,13 @@
 /**
- * One backup of a running cluster. All members take their snapshots at one moment, and send only files that the place
+ * One backup of a running cluster. All members take their snapshots at one moment, and send only the bytes that the place
  * does not hold. The catalogue is written last, so an interrupted backup does not count as a backup.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { limits, type CutView } from "@kvorum/core";
+import type { Held } from "../../doors/rest/backups/snapshots.js";
 import { version } from "../../version.js";
-import { BrokenBackupError, readBackup } from "../read-backup.js";
+import { readBackup } from "../read-backup.js";
 import { encrypted } from "./age/age-file.js";
 import {
   backupName,
@@ -17,8 +18,10 @@ import {
   writeBackup,
   type Backup,
   type PartitionGroup,
+  type Piece,
   type StoredFile,
 } from "./catalogue.js";
+import { HeldFiles } from "./held-files.js";
 import { Meter } from "./meter.js";
 import { pauseAll, type Pausable, type Resume } from "./pause.js";
 import { orderOf, Place, type Judged, type Trouble } from "./place.js";
@@ -30,8 +33,8 @@ export interface BackupSource extends Pausable {
   readonly name: string;
   /** Why it can't be asked; undefined if it can. */
   readonly away: string | undefined;
-  /** Sends the snapshot of `cut`, or a new one, without the files whose ids are in `have`. */
-  snapshot(have: readonly string[], cut?: number): Promise<AsyncIterable<Uint8Array>>;
+  /** Sends the snapshot of `cut`, or a new one, without the bytes that are `held`. */
+  snapshot(held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
 export interface BackupOptions {
@@ -47,6 +50,8 @@ export interface BackupOptions {
   readonly partitions: readonly PartitionGroup[];
   /** Read all files of earlier backups before counting on them. */
   readonly verify?: boolean;
+  /** The place after this process's last backup, whose catalogues need not be fetched again. */
+  readonly earlier?: Place | undefined;
   /** Keep nothing, and throw {@link MissedMomentError}, if another attempt may give snapshots that fit better. */
   readonly canRepeat?: boolean;
 }
@@ -57,7 +62,7 @@ export interface TakenBackup {
   readonly taken: Judged;
   /** What is wrong with the files of earlier backups that this one could not use. */
   readonly faults: readonly string[];
-  /** The size of the files that this backup has stored. */
+  /** The size of the pieces that this backup has stored. */
   readonly newBytes: number;
 }
 
@@ -66,8 +71,6 @@ export interface TakenBackup {
  * the deletion, and the others' from after the tombstone was removed, the key would come back.
  */
 const SPREAD_MS_MAX = limits.operationMemoryMs / 2;
-/** How many files a member is told that we have. A request with more would be too large for it. */
-const HAVE_MAX = 50_000;
 
 /** No member could be backed up. Nothing was kept. */
 export class NoBackupError extends Error {
@@ -80,8 +83,8 @@ export class MissedMomentError extends Error {
 }
 
 export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
-  const { store, cluster, via, recipients, partitions, verify = false } = options;
-  const before = await Place.read(store, { verify });
+  const { store, cluster, via, recipients, partitions, verify = false, earlier } = options;
+  const before = await Place.read(store, { verify, earlier });
   // So that pruning, too, knows which backups are damaged.
   if (verify) for (const each of before.backups) if (each.backup.cluster === cluster) await before.judge(each);
   const { held, faults } = await heldFiles(before, options);
@@ -90,10 +93,10 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   try {
     const { members, missing, paused } = await receiveAll(options, note.name, usable);
     const stamps = new Map((await store.list(`${FILES_FOLDER}${note.name}/`)).map(({ name, stamp }) => [name, stamp]));
-    for (const file of members.flatMap(({ files }) => files)) {
-      if (storedBy(file.stored) !== note.name) continue;
-      file.stamp = stamps.get(file.stored);
-      newBytes += file.bytes;
+    for (const piece of members.flatMap(({ files }) => files).flatMap(({ pieces }) => pieces)) {
+      if (storedBy(piece.stored) !== note.name) continue;
+      piece.stamp = stamps.get(piece.stored);
+      newBytes += piece.bytes;
     }
     const order = before.backups.reduce((most, { backup }) => Math.max(most, orderOf(backup) + 1), at);
     await writeBackup(store, {
@@ -113,45 +116,27 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   return { place, taken: await place.judge(written), faults, newBytes };
 }
 
-/** A file that never changes, as the backup `from` has it for `member`. */
-interface Held {
-  readonly from: string;
-  readonly member: string;
-  readonly file: StoredFile;
-}
+type HeldByMember = ReadonlyMap<string, HeldFiles>;
 
-/** For each member, the files of its newest backup that never change, and that are in the place as they were stored. */
 async function heldFiles(
   place: Place,
   { cluster, recipients, members }: BackupOptions,
-): Promise<{ readonly held: readonly Held[]; readonly faults: readonly string[] }> {
+): Promise<{ readonly held: HeldByMember; readonly faults: readonly string[] }> {
   const alike = place.backups.filter(
     ({ backup }) => backup.cluster === cluster && backup.recipients.join() === recipients.join(),
   );
-  const held: Held[] = [];
+  const held = new Map<string, HeldFiles>();
   const faults: string[] = [];
-  for (const { name: member } of members) {
-    const isIt = ({ name }: { readonly name: string }): boolean => name === member;
-    const newest = alike.findLast(({ backup }) => backup.members.some(isIt));
-    if (newest === undefined) continue;
-    for (const file of newest.backup.members.find(isIt)?.files ?? []) {
-      // An encrypted file of format 1 can't be checked, so it is sent once more.
-      if (file.id === undefined || (recipients.length > 0 && file.encrypted === undefined)) continue;
-      const fault = await place.faultOf(file, newest.backup);
-      const stamp = place.files.get(file.stored)?.stamp;
-      if (fault === undefined) held.push({ from: newest.name, member, file: { ...file, stamp } });
-      else faults.push(fault);
-    }
-  }
+  for (const { name } of members) held.set(name, await HeldFiles.of(place, alike, name, faults));
   return { held, faults };
 }
 
 /** Finds a name that no other backup has, and keeps other processes from pruning the files that are `usable`. */
 async function begin(
   store: BackupStore,
-  held: readonly Held[],
-): Promise<{ readonly at: number; readonly note: Note; readonly usable: readonly Held[] }> {
-  const needs = held.map(({ file }) => file.stored);
+  held: HeldByMember,
+): Promise<{ readonly at: number; readonly note: Note; readonly usable: HeldByMember }> {
+  const needs = [...held.values()].flatMap(({ pieces }) => pieces).map(({ stored }) => stored);
   for (;;) {
     const at = Date.now();
     const note = await writeNote(store, backupName(at), needs);
@@ -159,7 +144,9 @@ async function begin(
     const names = await listBackups(store);
     if (!names.includes(note.name) && !notes.some(({ name, path }) => name === note.name && path !== note.path)) {
       // Files with a later name, left by a wrong clock, are not used: pruning relies on it.
-      const usable = held.filter(({ from, file }) => names.includes(from) && storedBy(file.stored) < note.name);
+      const isEarlier = ({ stored }: Piece): boolean => storedBy(stored) < note.name;
+      const listed = [...held].filter(([, { from }]) => names.includes(from));
+      const usable = new Map(listed.map(([member, files]) => [member, files.while(isEarlier)]));
       return { at, note, usable };
     }
     await removeNote(store, note);
@@ -180,7 +167,7 @@ function leftOutOf(cut: CutView, members: readonly BackupSource[]): Trouble[] {
 async function receiveAll(
   { store, members, recipients, cut: takeCut, canRepeat = false }: BackupOptions,
   backup: string,
-  usable: readonly Held[],
+  usable: HeldByMember,
 ): Promise<Pick<Backup, "members" | "missing" | "paused">> {
   const cut = await takeCut?.();
   const missing = cut === undefined ? [] : leftOutOf(cut, members);
@@ -198,11 +185,10 @@ async function receiveAll(
       const { name, away } = member;
       if (away !== undefined) return void missing.push({ name, why: away });
       if (cut?.members.includes(name) === false) return undefined;
-      const own = usable.filter((each) => each.member === name);
-      const held = new Map(own.map(({ file }) => [file.id as string, file]));
+      const held = usable.get(name) ?? HeldFiles.none;
       const folder = `${FILES_FOLDER}${backup}/${place + 1}-${name.replaceAll(/[^A-Za-z0-9._-]/g, "_")}/`;
       try {
-        const snapshot = member.snapshot([...held.keys()].slice(-HAVE_MAX), cut?.id);
+        const snapshot = member.snapshot(held.told, cut?.id);
         snapshots.push(snapshot);
         const stream = await snapshot;
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");
@@ -243,7 +229,7 @@ async function removeFolder(store: BackupStore, folder: string): Promise<void> {
 interface Receiving {
   readonly store: BackupStore;
   readonly folder: string;
-  readonly held: ReadonlyMap<string, StoredFile>;
+  readonly held: HeldFiles;
   readonly recipients: readonly string[];
 }
 
@@ -252,21 +238,19 @@ async function receive(
   { store, folder, held, recipients }: Receiving,
 ): Promise<StoredFile[]> {
   const files: StoredFile[] = [];
-  await readBackup(stream, async ({ name, bytes, id, isHeld, contents }) => {
-    if (isHeld) {
-      const file = held.get(id as string);
-      if (file?.name !== name || file.bytes !== bytes) {
-        throw new BrokenBackupError(`${name} was left out, and no earlier backup has it`);
-      }
-      files.push(file);
-      return;
+  await readBackup(stream, async (file) => {
+    const { name, bytes, id, heldBytes, contents } = file;
+    const pieces = held.leftOutOf(file);
+    if (heldBytes < bytes) {
+      const stored = folder + name.replace(/^log\//, "");
+      const plain = new Meter();
+      const sealed = recipients.length === 0 ? undefined : new Meter();
+      const read = plain.through(contents);
+      // Each piece is encrypted with a random key of its own, so no nonce is used twice with one key.
+      await store.put(stored, sealed?.through(encrypted(read, recipients)) ?? read);
+      pieces.push({ ...plain.end(), stored, encrypted: sealed?.end() });
     }
-    const stored = folder + name.replace(/^log\//, "");
-    const plain = new Meter();
-    const sealed = recipients.length === 0 ? undefined : new Meter();
-    const read = plain.through(contents);
-    await store.put(stored, sealed?.through(encrypted(read, recipients)) ?? read);
-    files.push({ name, ...plain.end(), id, stored, encrypted: sealed?.end() });
+    files.push({ name, bytes, id, pieces });
   });
   return files;
 }

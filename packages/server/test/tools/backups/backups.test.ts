@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import type { Held } from "../../../src/doors/rest/backups/snapshots.js";
 import { drawKeys } from "../../../src/tools/backups/age/age-keys.js";
-import { filesOf, listBackups, type Backup } from "../../../src/tools/backups/catalogue.js";
+import { listBackups, piecesOf } from "../../../src/tools/backups/catalogue.js";
 import { findBackup, type Wish } from "../../../src/tools/backups/choose.js";
 import { partitionGroups } from "../../../src/tools/backups/coverage.js";
 import { FolderStore } from "../../../src/tools/backups/folder-store.js";
@@ -18,6 +19,8 @@ import { down, memberOf, MemoryStore, type Log } from "./memory-place.js";
 import { NAMES, RING } from "./model.js";
 
 const LOG = { "1.log": "closed segment", "2.log": "open" };
+/** The open segment has grown by four bytes. */
+const GROWN = { ...LOG, "2.log": "open now" };
 const HOUR_MS = 3_600_000;
 let store: MemoryStore;
 beforeEach(() => {
@@ -36,10 +39,10 @@ function take({ without = [], log = LOG, ...options }: Options = {}): Promise<Ta
 }
 
 const prune = async (keep: number, cluster = "c1"): Promise<number> =>
-  pruneBackups(await Place.read(store), cluster, keep);
+  pruneBackups(await Place.read(store), cluster, { keep });
 const find = async (wish?: Wish): ReturnType<typeof findBackup> => findBackup(await Place.read(store), wish);
 const stored = async (): Promise<number> => (await store.list("files/")).length;
-const closedOf = ({ taken }: TakenBackup): string => filesOf(taken.backup)[0]?.stored as string;
+const closedOf = ({ taken }: TakenBackup): string => piecesOf(taken.backup)[0]?.stored as string;
 const pathOf = ({ taken }: TakenBackup): string => `backups/${taken.name}.json`;
 const textOf = (name: string): string => store.files.get(name)?.contents.toString() ?? "";
 
@@ -51,17 +54,21 @@ async function states(of: BackupStore = store, verify = false): Promise<string[]
 /** Rewrites a catalogue as format 1 has it. */
 function asFormat1(taken: TakenBackup): void {
   const later = new Set(["order", "partitions", "check", "encrypted", "stamp", "paused"]);
-  const backup = JSON.parse(textOf(pathOf(taken)), (key, value: unknown) =>
+  const members = taken.taken.backup.members.map(({ name, files }) => ({
+    name,
+    files: files.map(({ pieces, ...file }) => ({ ...file, ...pieces[0] })),
+  }));
+  const text = JSON.stringify({ ...taken.taken.backup, format: 1, members }, (key, value: unknown) =>
     later.has(key) ? undefined : value,
-  ) as Backup;
-  store.write(pathOf(taken), Buffer.from(JSON.stringify({ ...backup, format: 1 })));
+  );
+  store.write(pathOf(taken), Buffer.from(text));
 }
 
 it("a file that never changes is stored once, is not read again, and stays until no backup needs it", async () => {
   const read: string[] = [];
   store = new MemoryStore(new Map(), (request, name) => void (request === "get" && read.push(name)));
   expect((await take()).newBytes).toBe(4 * 18);
-  expect((await take()).newBytes).toBe(4 * 4);
+  expect((await take({ log: { ...LOG, "2.log": "anew" } })).newBytes).toBe(4 * 4);
   expect([await stored(), await prune(1), await stored()]).toEqual([12, 1, 8]);
   await take({ log: { "3.log": "merged" } });
   expect([await prune(1), await stored()]).toEqual([1, 4]);
@@ -70,8 +77,8 @@ it("a file that never changes is stored once, is not read again, and stays until
 
 it("a member that was missing in the last backup does not send everything again", async () => {
   await take();
-  await take({ without: ["n1"] });
-  expect((await take()).newBytes).toBe(4 * 4);
+  await take({ without: ["n1"], log: GROWN });
+  expect((await take({ log: GROWN })).newBytes).toBe(4);
 });
 
 const harms: Record<string, (name: string) => unknown> = {
@@ -87,7 +94,7 @@ it.each(Object.keys(harms).flatMap((why) => [[why, 0] as const, [why, 2] as cons
     const name = closedOf(await take({ recipients }));
     harms[why]?.(name);
     const { newBytes, faults } = await take({ recipients });
-    expect([newBytes, faults]).toEqual([4 * 4 + 14, [expect.stringContaining(`${name} ${why}`)]]);
+    expect([newBytes, faults]).toEqual([14, [expect.stringContaining(`${name} ${why}`)]]);
     expect(await states()).toEqual(["partial", "whole"]);
   },
 );
@@ -107,7 +114,7 @@ it("verifying finds a file that changed and kept its stamp; a copied place stays
   const name = closedOf(await take());
   store.files.get(name)?.contents.fill(0);
   expect([await states(), await states(store, true)]).toEqual([["whole"], ["partial"]]);
-  expect((await take({ verify: true })).newBytes).toBe(4 * 4 + 14);
+  expect((await take({ verify: true })).newBytes).toBe(14);
   for (const [each, { contents }] of store.files) store.write(each, contents);
   expect(await states()).toEqual(["partial", "whole"]);
 });
@@ -196,9 +203,9 @@ it("a backup from a clock that was ahead does not stay the newest", async () => 
 
 it.each([
   ["", "is damaged", () => ""],
-  ["a path", "is damaged", (text: string) => text.replace("log/1.log", "../1.log")],
+  ["its files", "is damaged", (text: string) => text.replace('"members":"H', '"members":"I')],
   ["its cluster", "is damaged", (text: string) => text.replace('"c1"', '"c2"')],
-  ["its format", "use a newer Kvorum", (text: string) => text.replace('"format":2', '"format":3')],
+  ["its format", "use a newer Kvorum", (text: string) => text.replace('"format":3', '"format":4')],
 ])("only its own backup suffers from a changed catalogue: %s", async (_, why, change) => {
   const first = await take();
   const second = await take();
@@ -222,7 +229,7 @@ it("a run keeps the files that it counts on while another run prunes their backu
     expect(await prune(1)).toBe(1);
   });
   const { taken, newBytes } = await take({ store: slow });
-  expect([taken.state, newBytes]).toEqual(["whole", 4 * 4]);
+  expect([taken.state, newBytes]).toEqual(["whole", 0]);
 });
 
 it("two runs of the same millisecond get different names", async () => {
@@ -248,13 +255,13 @@ it("what a killed run left is pruned after a day", async () => {
 
 it.each([0, 1, 3])("catalogues of format 1 are judged, used and pruned, with %i recipients", async (count) => {
   const recipients = Array.from({ length: count }, () => drawKeys().recipient);
-  const log = { ...LOG, empty: "", one: "x".repeat(65_536), more: "x".repeat(65_537) };
+  const log = { ...LOG, one: "x".repeat(65_536), more: "x".repeat(65_537) };
   const old: TakenBackup[] = [];
   for (const without of [[], ["n1"], ["n1", "n2"]]) old.push(await take({ without, recipients, log }));
   old.forEach(asFormat1);
   expect(await states()).toEqual(["whole", "partial", "fragment"]);
   // Encrypted files have no checksum in format 1, so they are sent once more.
-  expect((await take({ recipients })).newBytes).toBe(count === 0 ? 4 * 4 : 4 * 18);
+  expect((await take({ recipients })).newBytes).toBe(count === 0 ? 0 : 4 * 18);
   store.write(closedOf(old[0] as TakenBackup), Buffer.from("cut"));
   expect((await states())[0]).toBe("partial");
   await take({ recipients });
@@ -274,7 +281,7 @@ describe("the pause (I487)", () => {
       return {
         ...member,
         pause: () => after(at, "paused", () => after(0, "resumed", true)),
-        snapshot: (have: readonly string[]) => after(at, "snapshot", member.snapshot(have)),
+        snapshot: (held: Held) => after(at, "snapshot", member.snapshot(held)),
       };
     });
     await take({ members });

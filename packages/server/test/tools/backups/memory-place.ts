@@ -1,6 +1,7 @@
 /** A place and members in memory, for tests of backups that need many runs. */
 import { createHash } from "node:crypto";
-import { MAGIC, marks, STREAM_VERSION } from "../../../src/tools/backup-stream.js";
+import type { Held } from "../../../src/doors/rest/backups/snapshots.js";
+import { fileHead, MAGIC, marks, STREAM_VERSION } from "../../../src/tools/backup-stream.js";
 import { wholeOf } from "../../../src/tools/read-backup.js";
 import type { BackupStore, ListedFile } from "../../../src/tools/backups/store.js";
 import type { BackupSource } from "../../../src/tools/backups/take-backup.js";
@@ -48,12 +49,12 @@ export class MemoryStore implements BackupStore {
   }
 }
 
-/** The files of a member's log, by name. Those whose text begins with `closed` never change. */
+/** The files of a member's log, by name. Those whose text has the word `closed` never change. */
 export type Log = Readonly<Record<string, string>>;
 
 export function memberOf(name: string, log: Log, { isCut = false } = {}): BackupSource {
-  const snapshot = (have: readonly string[]): Promise<AsyncIterable<Uint8Array>> => {
-    const stream = streamOf(log, have);
+  const snapshot = (held: Held): Promise<AsyncIterable<Uint8Array>> => {
+    const stream = streamOf(log, held);
     return Promise.resolve(only(isCut ? stream.subarray(0, -40) : stream));
   };
   return { name, away: undefined, pause: async () => async () => true, snapshot };
@@ -63,18 +64,25 @@ export function down(name: string): BackupSource {
   return { ...memberOf(name, {}), away: "it is down" };
 }
 
-function streamOf(log: Log, have: readonly string[]): Buffer {
+function streamOf(log: Log, { have, pieces = [] }: Held): Buffer {
   const parts: Uint8Array[] = [MAGIC, Buffer.from([STREAM_VERSION])];
   for (const [file, text] of Object.entries(log)) {
-    const id = text.startsWith("closed") ? createHash("sha256").update(text).digest("hex").slice(0, 16) : "";
-    const mark = id === "" ? marks.file : have.includes(id) ? marks.held : marks.closed;
-    const head = Buffer.from([mark, 0, `log/${file}`.length, 0, 0, 0, 0, 0, 0, 0, 0]);
-    head.writeUInt32BE(text.length, 7);
-    parts.push(head, Buffer.from(`log/${file}`), Buffer.from(id, "hex"), Buffer.from(mark === marks.held ? "" : text));
+    const name = `log/${file}`;
+    const id = text.includes("closed") ? sha256Of(text).slice(0, 16) : undefined;
+    const isHeld = id !== undefined && have.includes(id);
+    let heldBytes = isHeld ? text.length : 0;
+    for (const { bytes, sha256 } of pieces.filter((piece) => piece.name === name)) {
+      if (sha256Of(text.slice(heldBytes, heldBytes + bytes)) !== sha256) break;
+      heldBytes += bytes;
+    }
+    parts.push(fileHead(STREAM_VERSION, { name, bytes: text.length, id, isHeld, heldBytes }));
+    parts.push(Buffer.from(text.slice(heldBytes)));
   }
   const body = Buffer.concat([...parts, Buffer.from([marks.end, 0, 0, 0, Object.keys(log).length])]);
   return Buffer.concat([body, createHash("sha256").update(body).digest()]);
 }
+
+const sha256Of = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;

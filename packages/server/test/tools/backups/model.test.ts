@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { drawKeys, parseIdentities } from "../../../src/tools/backups/age/age-keys.js";
 import { findBackup } from "../../../src/tools/backups/choose.js";
-import { timeOf } from "../../../src/tools/backups/catalogue.js";
+import { listBackups, timeOf } from "../../../src/tools/backups/catalogue.js";
 import { partitionGroups } from "../../../src/tools/backups/coverage.js";
 import { Place } from "../../../src/tools/backups/place.js";
 import { pruneBackups } from "../../../src/tools/backups/prune.js";
@@ -20,7 +20,7 @@ const { recipient, identity } = drawKeys();
 const identities = parseIdentities(identity);
 
 const commands: Commands = {
-  async backUp(store, { cluster, members, isEncrypted, keep }) {
+  async backUp(store, { cluster, members, isEncrypted, ...retention }) {
     const recipients = isEncrypted ? [recipient] : [];
     const { place, taken } = await takeBackup({
       store,
@@ -29,7 +29,7 @@ const commands: Commands = {
       recipients,
       partitions: partitionGroups(RING),
     });
-    if (keep !== undefined) await pruneBackups(place, cluster, keep);
+    await pruneBackups(place, cluster, retention);
     return taken.state === "whole" ? taken.name : undefined;
   },
   async look(store) {
@@ -71,7 +71,7 @@ async function runAll(tested: Commands): Promise<void> {
 }
 
 it(
-  "what is listed as whole restores, and the newest whole backup of each cluster stays",
+  "what is listed as whole restores, and the newest whole backup of each cluster and all pieces of kept backups stay",
   { timeout: 1_800_000 },
   async () => {
     await expect(runAll(commands)).resolves.toBeUndefined();
@@ -80,15 +80,30 @@ it(
 
 it.runIf(ONE === undefined)("the model finds a place that trusts its catalogues", async () => {
   vi.spyOn(Place.prototype, "faultOf").mockResolvedValue(undefined);
-  await expect(runAll(commands)).rejects.toThrow(/is (listed|reported) as whole/);
+  await expect(runAll(commands)).rejects.toThrow(/is (listed|reported) as whole|restore takes/);
 });
 
 it.runIf(ONE === undefined)("the model finds pruning that keeps only the newest backups", async () => {
   const backUp: Commands["backUp"] = async (store, run) => {
-    const name = await commands.backUp(store, { ...run, keep: undefined });
+    const name = await commands.backUp(store, { ...run, keep: undefined, keepHourly: undefined, keepDaily: undefined });
     const { backups } = await Place.read(store);
     for (const old of backups.slice(0, -(run.keep ?? Infinity))) await store.remove(`backups/${old.name}.json`);
     return name;
   };
   await expect(runAll({ ...commands, backUp })).rejects.toThrow(/whole backups? of/);
 });
+
+it.runIf(ONE === undefined)(
+  "the model finds pruning that removes a backup with the pieces that it has stored",
+  async () => {
+    const backUp: Commands["backUp"] = async (store, run) => {
+      const before = await listBackups(store);
+      const name = await commands.backUp(store, run);
+      const after = await listBackups(store);
+      for (const old of before.filter((each) => !after.includes(each)))
+        for (const file of await store.list(`files/${old}/`)) await store.remove(file.name);
+      return name;
+    };
+    await expect(runAll({ ...commands, backUp })).rejects.toThrow(/needs it|lacks files/);
+  },
+);

@@ -4,7 +4,9 @@
  * byte that was stored and what the members had, so it knows by itself which backups are still whole.
  */
 import { Rng } from "@kvorum/core";
+import { gunzipSync } from "node:zlib";
 import { vi } from "vitest";
+import type { Backup } from "../../../src/tools/backups/catalogue.js";
 import type { BackupStore } from "../../../src/tools/backups/store.js";
 import type { BackupSource } from "../../../src/tools/backups/take-backup.js";
 import { down, memberOf, MemoryStore, type Log } from "./memory-place.js";
@@ -20,6 +22,8 @@ export interface Run {
   readonly members: readonly BackupSource[];
   readonly isEncrypted: boolean;
   readonly keep: number | undefined;
+  readonly keepHourly?: number | undefined;
+  readonly keepDaily?: number | undefined;
 }
 
 /** What the commands do. */
@@ -52,6 +56,7 @@ export class History {
   readonly #taken: Taken[] = [];
   readonly #harmed = new Set<string>();
   readonly #keep: number;
+  readonly #tiers: Pick<Run, "keepHourly" | "keepDaily">;
   #logs: Record<string, Log> = {};
   #cluster = "";
   #isEncrypted: boolean;
@@ -64,6 +69,7 @@ export class History {
   ) {
     this.#rng = new Rng(seed);
     this.#keep = 1 + this.#below(3);
+    this.#tiers = { keepHourly: this.#one([undefined, 2, 5]), keepDaily: this.#one([undefined, 3]) };
     this.#isEncrypted = this.#below(4) === 0;
     this.#replaceCluster();
   }
@@ -73,7 +79,7 @@ export class History {
     vi.setSystemTime(Date.UTC(2026, 0, 1));
     for (; this.#step < STEPS; this.#step++) {
       // Sometimes back, and sometimes so far ahead that what killed runs left is removed.
-      vi.setSystemTime(Date.now() + this.#one([1, 1, 1, 1, 1, 1, 30, -5]) * HOUR_MS + this.#below(60_000));
+      vi.setSystemTime(Date.now() + this.#one([0, 0, 0, 1, 1, 1, 30, -5]) * HOUR_MS + 1_000 + this.#below(60_000));
       const dice = this.#below(20);
       if (dice < 4) this.#harm();
       else if (dice === 4) this.#replaceCluster();
@@ -89,12 +95,15 @@ export class History {
     this.story.push(`cluster ${this.#cluster}`);
   }
 
-  /** Each member writes, and may close a segment or merge one away. */
+  /** Each member writes, and may lose the end of its open segment, close that, or merge one away. */
   #write(): void {
     for (const name of NAMES) {
-      const closed = Object.entries(this.#logs[name] ?? {}).filter(([file]) => file !== "open" && this.#below(5) > 0);
-      if (this.#below(2) === 0) closed.push([`${this.#serial}.log`, `closed ${this.#serial++}`]);
-      this.#logs = { ...this.#logs, [name]: { ...Object.fromEntries(closed), open: `open ${this.#serial++}` } };
+      const files = Object.entries(this.#logs[name] ?? {});
+      const closed = files.filter(([, text]) => text.includes("closed") && this.#below(5) > 0);
+      const [file, text] = files.find(([, each]) => !each.includes("closed")) ?? [`${this.#serial++}.log`, "open"];
+      const left = this.#below(6) === 0 ? text.slice(0, 1 + this.#below(text.length)) : text;
+      const added = this.#one(["", ` ${this.#serial++}`, ` ${this.#serial++}`, ` closed ${this.#serial++}`]);
+      this.#logs = { ...this.#logs, [name]: { ...Object.fromEntries(closed), [file]: left + added } };
     }
   }
 
@@ -155,11 +164,14 @@ export class History {
       write(path, contents);
       const [, name] = /^backups\/(.*)\.json$/.exec(path) ?? [];
       if (name === undefined) return;
-      const catalogue = JSON.parse(contents.toString()) as { members: { files: { stored: string }[] }[] };
-      const needs = catalogue.members.map(({ files }) => [path, ...files.map(({ stored }) => stored)]);
+      const packed = Buffer.from((JSON.parse(contents.toString()) as { members: string }).members, "base64");
+      const needs = (JSON.parse(gunzipSync(packed).toString()) as Backup["members"]).map(({ files }) => [
+        path,
+        ...files.flatMap(({ pieces }) => pieces.map(({ stored }) => stored)),
+      ]);
       this.#taken.push({ name, cluster, logs, needs, step: this.#step });
     };
-    const run = { cluster, members, keep, isEncrypted: this.#isEncrypted };
+    const run = { cluster, members, keep, ...(keep !== undefined && this.#tiers), isEncrypted: this.#isEncrypted };
     const name = await this.commands.backUp(store, run).catch((error: unknown): undefined => {
       // Another run may have pruned this backup already.
       const isExcused = requestsLeft < 0 || away.length === NAMES.length || this.#isOvertaken(logs);
@@ -179,6 +191,10 @@ export class History {
   }
 
   async #check(): Promise<void> {
+    for (const { name, needs } of this.#taken.filter((each) => this.#store.files.has(`backups/${each.name}.json`))) {
+      const gone = needs.flat().find((stored) => !this.#store.files.has(stored) && !this.#harmed.has(stored));
+      if (gone !== undefined) throw new Error(`${gone} was removed, although ${name} needs it`);
+    }
     const { listed, chosen, restore } = await this.commands.look(this.#store).catch((error: unknown) => {
       throw new Error(`the backups can't be listed: ${String(error)}`);
     });

@@ -1,6 +1,6 @@
 /**
- * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names the files that the client has from an
- * earlier backup, which are left out. Neither changes anything. `/v1/backup/cuts` makes the snapshots of all members fit
+ * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names what the client has from an
+ * earlier backup, which is left out. Neither changes anything. `/v1/backup/cuts` makes the snapshots of all members fit
  * together, and `/v1/backup/pauses` does so for commands and members of 0.2.0.
  */
 import { limits, ok, type CutView } from "@kvorum/core";
@@ -10,7 +10,14 @@ import { readDocument, USUAL_EXTENT } from "../json-body.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { backupOrder } from "../openapi/schemas.js";
-import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER, type Resuming, type Snapshots } from "./snapshots.js";
+import {
+  LENGTH_HEADER,
+  OFFSET_HEADER,
+  SNAPSHOT_HEADER,
+  type Held,
+  type Resuming,
+  type Snapshots,
+} from "./snapshots.js";
 import { parseQuery, type Target } from "../target.js";
 
 export const BACKUP_TYPE = "application/vnd.kvorum.backup";
@@ -66,8 +73,8 @@ function changed(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const snapshots = snapshotsOf(exchange);
   readBody(exchange, exchange.door.limits.valueBytesMax, (body) => {
-    const { have, cut } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
-    take(exchange, snapshots, have, cut);
+    const { cut, ...held } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
+    take(exchange, snapshots, held, cut);
   });
 }
 
@@ -89,9 +96,9 @@ function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
   throw new ProblemError("bad-parameter", `${SNAPSHOT_HEADER} is ${NAME_RULE}, and ${OFFSET_HEADER} a number of bytes`);
 }
 
-function take(exchange: Exchange, snapshots: Snapshots, have?: readonly string[], cut?: number): void {
+function take(exchange: Exchange, snapshots: Snapshots, held?: Held, cut?: number): void {
   const resuming = resumingOf(exchange);
-  snapshots.take(have, resuming, cut).then(
+  snapshots.take(held, resuming, cut).then(
     (taken) => exchange.run(() => send(exchange, taken, resuming)),
     (error: unknown) =>
       exchange.run(() => {

@@ -13,6 +13,21 @@ export interface Resuming {
   readonly offset: number;
 }
 
+/** A stretch of a file. The pieces of one file follow each other from its start. */
+export interface HeldPiece {
+  readonly name: string;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+/** What the reader has from an earlier backup. */
+export interface Held {
+  /** The ids of closed files. */
+  readonly have: readonly string[];
+  /** Of the other files. Commands and members of 0.3.0 know no pieces. */
+  readonly pieces?: readonly HeldPiece[] | undefined;
+}
+
 export interface Snapshot {
   readonly kind: "snapshot";
   /** The length of the whole snapshot. The stream begins at the offset that was asked for. */
@@ -24,12 +39,12 @@ export interface Snapshot {
 
 export interface Snapshots {
   /**
-   * Takes a snapshot. There is only one at a time: `busy` means that another one is still being sent. Files whose ids are
-   * in `held` are named without their contents. `gone`: the snapshot of which the reader has a part was deleted.
+   * Takes a snapshot. There is only one at a time: `busy` means that another one is still being sent. The bytes that are
+   * `held` are left out. `gone`: the snapshot of which the reader has a part was deleted.
    * With `cut`, it is the snapshot that this node took for that cut, or `gone`.
    */
   take(
-    held?: readonly string[],
+    held?: Held,
     resuming?: Resuming,
     cut?: number,
   ): Promise<

@@ -45,7 +45,7 @@ export const nodeOperations: readonly OperationDescription[] = [
     ...nodeOperation(
       "/v1/backup",
       "getChangedBackup",
-      "The same without the contents of files that the client has: closed ones never change",
+      "The same without the bytes that the client has: closed files never change, and open ones grow",
       { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
       ...([
         "bad-parameter",

@@ -24,6 +24,10 @@ export const backupOrder = z.strictObject({
   have: z
     .array(z.string().regex(/^[0-9a-f]{16}$/))
     .meta({ description: "The ids of the files that the client has from an earlier backup of this member" }),
+  pieces: z
+    .array(z.strictObject({ name: z.string(), bytes: z.int().positive(), sha256: z.string().regex(/^[0-9a-f]{64}$/) }))
+    .optional()
+    .meta({ description: "The pieces that the client has of other files, each file's in order from its start" }),
   cut: z.int().nonnegative().optional().meta({ description: "Send the snapshot of the cut with this id, once" }),
 });
 
