@@ -1,7 +1,7 @@
 /** Finds the backup that `kvorum restore --from` shall restore, and restores it. */
 import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
-import { bytesOf, timeOf, type Backup } from "../../tools/backups/catalogue.js";
+import { bytesOf, type Backup } from "../../tools/backups/catalogue.js";
 import { findBackup, verdictOf, type Found, type Wish } from "../../tools/backups/choose.js";
 import { isGood } from "../../tools/backups/coverage.js";
 import { Place, type Judged } from "../../tools/backups/place.js";
@@ -14,6 +14,7 @@ import type { Cli } from "../cli.js";
 import { exitCodes, usageError } from "../exit.js";
 import { formatBytes, printable } from "../output.js";
 import { readKeys } from "./keys.js";
+import { timeWished } from "./time.js";
 
 export interface ChoiceOptions {
   readonly from: string;
@@ -43,7 +44,7 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
 export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;
   const identities = await readKeys(key);
-  const time = at === undefined ? {} : timeWished(at);
+  const time = at === undefined ? {} : timeWished(cli, at);
   const store = await openStore(from, cli.io.env);
   const choice = await findBackup(await Place.read(store), { ...wish, ...time, cluster });
   const { found, skipped, others } = choice;
@@ -60,17 +61,6 @@ export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, 
     cli.say(printable(`${text}. Taking the first; --cluster chooses another`));
   }
   return { ...choice, store, identities };
-}
-
-function timeWished(text: string): Pick<Wish, "at" | "isExact"> {
-  const named = timeOf(text.replace(/\.json$/, ""));
-  if (named !== undefined) return { at: named, isExact: true };
-  // `backup --json` gives the time in milliseconds.
-  const at = /^\d{13}$/.test(text) ? Number(text) : Date.parse(text);
-  if (!Number.isNaN(at)) return { at };
-  throw new ConfigError(
-    `--at ${JSON.stringify(text)} is no time such as 2026-12-24T10:00:00Z, and no name of a backup`,
-  );
 }
 
 export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promise<RestoredFrom> {

@@ -1,0 +1,31 @@
+/** The time that `restore --at` names. Each time that a command prints can be pasted there, in any time zone (I964). */
+import { ConfigError } from "../../config/config-error.js";
+import { timeOf } from "../../tools/backups/catalogue.js";
+import type { Wish } from "../../tools/backups/choose.js";
+import type { Cli } from "../cli.js";
+import { printable } from "../output.js";
+
+/** A text that ends with a time of day, so that no zone follows. */
+const WITHOUT_ZONE = /(?:^|[T\s])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:[AP]M)?$/i;
+
+/** @throws ConfigError if `given` is neither a time nor the name of a backup */
+export function timeWished(cli: Pick<Cli, "say">, given: string): Pick<Wish, "at" | "isExact"> {
+  // In the lines that commands print, a colon or a comma may follow a time.
+  const text = given.trim().replace(/(?<=Z)[:,;]$/, "");
+  const named = timeOf(text.replace(/\.json$/, ""));
+  if (named !== undefined) return { at: named, isExact: true };
+  // `backup --json` gives the time in milliseconds.
+  const at = /^\d{13}$/.test(text) ? Number(text) : Date.parse(text);
+  if (Number.isNaN(at)) {
+    throw new ConfigError(
+      `--at ${JSON.stringify(given)} is no time such as 2026-12-24T10:00:00Z, and no name of a backup`,
+    );
+  }
+  if (WITHOUT_ZONE.test(text) && new Date(at).getTimezoneOffset() !== 0) {
+    const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+    cli.say(
+      `--at ${printable(text)} has no time zone, so it is local time (${timeZone}) and means ${new Date(at).toISOString()}. Kvorum prints times in UTC: for one of those, add Z`,
+    );
+  }
+  return { at };
+}
