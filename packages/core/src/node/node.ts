@@ -146,12 +146,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.catchUp.begin();
     membership.start(addresses);
     this.#parts.releases.start();
-    settleOwnZone(this.#parts);
+    this.#parts.jobs.add("zone change", settleOwnZone(this.#parts));
     this.#parts.order.start();
     this.#parts.jobs.add("key count", keyCount.run(identity.partitions));
     this.#parts.entryCount.start();
     overwritten.start();
-    this.#parts.journal.start();
+    this.#parts.jobs.add("journal", this.#parts.journal.run());
     this.#parts.buckets.start();
     this.#parts.tombstones.start();
     this.#admin.start();
@@ -183,7 +183,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       if (!(isBusy || mayFinish) || parts.failed) break;
     }
     yield* parts.handoff.finish(limits.handoffStopMs);
-    parts.quiet();
+    parts.jobs.stop();
     // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
     yield* wait((done) => storage.apply({}, done));
     yield* wait((done) => storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())] }, done));
@@ -373,8 +373,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   explain(id: Uint8Array, timeoutMs: number, reply: api.Reply<api.Explanation>): void {
-    const answer = this.#intake.enter(reply);
-    if (answer !== undefined) this.#admin.explainer.explain(id, bounded(timeoutMs), answer);
+    this.#admin.requests.take(this.#admin.explainer.explain(id, bounded(timeoutMs)), reply);
   }
 
   place(id: Uint8Array): api.PlaceView {
@@ -429,7 +428,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   confirm(timeoutMs: number, reply: api.Reply<true>): void {
-    this.#admin.confirmations.confirm(bounded(timeoutMs), reply);
+    this.#admin.requests.run(this.#admin.confirmations.confirm(bounded(timeoutMs)), reply);
   }
 
   knowsBucket(bucket: string): boolean {
