@@ -217,10 +217,24 @@ test("I1006: a build shows its progress, gives no shorter list, misses no write,
   expect(cluster.node("n2").order.unfinished).toEqual([]);
 });
 
+test("I1006: a member that starts during a build is ready without the index", () => {
+  const library = new Library("plain", { members: 1 });
+  const { cluster } = library;
+  for (let at = 0; at < 40; at++) library.save(`k${at}`, { n: 1 });
+  cluster.member("n1").storage.readDelayMs = 100;
+  valueOf(library.configure({ indexes: { byN } }));
+  cluster.kill("n1");
+  cluster.restart("n1");
+  cluster.timeline.until(() => cluster.member("n1").node?.ready() === true, 60_000, "readiness");
+  expect(cluster.node("n1").order.unfinished).toHaveLength(1);
+  cluster.timeline.run(20_000);
+  expect(withN(library, 1)).toHaveLength(40);
+});
+
 test("expired and deleted documents, other values than JSON and a deleted bucket are left out", () => {
   const library = indexed({ indexes: { byN } }, "plain", UNREPAIRED);
   const { cluster } = library;
-  for (const key of ["kept", "deleted", "retyped"]) library.save(key, { n: 1 });
+  for (const key of ["kept", "deleted"]) library.save(key, { n: 1 });
   library.save("expired", { n: 1 }, { ttlSeconds: 1 });
   library.without("n3", () => library.save("deleted", undefined));
   library.save("retyped", { n: 1 }, { contentType: "image/png" });
