@@ -245,8 +245,6 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "stateBytesMax",
     "mergeRulesBytesMax",
     "indexesMax",
-    "indexPathsMax",
-    "indexesBytesMax",
     "indexStringBytesMax",
     "indexElementsMax",
     "workerTimeoutMs",
