@@ -63,9 +63,8 @@ it("one cursor works in the client, over HTTP and on the command line, and only 
   const client = await connected();
   const command = async (...words: string[]): Promise<{ entries: Item[]; cursor: string }> =>
     JSON.parse((await kvorum([...words, "--json"], { env: envOf(1) })).stdout);
-  await client.configure("paged-items", { ordered: true });
   for (const bucket of ["paged", "paged-items"]) {
-    const documents = client.documents<number>(bucket);
+    const documents = client.documents<number>(bucket, { ordered: bucket === "paged-items", ttl: "1h" });
     await documents.putMany(["a", "b", "c", "d"].map((key) => ({ key, value: 1 })));
     const listed = async (cursor?: string) => {
       const found = [];
@@ -73,6 +72,7 @@ it("one cursor works in the client, over HTTP and on the command line, and only 
       return found;
     };
     const entries = await listed();
+    expect(entries[0]?.sort).toBe(bucket === "paged-items" ? "" : undefined);
     const page = await http(2).json<{ entries: Item[]; cursor: string }>(
       `/v1/kv/${bucket}?values=true&limit=1&cursor=${entries[0]?.cursor}`,
     );

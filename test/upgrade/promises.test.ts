@@ -26,6 +26,10 @@ const changed = [
   /^script resolve c two --pick 1 (exits with 0|prints \.context)/,
   // These commands failed in e6a9945, by mistake.
   /^script (check --data|restore) \$\/backup .*(exits with 5|prints \.(detail|title|type))/,
+  // These types have only become more exact for callers, which client/test/typed/option-types.test.ts compiles: a result is
+  // still `Listed` or `Sorted` and has a cursor too, and a schema's input has a type parameter, which writes also take.
+  /^type \S+\.(entries|range)\(\)<> (can be (Listed|Sorted)|needs only \{sort, value, version\})$/,
+  /^type (\S+\.schema<> can be unknown|Transaction\.put\(3\) can be NoInfer<T>)$/,
 ];
 
 it("no exported name or type, flag, setting, route, field, exit code or metric of a release is gone", async () => {

@@ -3,8 +3,10 @@
  * @packageDocumentation
  */
 export { Bucket } from "./buckets/bucket.js";
+export type { BucketChange } from "./buckets/bucket-change.js";
 export type { Collection, ItemCalls } from "./buckets/collection.js";
 export type { WithCursor } from "./buckets/cursors.js";
+export type { Duration } from "./buckets/durations.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { Conflict } from "./buckets/lists.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
@@ -23,15 +25,17 @@ export type {
   RangeOptions,
   ReadOptions,
   ResolveOptions,
+  SchemaBucketOptions,
   UpdateOptions,
   WriteOptions,
 } from "./buckets/options.js";
 export type { MergePatch, Operations } from "./buckets/patch.js";
 export type { Listed, Sorted } from "./buckets/value-lists.js";
 export type { WatchEvent, WatchOptions } from "./buckets/watch.js";
-export type { Codec, StoredForm } from "./codecs/codec.js";
-export { bytes, json, msgpack, text, type NumberOptions } from "./codecs/codecs.js";
-export { SchemaIssues, type SchemaOptions } from "./codecs/schema.js";
+export type { Codec, InputOf, StoredForm } from "./codecs/codec.js";
+export { bytes, json, msgpack, text } from "./codecs/codecs.js";
+export type * from "./codecs/options.js";
+export { SchemaIssues } from "./codecs/schema.js";
 export type { ConsistentCollection, ConsistentItemCalls } from "./consistent/collection.js";
 export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";
@@ -71,7 +75,6 @@ export { union } from "./resolvers/union.js";
 export { REQUEST_CHANNEL, type RequestTrace } from "./transports/trace.js";
 export type { TlsOptions } from "./tls/tls-options.js";
 export type {
-  BucketChange,
   BucketConfig,
   MergeRule,
   MergeRules,

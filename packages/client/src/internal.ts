@@ -3,6 +3,7 @@
  * change in any release.
  */
 export { PlainStore } from "./adapters/plain-store.js";
+export { msOf } from "./buckets/durations.js";
 export { warnOfUnknown } from "./buckets/known-options.js";
 export { checkOptions } from "./buckets/option-check.js";
 export type { ClientOptions } from "./client-session.js";

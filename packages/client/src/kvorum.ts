@@ -1,21 +1,30 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client of a cluster. Connect once and share it in the whole program. */
-import { contentTypeProblem, type BucketChange, type BucketConfig } from "@kvorum/core/client";
+import { contentTypeProblem, type BucketConfig } from "@kvorum/core/client";
 import { Bucket } from "./buckets/bucket.js";
+import { msOf, secondsOf } from "./buckets/durations.js";
 import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";
 import { ownTypeOf } from "./buckets/kept.js";
 import { taken, warnOfUnknown } from "./buckets/known-options.js";
-import { copyOfChange, SETTINGS } from "./buckets/bucket-change.js";
+import { copyOfChange, SETTINGS, type BucketChange } from "./buckets/bucket-change.js";
 import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
-import type { BucketOptions, CallOptions, ClientDefaults, ListOptions } from "./buckets/options.js";
+import type {
+  BucketDefaults,
+  BucketOptions,
+  CallOptions,
+  ClientDefaults,
+  ListOptions,
+  SchemaBucketOptions,
+} from "./buckets/options.js";
+import { bucketCodec, documentCodec } from "./codecs/codec-of-options.js";
+import type { Codec, InputOf } from "./codecs/codec.js";
 import { bytes } from "./codecs/codecs.js";
 import { ConsistentBucket } from "./consistent/consistent-bucket.js";
 import { ConsistentKinds } from "./consistent/kinds.js";
-import type { ConsistentBucketOptions } from "./consistent/options.js";
+import type { ConsistentBucketOptions, ConsistentSchemaOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
-import { documentCodec } from "./documents/codec.js";
 import { Documents } from "./documents/documents.js";
 import { initialOf } from "./documents/initial.js";
 import { LastSeen } from "./documents/last-seen.js";
@@ -31,6 +40,7 @@ import { RawClient } from "./raw-client.js";
 import type { TlsOptions } from "./tls/tls-options.js";
 import type { Transaction, TransactionOptions } from "./transactions/transaction.js";
 import { Transactions } from "./transactions/transactions.js";
+import { OrderedKinds, OrderingTransport } from "./transports/ordering.js";
 import { OwnWritesTransport } from "./transports/own-writes.js";
 import { RetryingTransport } from "./transports/retrying.js";
 import { SessionTransport } from "./transports/session.js";
@@ -55,6 +65,8 @@ type Default<T, Resolving extends boolean> = Resolving extends true ? Resolved<T
 
 export class Kvorum<Resolving extends boolean = false> implements AsyncDisposable {
   readonly #transport: Transport;
+  /** For available buckets with the option `ordered`. */
+  readonly #ordering: OrderingTransport;
   readonly #defaults: ClientDefaults;
   readonly #lwwAdvice: LwwAdvice;
   readonly #kinds: ConsistentKinds;
@@ -69,11 +81,13 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     lwwAdvice = new LwwAdvice(transport),
     kinds = new ConsistentKinds(transport),
     lines = new UpdateLines(),
+    orders = new OrderedKinds(transport),
   ) {
+    this.#ordering = new OrderingTransport(transport, orders);
     this.#kinds = kinds;
     this.#lines = lines;
     this.#lastSeen = transport instanceof SessionTransport ? undefined : new LastSeen();
-    this.#transactions = new Transactions(transport, kinds, defaults.timeout);
+    this.#transactions = new Transactions(transport, kinds, msOf(defaults.timeout));
     this.#lwwAdvice = lwwAdvice;
     checkOptions(defaults);
     this.#transport = transport;
@@ -82,67 +96,96 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /** @internal Adds request tracing and retries to `transport`. */
   static over(transport: Transport, defaults: ClientDefaults): Kvorum {
-    return new Kvorum(stackOver(transport, defaults.timeout), defaults, new LwwAdvice(transport));
+    return new Kvorum(stackOver(transport, msOf(defaults.timeout)), defaults, new LwwAdvice(transport));
   }
 
   /** Returns the JSON documents of an available bucket, which any number of programs may change at once (docs/guide/documents.md). */
-  documents<T>(
+  documents<T, In = unknown>(
     name: string,
-    options: DocumentsOptions<T> & { readonly schema: object; readonly initial: NoInfer<T> },
-  ): Documents<T, never>;
+    options: DocumentsOptions<T, In> & { readonly schema: object; readonly initial: NoInfer<T | InputOf<In, T>> },
+  ): Documents<T, never, InputOf<In, T>>;
   /** Without a schema, `initial` determines `T`. */
   documents<T>(
     name: string,
     options: DocumentsOptions<T> & { readonly schema?: undefined; readonly initial: T },
   ): Documents<T, never>;
   /** Without `initial`, an update of a missing key gets undefined. */
-  documents<T>(name: string, options?: DocumentsOptions<T>): Documents<T>;
+  documents<T, In = unknown>(name: string, options?: DocumentsOptions<T, In>): Documents<T, undefined, InputOf<In, T>>;
   documents<T>(name: string, options: DocumentsOptions<T> = {}): Documents<T> {
     const codec = documentCodec(options);
-    const {
-      r,
-      w,
-      sloppy,
-      ttl,
-      timeout = this.#defaults.timeout,
-      hedge = this.#defaults.hedge,
-    } = taken("documents", options);
-    const complete = { codec, r, w, sloppy, ttl, timeout, hedge };
-    const bucket = new Bucket<T>(name, this.#transport, complete, this.#lwwAdvice);
-    const steps = new DocumentSteps(name, this.#transport, complete, this.#lastSeen, initialOf(codec, options.initial));
+    const complete = this.#complete("documents", options, codec);
+    const transport = complete.ordered === true ? this.#ordering : this.#transport;
+    const bucket = new Bucket<T>(name, transport, complete, this.#lwwAdvice);
+    const steps = new DocumentSteps(name, transport, complete, this.#lastSeen, initialOf(codec, options.initial));
     return new Documents(bucket, steps, this.#lines);
   }
 
   /**
-   * Returns a typed bucket. The codec determines the type of values. If the bucket or the client has a resolver, reads return one value.
+   * Returns a typed bucket. The codec or the schema determines the type of values. If the bucket or the client has a resolver, reads return one value.
    */
-  bucket<T>(name: string, options: BucketOptions<T> & { readonly resolve: Resolver<NoInfer<T>> }): Bucket<T>;
-  bucket<T>(name: string, options: BucketOptions<T>): Bucket<T, Default<T, Resolving>>;
-  bucket<T>(name: string, options: BucketOptions<T>): Bucket<T, never> {
-    checkCodec(name, options);
-    const { timeout, hedge, resolve } = this.#defaults;
-    const complete = {
-      ...taken("bucket", options),
-      timeout: options.timeout ?? timeout,
-      hedge: options.hedge ?? hedge,
-      resolve: options.resolve ?? resolve,
-    };
-    return new Bucket<T, never>(name, this.#transport, complete, this.#lwwAdvice);
+  bucket<T, In = unknown>(
+    name: string,
+    options: SchemaBucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
+  ): Bucket<T, Resolved<T>, InputOf<In, T>>;
+  bucket<T, In = unknown>(
+    name: string,
+    options: SchemaBucketOptions<T, In>,
+  ): Bucket<T, Default<T, Resolving>, InputOf<In, T>>;
+  bucket<T, In = never>(
+    name: string,
+    options: BucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
+  ): Bucket<T, Resolved<T>, In>;
+  bucket<T, In = never>(name: string, options: BucketOptions<T, In>): Bucket<T, Default<T, Resolving>, In>;
+  bucket<T>(name: string, options: BucketOptions<T> | SchemaBucketOptions<T>): Bucket<T, never> {
+    const complete = this.#complete("bucket", options, bucketCodec(name, options));
+    const transport = complete.ordered === true ? this.#ordering : this.#transport;
+    const resolve = options.resolve ?? this.#defaults.resolve;
+    return new Bucket<T, never>(name, transport, { ...complete, resolve }, this.#lwwAdvice);
   }
 
   /**
    * Returns a typed bucket in which only one of several writers can win (docs/guide/consistency.md). Its first call makes the bucket consistent, if
    * it is empty and the token may configure it. The calls reject with `kind-fixed` if the bucket is available and has keys.
    */
-  consistentBucket<T>(name: string, options: ConsistentBucketOptions<T>): ConsistentBucket<T> {
-    checkCodec(name, options);
-    checkOptions(taken("consistentBucket", options));
-    const problem = contentTypeProblem(ownTypeOf(options.codec));
+  consistentBucket<T, In = unknown>(
+    name: string,
+    options: ConsistentSchemaOptions<T, In>,
+  ): ConsistentBucket<T, InputOf<In, T>>;
+  consistentBucket<T, In = never>(name: string, options: ConsistentBucketOptions<T, In>): ConsistentBucket<T, In>;
+  consistentBucket<T>(
+    name: string,
+    options: ConsistentBucketOptions<T> | ConsistentSchemaOptions<T>,
+  ): ConsistentBucket<T> {
+    const { codec, ttl, ordered, timeout, hedge } = this.#complete(
+      "consistentBucket",
+      options,
+      bucketCodec(name, options),
+    );
+    const problem = contentTypeProblem(ownTypeOf(codec));
     if (problem !== undefined)
       throw new ValidationError("bad-parameter", `the codec of the bucket ${name}: ${problem}`);
-    const { codec, ttl, ordered, timeout = this.#defaults.timeout, hedge = this.#defaults.hedge } = options;
     const registers = new Registers(name, this.#transport, { codec, ttl, ordered, timeout, hedge }, this.#kinds);
     return new ConsistentBucket(registers, this.#lines);
+  }
+
+  /** Checks the options that all kinds of bucket share, adds the client's defaults, and converts durations once for all calls. */
+  #complete<T>(
+    call: "documents" | "bucket" | "consistentBucket",
+    options: BucketDefaults,
+    codec: Codec<T>,
+  ): BucketOptions<T> {
+    const { r, w, sloppy, ordered, ttl, timeout, hedge } = taken(call, options);
+    if (call === "consistentBucket") checkOptions(options);
+    return {
+      codec,
+      r,
+      w,
+      sloppy,
+      ordered,
+      ttl: secondsOf(ttl),
+      timeout: msOf(timeout ?? this.#defaults.timeout),
+      hedge: msOf(hedge ?? this.#defaults.hedge, "hedge"),
+    };
   }
 
   /**
@@ -192,7 +235,14 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    * monotonic reads; Terry et al. 1994). docs/guide/sessions.md tells what this costs.
    */
   session(): Kvorum<Resolving> {
-    return new Kvorum(new SessionTransport(this.#transport), this.#defaults, this.#lwwAdvice, this.#kinds, this.#lines);
+    return new Kvorum(
+      new SessionTransport(this.#transport),
+      this.#defaults,
+      this.#lwwAdvice,
+      this.#kinds,
+      this.#lines,
+      this.#ordering.kinds,
+    );
   }
 
   /** Lists the keys of all buckets that have several versions, which a person or a program should resolve. */
@@ -204,7 +254,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   async configuration(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(taken("configuration", options));
     const { timeout, signal } = options;
-    return at(bucket, this.#transport.bucketConfig(bucket, { timeoutMs: timeout, signal }));
+    return at(bucket, this.#transport.bucketConfig(bucket, { timeoutMs: msOf(timeout), signal }));
   }
 
   /**
@@ -217,7 +267,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     checkOptions(taken("configure", options));
     warnOfUnknown("configure()", change, SETTINGS);
     const { timeout, signal } = options;
-    return at(bucket, this.#transport.setBucketConfig(bucket, copyOfChange(change), { timeoutMs: timeout, signal }));
+    return at(
+      bucket,
+      this.#transport.setBucketConfig(bucket, copyOfChange(change), { timeoutMs: msOf(timeout), signal }),
+    );
   }
 
   /**
@@ -227,7 +280,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("deleteBucket", options));
     const { timeout, signal } = options;
-    await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: timeout, signal }));
+    await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: msOf(timeout), signal }));
+    this.#ordering.kinds.forget(bucket);
   }
 
   /** Closes all connections. Calls that still wait reject with a ClosedError, whose `effect` is "unknown" if their write was sent. */
@@ -238,11 +292,6 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-function checkCodec(bucket: string, options: { readonly codec?: { readonly encode?: unknown } } | undefined): void {
-  if (typeof options?.codec?.encode === "function") return;
-  throw new ValidationError("bad-parameter", `the bucket ${bucket} needs a codec, such as { codec: json() }`);
 }
 
 /** Adds to a transport what all clients have: tracing outside, then the memory of their own writes, and retries inside. */
@@ -276,7 +325,7 @@ export async function connect(
     ...(token !== undefined && { token: token.trim() }),
     // A program for b8fd16d may pass its own `tls: false`.
     ...(tls !== undefined && (tls as unknown) !== false && { tls }),
-    ...(timeout !== undefined && { timeoutMs: timeout }),
+    ...(timeout !== undefined && { timeoutMs: msOf(timeout) }),
     ...(signal !== undefined && { signal }),
   });
   try {

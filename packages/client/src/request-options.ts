@@ -67,7 +67,9 @@ export interface DeleteOptions
   readonly ifVersion?: string | undefined;
 }
 
-export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifAbsent" | "ttl" | "expires"> {
+export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifAbsent" | "expires"> {
+  /** Seconds until the value expires; 0: never. */
+  readonly ttl?: number | undefined;
   readonly contentType?: string | undefined;
   /**
    * Instead of a context: the write replaces this client's earlier writes of the key. These bytes are the context of the last one, or empty if none is

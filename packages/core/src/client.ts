@@ -7,6 +7,7 @@ export * from "./access/token.js";
 export * from "./base/bytes.js";
 export type * from "./base/document-action.js";
 export * from "./base/document-size.js";
+export * from "./base/duration.js";
 export * from "./base/entity-tag.js";
 export * from "./base/failure.js";
 export * from "./base/hlc.js";

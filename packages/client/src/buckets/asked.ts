@@ -1,6 +1,7 @@
 /** Turns the options of a call into the form that transports take. An option that the call does not set comes from the bucket. */
 import { contextBytes } from "../context-text.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../request-options.js";
+import { msOf, secondsOf } from "./durations.js";
 import { checkOptions } from "./option-check.js";
 import type { BucketDefaults, PutOptions, ReadOptions } from "./options.js";
 
@@ -16,10 +17,10 @@ export function readingOf(each: ReadOptions, bucket: BucketDefaults & Urgency, c
   const { signal, timeout, r, sloppy, hedge, explain = false } = each;
   return {
     signal,
-    timeoutMs: timeout ?? bucket.timeout,
+    timeoutMs: msOf(timeout ?? bucket.timeout),
     r: r ?? bucket.r,
     sloppy: sloppy ?? bucket.sloppy,
-    hedgeMs: hedge ?? bucket.hedge,
+    hedgeMs: msOf(hedge ?? bucket.hedge, "hedge"),
     explain: explain !== false,
     consistent,
     isUrgent: bucket.isUrgent,
@@ -40,13 +41,13 @@ export function writingOf(
   const { signal, timeout, w, sloppy, context, idempotencyKey, ifAbsent, ttl, expires, explain = false } = each;
   return {
     signal,
-    timeoutMs: timeout ?? bucket.timeout,
+    timeoutMs: msOf(timeout ?? bucket.timeout),
     w: w ?? bucket.w,
     sloppy: sloppy ?? bucket.sloppy,
     context: context === undefined ? undefined : context === null ? NO_CONTEXT : contextBytes(context),
     idempotencyKey,
     ifAbsent,
-    ttl: ttl ?? (expires === undefined ? bucket.ttl : undefined),
+    ttl: secondsOf(ttl ?? (expires === undefined ? bucket.ttl : undefined)),
     expires,
     contentType,
     explain: explain !== false,

@@ -13,6 +13,7 @@ import { NO_OPTIONS } from "./asked.js";
 import { putEach, runBatch } from "./bulk-calls.js";
 import { collectionOf, type Collection } from "./collection.js";
 import type { WithCursor } from "./cursors.js";
+import { msOf, secondsOf, type Duration } from "./durations.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
 import { keeping } from "./kept.js";
@@ -47,9 +48,9 @@ const GROUP_MIN = 16;
 
 /**
  * Create it with `kv.bucket(name, …)`, which sends nothing. `Found` is the type that reads return: {@link Resolved} if the bucket has a
- * resolver, otherwise {@link Siblings}.
+ * resolver, otherwise {@link Siblings}. `In` is what writes take besides `T`: the input type of a schema.
  */
-export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
+export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In = never> {
   readonly #transport: Transport;
   readonly #options: BucketOptions<T>;
   readonly #closed: AbortSignal;
@@ -131,12 +132,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own earlier writes of the key, and nothing that
    * others wrote; with `context: null` nothing at all. To change a value that depends on the old one, use `update`.
    */
-  async put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
+  async put(key: Key, value: T | In, options: PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("put", options, key);
-      return this.#versions.handOut(writtenOf(options, await this.#versions.write(key, value, options, deadline)));
+      return this.#versions.handOut(writtenOf(options, await this.#versions.write(key, value as T, options, deadline)));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
@@ -148,11 +149,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    * result before you write their keys again. Under one `idempotencyKey`, each entry takes effect once.
    */
   async putMany(
-    entries: Iterable<Entry<T> | (Entry<T> & ItemKey)>,
+    entries: Iterable<Entry<T | In> | (Entry<T | In> & ItemKey)>,
     options: Omit<PutOptions, "context"> = {},
   ): Promise<PutOutcome[]> {
     options = copyOfOptions("put", options);
-    let all: (Entry<T> & ItemKey)[] = [...entries];
+    let all: (Entry<T | In> & ItemKey)[] = [...entries];
     // The rows of a program for 0.1.0 may have a field `sort` of their own. In an ordered bucket it is a mistake, which `put` refuses.
     if (all.some(hasForeignSort) && !(await this.#mayBeOrdered(options ?? NO_OPTIONS)))
       all = all.map((entry) => (hasForeignSort(entry) ? { ...entry, sort: undefined } : entry));
@@ -162,18 +163,18 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
         all.length >= GROUP_MIN &&
         new Set(all.map((entry) => (entry.sort === undefined ? entry.key : nameOf("", entry)))).size === all.length,
     });
-    return putEach<T>(paced, all, options, false);
+    return putEach<T | In>(paced, all, options, false);
   }
 
   /**
    * Reads, writes and deletes many keys, each on its own. The result has one entry for each operation, in their order; one that fails does not reject the whole
    * call. Operations on one key run in their order, all others at the same time.
    */
-  async batch<const O extends readonly BatchOperation<T>[]>(
+  async batch<const O extends readonly BatchOperation<T | In>[]>(
     operations: O,
     options: BatchOptions = {},
   ): Promise<BatchOutcomes<O, { get: { readonly found: Found | undefined }; put: Written; delete: Written }>> {
-    return (await runBatch<T>(this.#paced(), operations, options)) as never;
+    return (await runBatch<T | In>(this.#paced(), operations, options)) as never;
   }
 
   /**
@@ -198,7 +199,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    */
   async update(
     key: Key,
-    change: (current: T | undefined) => T | Promise<T>,
+    change: (current: T | undefined) => T | In | Promise<T | In>,
     options: UpdateOptions<T> = NO_OPTIONS,
   ): Promise<Resolved<T>> {
     key = copyOfKey(key);
@@ -206,7 +207,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       if (options !== NO_OPTIONS) options = taken("update", copyOfOptions("update", options));
       checkOptions(options);
-      return this.#versions.handOut(await this.#updates.update(key, change, options, deadline));
+      return this.#versions.handOut(await this.#updates.update(key, change as () => T, options, deadline));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
@@ -236,7 +237,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
    */
   async touch(
     key: Key,
-    ttl: number,
+    ttl: Duration,
     options: Omit<UpdateOptions<T>, "ttl"> = NO_OPTIONS,
   ): Promise<Written | undefined> {
     key = copyOfKey(key);
@@ -244,7 +245,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     try {
       if (options !== NO_OPTIONS) options = taken("touch", copyOfOptions("touch", options));
       checkOptions({ ...options, ttl });
-      return await this.#updates.touch(key, ttl, options, deadline);
+      return await this.#updates.touch(key, secondsOf(ttl), options, deadline);
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
     }
@@ -282,9 +283,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
     yield* watchOf(this.#sourceFor(options), options);
   }
 
-  /** The items of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
-  collection(key: string): Collection<T, Found> {
-    return collectionOf<T, Found>(this, key, (options = {}) => this.#range(key, options));
+  /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
+  collection(key: string): Collection<T, Found, In> {
+    return collectionOf<T, Found, In>(this, key, (options = {}) => this.#range(key, options));
   }
 
   async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Resolved<T> | Siblings<T>>, void> {
@@ -314,15 +315,15 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   #mayBeOrdered({ timeout = this.#options.timeout, signal }: CallOptions): Promise<boolean> {
-    return this.#transport.bucketConfig(this.name, { timeoutMs: timeout, signal }).then(
+    return this.#transport.bucketConfig(this.name, { timeoutMs: msOf(timeout), signal }).then(
       ({ ordered }) => ordered === true,
       () => true,
     );
   }
 
   /** The same bucket over a transport that limits how many calls of one batch run at once. */
-  #paced(group?: PutGroup): Bucket<T, Found> {
-    return new Bucket<T, Found>(
+  #paced(group?: PutGroup): Bucket<T, Found, In> {
+    return new Bucket<T, Found, In>(
       this.name,
       new PacedTransport(this.#transport, group),
       this.#options,
@@ -331,7 +332,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>> {
   }
 
   #deadline({ timeout, signal }: CallOptions): Deadline {
-    return new Deadline(timeout ?? this.#options.timeout ?? sharedLimits.requestTimeoutMs, {
+    return new Deadline(msOf(timeout ?? this.#options.timeout) ?? sharedLimits.requestTimeoutMs, {
       signal,
       closed: this.#closed,
     });

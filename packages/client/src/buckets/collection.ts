@@ -2,6 +2,7 @@
 import { itemOf, type ItemKey } from "../key.js";
 import type { Resolver } from "../resolvers/resolver.js";
 import type { WithCursor } from "./cursors.js";
+import type { Duration } from "./durations.js";
 import type { Resolved, Siblings, Written } from "./found.js";
 import type {
   PatchOptions,
@@ -16,23 +17,23 @@ import type { MergePatch, Operations } from "./patch.js";
 import type { Sorted } from "./value-lists.js";
 
 /** The calls on one item, as a `Bucket` describes them for one key. `Sort` names the item. */
-export interface ItemCalls<Sort, T, Found> {
+export interface ItemCalls<Sort, T, Found, In = never> {
   get(sort: Sort, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
   get(sort: Sort, options?: ResolveOptions<T>): Promise<Found | undefined>;
   getSiblings(sort: Sort, options?: ReadOptions): Promise<Siblings<T> | undefined>;
-  put(sort: Sort, value: T, options?: PutOptions): Promise<Written>;
+  put(sort: Sort, value: T | In, options?: PutOptions): Promise<Written>;
   delete(sort: Sort, options?: WriteOptions | PutOptions): Promise<Written>;
   update(
     sort: Sort,
-    change: (current: T | undefined) => T | Promise<T>,
+    change: (current: T | undefined) => T | In | Promise<T | In>,
     options?: UpdateOptions<T>,
   ): Promise<Resolved<T>>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Resolved<T>>;
-  touch(sort: Sort, ttl: number, options?: Omit<UpdateOptions<T>, "ttl">): Promise<Written | undefined>;
+  touch(sort: Sort, ttl: Duration, options?: Omit<UpdateOptions<T>, "ttl">): Promise<Written | undefined>;
 }
 
 /** `bucket.collection(key)` gives it, and sends nothing. Each item has its own versions, context and expiry. */
-export interface Collection<T, Found = Resolved<T>> extends ItemCalls<string, T, Found> {
+export interface Collection<T, Found = Resolved<T>, In = never> extends ItemCalls<string, T, Found, In> {
   readonly key: string;
   /**
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It is no snapshot: an item that is written meanwhile may or
@@ -44,11 +45,11 @@ export interface Collection<T, Found = Resolved<T>> extends ItemCalls<string, T,
   range(options?: RangeOptions<T>): AsyncGenerator<Sorted<Found> & WithCursor, void>;
 }
 
-export function collectionOf<T, Found>(
-  bucket: ItemCalls<ItemKey, T, Found>,
+export function collectionOf<T, Found, In>(
+  bucket: ItemCalls<ItemKey, T, Found, In>,
   key: string,
   range: (options?: RangeOptions<T>) => AsyncGenerator<unknown, void>,
-): Collection<T, Found> {
+): Collection<T, Found, In> {
   const get = async (sort: string, options?: ResolveOptions<T>): Promise<unknown> =>
     await bucket.get(itemOf(key, sort), options);
   return {

@@ -8,6 +8,7 @@ import { ValidationError } from "../errors.js";
 import type { Key } from "../key.js";
 import { warn } from "../warnings.js";
 import { NO_OPTIONS } from "./asked.js";
+import { SETTINGS } from "./bucket-change.js";
 import { checkLaterOptions } from "./option-check.js";
 
 const CALL = "signal timeout";
@@ -18,6 +19,8 @@ const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const LIST = `${CALL} prefix pageSize limit`;
 const VALUES = `${LIST} cursor`;
 const DEFAULTS = "timeout hedge resolve";
+/** What `documents`, `bucket` and `consistentBucket` all take. */
+const OPEN = "timeout hedge schema bigint migrate ordered ttl";
 
 const names = {
   get: `${READ} resolve writeBack`,
@@ -34,8 +37,8 @@ const names = {
   watch: "signal key prefix cursor resolve",
   "consistent watch": "signal key prefix cursor",
   conflicts: `${CALL} limit`,
-  bucket: `${DEFAULTS} codec r w sloppy ttl`,
-  documents: "timeout hedge schema initial bigint migrate r w sloppy ttl",
+  bucket: `${OPEN} r w sloppy codec resolve`,
+  documents: `${OPEN} r w sloppy initial`,
   "documents.get": READ,
   "documents.update": `${CALL} explain r w sloppy ttl expireIn initial`,
   "documents.put": WRITE,
@@ -46,7 +49,7 @@ const names = {
   "documents.entries": VALUES,
   "documents.range": `${VALUES} start end reverse r`,
   "documents.watch": "signal key prefix cursor",
-  consistentBucket: "timeout hedge codec ttl ordered",
+  consistentBucket: `${OPEN} codec`,
   "consistent get": `${CALL} explain hedge`,
   "consistent put": `${CONDITIONAL} ifAbsent ttl expires expireIn`,
   "consistent delete": CONDITIONAL,
@@ -115,18 +118,21 @@ function isResultOf(key: Key | undefined, options: { readonly sort?: unknown }):
   return typeof key === "object" && isResult(options) && key?.sort === options.sort;
 }
 
-/** `harmless`: further names that give no warning. */
+/** `harmless`: further names that give no warning. `advice` replaces the guess at what was meant. */
 export function warnOfUnknown(
   call: string,
   options: object,
   list: readonly string[],
   harmless?: readonly string[],
+  advice?: string,
 ): void {
   for (const name in options) {
     if (harmless?.includes(name) === true) continue;
     if (list.includes(name) || (options as Record<string, unknown>)[name] === undefined) continue;
     warnOnce(`${call} ignores ${name}`, () => {
       if (list[0] === "") return "";
+      const elsewhere = advice ?? (list.includes("schema") ? adviceAtOpening(name, list) : undefined);
+      if (elsewhere !== undefined) return elsewhere;
       const meant =
         synonyms.find(([other, ours]) => other.test(name) && list.includes(ours))?.[1] ?? closest(name, list);
       const unit = meant === "ttl" ? ", in seconds" : "";
@@ -137,6 +143,16 @@ export function warnOfUnknown(
       return meant === undefined ? `; did you mean one of ${list.join(", ")}?` : `; did you mean ${meant}${unit}?`;
     });
   }
+}
+
+/** For an option of `documents`, `bucket` or `consistentBucket` that belongs to another of them, or is a setting of the cluster. */
+function adviceAtOpening(name: string, list: readonly string[]): string | undefined {
+  if (/^(consisten|strong|lineari)/i.test(name))
+    return list.includes("r") ? "; for a consistent bucket, use kv.consistentBucket()" : "; it is consistent anyway";
+  if (name === "initial") return "; only kv.documents() takes it: give the parameter of your update a default";
+  return list.includes("r") && SETTINGS.includes(name) && name !== "n"
+    ? "; did you mean to give it to configure()?"
+    : undefined;
 }
 
 function kindOf(call: string): "consistent" | "documents" | "bucket" {
@@ -222,6 +238,11 @@ export function taken<T extends object>(call: keyof typeof names, options: T, ke
   if (typeof explain === "function") options = copyOfOptions(call, options);
   const expires = expiresOf(options, ttl);
   if (expires !== given) options = { ...options, expires };
+  // Up to release 0.3, these two calls ignored `ordered`, so they refuse no value of it.
+  if ((call === "bucket" || call === "documents") && "ordered" in options && typeof options.ordered !== "boolean") {
+    warnOfUnknown(`${call}()`, { ordered: options.ordered }, [], [], ", which is neither true nor false");
+    options = { ...copyOfOptions(call, options), ordered: undefined };
+  }
   checkLaterOptions(options, list);
   warnOfUnknown(`${call}()`, options, list, isResult(options) ? RESULT_FIELDS : undefined);
   if (expireIn === undefined || !list.includes("expireIn")) return options;

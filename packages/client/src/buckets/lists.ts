@@ -2,6 +2,7 @@
 import { sharedLimits } from "@kvorum/core/client";
 import type { CallOptions as RawCallOptions } from "../request-options.js";
 import type { PageQuery, Transport } from "../transports/transport.js";
+import { msOf } from "./durations.js";
 import { at } from "./error-at.js";
 import { limitOf, taken } from "./known-options.js";
 import { checkOptions } from "./option-check.js";
@@ -38,7 +39,7 @@ export async function* pagesOf<T>(
   const wanted = limitOf(limit);
   for (let left = wanted, isNextStep = false; left > 0; isNextStep = true) {
     signal?.throwIfAborted();
-    const asking = ask({ limit: Math.min(left, pageSize), cursor }, { timeoutMs: timeout, signal, isNextStep });
+    const asking = ask({ limit: Math.min(left, pageSize), cursor }, { timeoutMs: msOf(timeout), signal, isNextStep });
     const [items, next] = await at(place, asking);
     yield items.slice(0, left);
     if (next === null) return;

@@ -4,6 +4,7 @@ import { sharedLimits } from "@kvorum/core/client";
 import { checkIdempotencyKey } from "../commands.js";
 import { ValidationError } from "../errors.js";
 import { itemKeyOf, nameOf, type ItemKey, type Key } from "../key.js";
+import type { Duration } from "./durations.js";
 import type { Written } from "./found.js";
 import { inLanes } from "./lanes.js";
 
@@ -29,7 +30,7 @@ export interface Entry<T> {
   /** As for `put`. `true` counts for this entry, also if the call's options lack it. */
   readonly ifAbsent?: boolean | undefined;
   /** As for `put`. They replace those of the call. */
-  readonly ttl?: number | undefined;
+  readonly ttl?: Duration | undefined;
   readonly expires?: number | undefined;
 }
 

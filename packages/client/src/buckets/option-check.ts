@@ -12,6 +12,7 @@ import {
   writerProblem,
 } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
+import { msOf, secondsOf } from "./durations.js";
 
 type Check = (value: unknown, name: string) => string | undefined;
 
@@ -28,14 +29,20 @@ const isText: Check = (value, name) =>
 
 const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["signal", (value) => (isSignal(value) ? undefined : `signal is an AbortSignal, not ${shown(value)}`)],
-  ["timeout", (value) => (isNumber(value, 1, sharedLimits.requestTimeoutMaxMs) ? undefined : timeoutWords(value))],
-  ["hedge", (value) => (isNumber(value, 0, Infinity) ? undefined : `hedge is milliseconds, not ${shown(value)}`)],
+  [
+    "timeout",
+    (value) => (isNumber(msOf(value), 1, sharedLimits.requestTimeoutMaxMs) ? undefined : timeoutWords(value)),
+  ],
+  [
+    "hedge",
+    (value) => (isNumber(msOf(value, "hedge"), 0, Infinity) ? undefined : `hedge is milliseconds, not ${shown(value)}`),
+  ],
   [
     "pageSize",
     (value) => (isCount(value) ? undefined : `pageSize is 1-${sharedLimits.listLimitMax}, not ${shown(value)}`),
   ],
   // The cast is safe: `ttlProblem` reports everything that is not a whole number.
-  ["ttl", (value) => ttlProblem(value as number)],
+  ["ttl", (value) => ttlProblem(secondsOf(value) as number)],
   ["r", quorumOf],
   ["w", quorumOf],
   ["sloppy", isFlag],

@@ -1,14 +1,17 @@
 /** The options of a bucket's calls, and their defaults for a bucket or a whole client. */
 import type { QuorumArg, Trace } from "@kvorum/core/client";
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { JsonOptions } from "../codecs/options.js";
 import type { Codec } from "../codecs/codec.js";
 import type { AnyResolver, Resolver } from "../resolvers/resolver.js";
+import type { Duration } from "./durations.js";
 
 /** Options of every call. */
 export interface CallOptions {
   /** Aborting ends the wait, not the work: an aborted write may still take effect. The call rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** Milliseconds for the whole call including its retries (default 5,000). */
-  readonly timeout?: number | undefined;
+  readonly timeout?: Duration | undefined;
 }
 
 /** Options of calls that can return the path of their request. */
@@ -33,7 +36,7 @@ export interface ReadOptions extends CallOptions, ExplainOptions {
    * After this many milliseconds without an answer, the client sends the same read to a second member. This shortens the slowest reads
    * and costs some load.
    */
-  readonly hedge?: number | undefined;
+  readonly hedge?: Duration | undefined;
 }
 
 export interface WriteOptions extends CallOptions, ExplainOptions {
@@ -60,7 +63,7 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
   /** Fails with `exists` if a quorum read sees a value. Two concurrent calls may both succeed, and their values become siblings. */
   readonly ifAbsent?: boolean | undefined;
   /** Seconds until the value expires on all replicas; 0: never. Default: the bucket's configuration in the cluster. */
-  readonly ttl?: number | undefined;
+  readonly ttl?: Duration | undefined;
   /** When the value expires, in milliseconds since the epoch; instead of `ttl`. */
   readonly expires?: number | undefined;
   /**
@@ -83,7 +86,7 @@ export interface UpdateOptions<T> extends ReadOptions {
   /** How many replicas must store the new value durably. */
   readonly w?: QuorumArg | undefined;
   /** Seconds until the new value expires. Default: the value keeps what is left of its expiry. */
-  readonly ttl?: number | undefined;
+  readonly ttl?: Duration | undefined;
   /** Replaces the bucket's resolver for this call. */
   readonly resolve?: Resolver<T> | undefined;
 }
@@ -138,7 +141,7 @@ export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<
 /** Defaults for all calls of a bucket. */
 export interface BucketDefaults {
   /** Milliseconds for each call including its retries (default 5,000). */
-  readonly timeout?: number | undefined;
+  readonly timeout?: Duration | undefined;
   /** How many replicas must answer a read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration in the cluster. */
   readonly r?: QuorumArg | undefined;
   /** How many replicas must store a write durably. Default: the bucket's configuration in the cluster. */
@@ -149,20 +152,22 @@ export interface BucketDefaults {
    * After this many milliseconds without an answer, the client sends the same read to a second member. This shortens the slowest reads
    * and costs some load.
    */
-  readonly hedge?: number | undefined;
+  readonly hedge?: Duration | undefined;
   /**
    * Seconds until a value expires that this object puts or patches, or that its `update` creates; 0: never. Default: the bucket's configuration in the cluster, which
    * `configure` sets for all programs.
    */
-  readonly ttl?: number | undefined;
+  readonly ttl?: Duration | undefined;
+  /** `true`: the first call makes the bucket ordered, if it is empty and the token may configure it. */
+  readonly ordered?: boolean | undefined;
 }
 
-export interface BucketOptions<T> extends BucketDefaults {
+export interface BucketOptions<T, In = never> extends BucketDefaults {
   /**
    * Converts values to bytes and back, and so determines `T`: `json()`, `text()`, `bytes()`, `msgpack()`, each with or without a schema,
    * or your own codec.
    */
-  readonly codec: Codec<T>;
+  readonly codec: Codec<T, In>;
   /**
    * Merges siblings into one value. Without a resolver here or at the client, reads return the siblings. (`NoInfer`: the type of values
    * comes from the codec alone.)
@@ -170,11 +175,17 @@ export interface BucketOptions<T> extends BucketDefaults {
   readonly resolve?: Resolver<NoInfer<T>> | undefined;
 }
 
+/** The options of a bucket of JSON values, with a schema in place of the codec. */
+export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions<T>, "codec">, JsonOptions<T, In> {
+  readonly schema: StandardSchemaV1<In, T>;
+  readonly codec?: undefined;
+}
+
 export interface ClientDefaults {
   /** Timeout in milliseconds of calls that set none (default 5,000). */
-  readonly timeout?: number | undefined;
+  readonly timeout?: Duration | undefined;
   /** `hedge` of buckets that set none. */
-  readonly hedge?: number | undefined;
+  readonly hedge?: Duration | undefined;
   /** Resolver of buckets that have none. It must work for values of any type. */
   readonly resolve?: AnyResolver | undefined;
 }

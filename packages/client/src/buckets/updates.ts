@@ -1,5 +1,6 @@
 /** The calls that read a key and write it again. Those of one key take turns (turns.ts). */
 import type { Source } from "../codecs/edits/source.js";
+import { mayReadOtherwise } from "../codecs/merge-aids.js";
 import { contextText } from "../context-text.js";
 import { ValidationError } from "../errors.js";
 import { clusterKeyOf, hasSort, type Key } from "../key.js";
@@ -7,6 +8,8 @@ import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
 import type { Deadline } from "../waits/deadline.js";
 import { writingOf } from "./asked.js";
+import { accepted } from "./checked-patch.js";
+import { secondsOf } from "./durations.js";
 import { foundValue, tell, writtenOf, type Resolved, type Written } from "./found.js";
 import { contentTypeOf, keeping } from "./kept.js";
 import { checkOptions } from "./option-check.js";
@@ -68,11 +71,16 @@ export class Updates<T> {
     }
     // Throws if the change has used up the time.
     deadline.left("change");
-    const { w, sloppy, ttl, explain } = options;
+    const { w, sloppy, explain } = options;
+    const ttl = secondsOf(options.ttl);
     const { basis, context, contentType, guessed } = base;
     const given = encoded(this.#versions.codec, value, context, base.source);
     const bytes = given instanceof Promise ? await deadline.within("codec", given) : given;
     this.#versions.transport.checkSize(bytes);
+    const { codec } = this.#versions;
+    const output = mayReadOtherwise(codec, value, bytes)
+      ? await accepted(codec, { bytes, contentType }, deadline)
+      : value;
     const expiry = ttl === undefined ? base.expiry : { ttl };
     const send: Send = async (draft, replaced, { timeoutMs: timeout, signal }) => {
       const text = replaced instanceof Uint8Array ? contextText(replaced) : replaced;
@@ -99,7 +107,7 @@ export class Updates<T> {
       this.#versions.saves?.share(seen);
     }
     const expires = ttl === undefined ? base.expiry.expires : undefined;
-    const found = foundValue({ value, context: seen, siblings: base.siblings }, expires, written.trace);
+    const found = foundValue({ value: output, context: seen, siblings: base.siblings }, expires, written.trace);
     return guessed === undefined ? found : { ...found, guessed };
   }
 

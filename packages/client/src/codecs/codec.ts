@@ -9,10 +9,18 @@ export interface StoredForm {
 }
 
 /**
+ * What writes take besides a schema's output `Out`: its input type `In`, in which fields with defaults are optional. It is `never` if that adds
+ * nothing, and if the schema does not state it, because writes would then take any value.
+ */
+export type InputOf<In, Out> = unknown extends In ? never : [In] extends [Out] ? never : In;
+
+/**
  * Both functions may throw or reject; the caller then gets a {@link ValidationError} that names the key. They may return a promise, for
  * schemas that validate asynchronously.
  */
-export interface Codec<T> {
+export interface Codec<T, In = never> {
+  /** Only a type, and never set: what writes take besides `T`. */
+  readonly "~input"?: ((value: In) => void) | undefined;
   /** Stored with each value. */
   readonly contentType: string;
   /**

@@ -1,36 +1,29 @@
 /** The codecs of this client: json, text, bytes and msgpack. json and msgpack accept a schema. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { warnOfUnknown } from "../buckets/known-options.js";
-import type { Codec } from "./codec.js";
+import type { Codec, InputOf } from "./codec.js";
 import { jsonCodec } from "./json-codec.js";
 import { msgpackCodec } from "./msgpack-codec.js";
+import type { NumberOptions, SchemaOptions } from "./options.js";
 import { withOwnBytes } from "./own-bytes.js";
-import { isSchema, withSchema, type SchemaOptions } from "./schema.js";
+import { isSchema, withSchema } from "./schema.js";
 import { strictText, utf8 } from "./utf8.js";
 
 /** One half of a surrogate pair. UTF-8 cannot encode it; `TextEncoder` would silently replace it and so change the value. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-export interface NumberOptions {
-  /**
-   * Integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and bigints can be written. Smaller integers are read as numbers, unless a
-   * schema refuses a number there.
-   */
-  readonly bigint?: boolean | undefined;
-}
-
 type Options = SchemaOptions & NumberOptions;
 
 /**
  * Values as JSON. With a schema, values are validated when written and when read, and `T` is the schema's output, which the schema must
- * also accept as input. Without a schema `T` is only a claim: the client does not check it. Values that would come back changed, such as a Map, a Date or NaN,
+ * also accept as input. Writes take its input type too. Without a schema `T` is only a claim: the client does not check it. Values that would come back changed, such as a Map, a Date or NaN,
  * are refused. So is a number that a read has rounded, such as an id of 19 digits: use `bigint` for those.
  */
 export function json<T>(options?: NumberOptions): Codec<T>;
 export function json<In, Out extends In>(
   schema: StandardSchemaV1<In, Out>,
   options?: SchemaOptions & NumberOptions,
-): Codec<Out>;
+): Codec<Out, InputOf<In, Out>>;
 export function json(first?: unknown, options?: Options): Codec<unknown> {
   return withOwnBytes(shaped((bigint) => jsonCodec(isSchema(first), bigint), first, options));
 }
@@ -40,7 +33,7 @@ export function msgpack<T>(options?: NumberOptions): Codec<T>;
 export function msgpack<In, Out extends In>(
   schema: StandardSchemaV1<In, Out>,
   options?: SchemaOptions & NumberOptions,
-): Codec<Out>;
+): Codec<Out, InputOf<In, Out>>;
 export function msgpack(first?: unknown, options?: Options): Codec<unknown> {
   return withOwnBytes(shaped(msgpackCodec, first, options));
 }

@@ -15,6 +15,8 @@ interface SchemaAids {
   /** Encodes a value that the program has made from `source`. */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
+  /** Whether the schema had nothing to add or convert when it encoded `value` to these bytes. */
+  isOutput(value: unknown, bytes: Uint8Array): boolean;
 }
 
 interface MergeAids {
@@ -36,6 +38,11 @@ export function withAids<T>(own: MergeAids, codec: Codec<T>): Codec<T> {
 
 export function aidsOf<T>(codec: Codec<T>): MergeAids {
   return aids.get((codec as Decoding).decode) ?? {};
+}
+
+/** Whether a read of the bytes may differ from the value that was just encoded to them, which may be a schema's input. */
+export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array): boolean {
+  return schemaOf(codec)?.isOutput(value, bytes) === false;
 }
 
 /** Undefined without a schema, and for a copy of a codec with an `encode` of the program's own, which must not be passed by. */

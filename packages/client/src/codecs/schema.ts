@@ -14,16 +14,9 @@ import { basisOf, type Source } from "./edits/source.js";
 import { run, tried, waited, type Steps } from "./edits/steps.js";
 import { isObject, same, valueAt, withoutDigits, type Path } from "./edits/trees.js";
 import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
+import type { SchemaOptions } from "./options.js";
 import { encodeWith, type ReadNumbers } from "./rounded.js";
 import { copyOf } from "./utf8.js";
-
-export interface SchemaOptions {
-  /**
-   * Called with a stored value that the schema rejects, and with the issues. Return the value in its current shape; the schema then
-   * validates that. The stored bytes do not change until a program writes the key again.
-   */
-  readonly migrate?: ((old: unknown, issues: readonly StandardSchemaV1.Issue[]) => unknown) | undefined;
-}
 
 /** The issues that a schema found, in one readable line. */
 export class SchemaIssues extends Error {
@@ -55,6 +48,8 @@ const warned = new WeakSet<object>();
 
 class CheckedFormat<T> {
   readonly #exact: ExactFormat;
+  /** What the schema gave for each write, by its bytes. An update can then skip a further run of the schema. */
+  readonly #outputs = new WeakMap<Uint8Array, unknown>();
 
   constructor(
     private readonly inner: Codec<unknown>,
@@ -72,7 +67,16 @@ class CheckedFormat<T> {
   *encode(next: unknown, read: ReadNumbers | undefined): Steps<Uint8Array> {
     const form = this.#formFor(next, read);
     const output = yield* waited(form.check(next));
-    return form.encode(yield* normalForm(form, { next, input: next, output }));
+    return this.#noted(form.encode(yield* normalForm(form, { next, input: next, output })), output);
+  }
+
+  isOutput(value: unknown, bytes: Uint8Array): boolean {
+    return same(value, this.#outputs.get(bytes));
+  }
+
+  #noted(bytes: Uint8Array, output: unknown): Uint8Array {
+    this.#outputs.set(bytes, output);
+    return bytes;
   }
 
   edit(next: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array> {
@@ -108,7 +112,7 @@ class CheckedFormat<T> {
       warn("KVORUM_TRANSFORM", `the schema converts ${path.join(".") || "the value"} at each read: ${advice}`);
       break;
     }
-    return form.encode(stored);
+    return this.#noted(form.encode(stored), edit.output);
   }
 
   #formFor(next: unknown, read: ReadNumbers | undefined, isExact = false): Form {

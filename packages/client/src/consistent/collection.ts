@@ -1,5 +1,6 @@
 /** The items of one key in a bucket that is consistent and ordered. Each call is the bucket's own, for the item with that sort key. */
 import type { WithCursor } from "../buckets/cursors.js";
+import type { Duration } from "../buckets/durations.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
 import { rangeOf, type Sorted } from "../buckets/value-lists.js";
 import { itemOf, type ItemKey } from "../key.js";
@@ -16,23 +17,23 @@ import type {
 import type { Registers } from "./registers.js";
 
 /** The calls on one item, as a `ConsistentBucket` describes them for one key. `Sort` names the item. */
-export interface ConsistentItemCalls<Sort, T> {
+export interface ConsistentItemCalls<Sort, T, In = never> {
   /** @internal */
   readonly registers: Registers<T>;
   get(sort: Sort, options?: ConsistentReadOptions): Promise<Versioned<T> | undefined>;
-  put(sort: Sort, value: T, options?: ConsistentPutOptions): Promise<VersionWritten>;
+  put(sort: Sort, value: T | In, options?: ConsistentPutOptions): Promise<VersionWritten>;
   delete(sort: Sort, options?: ConsistentDeleteOptions): Promise<void>;
   update(
     sort: Sort,
-    change: (current: T | undefined) => T | Promise<T>,
+    change: (current: T | undefined) => T | In | Promise<T | In>,
     options?: ConsistentUpdateOptions,
   ): Promise<Versioned<T>>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: ConsistentPatchOptions): Promise<Versioned<T>>;
-  touch(sort: Sort, ttl: number, options?: Omit<ConsistentUpdateOptions, "ttl">): Promise<VersionWritten | undefined>;
+  touch(sort: Sort, ttl: Duration, options?: Omit<ConsistentUpdateOptions, "ttl">): Promise<VersionWritten | undefined>;
 }
 
 /** `bucket.collection(key)` gives it, and sends nothing. Each item has its own version and expiry. */
-export interface ConsistentCollection<T> extends ConsistentItemCalls<string, T> {
+export interface ConsistentCollection<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;
   /**
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It shows every write that was answered before it began, but is
@@ -41,10 +42,10 @@ export interface ConsistentCollection<T> extends ConsistentItemCalls<string, T> 
   range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
 }
 
-export function consistentCollectionOf<T>(
-  bucket: ConsistentItemCalls<ItemKey, T>,
+export function consistentCollectionOf<T, In>(
+  bucket: ConsistentItemCalls<ItemKey, T, In>,
   key: string,
-): ConsistentCollection<T> {
+): ConsistentCollection<T, In> {
   const { registers } = bucket;
   return {
     key,

@@ -3,6 +3,7 @@ import { versionOfTag } from "@kvorum/core/client";
 import { NO_OPTIONS } from "../buckets/asked.js";
 import { checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
 import type { WithCursor } from "../buckets/cursors.js";
+import type { Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { ownTypeOf } from "../buckets/kept.js";
@@ -42,9 +43,9 @@ const NO_BYTES = new Uint8Array();
 
 /**
  * Create it with `kv.consistentBucket(name, …)`. Every call needs a majority of the key's owners, and otherwise rejects with a QuorumNotMetError.
- * If a write rejects with the `effect` "unknown", it takes effect once or never.
+ * If a write rejects with the `effect` "unknown", it takes effect once or never. `In` is what writes take besides `T`: the input type of a schema.
  */
-export class ConsistentBucket<T> {
+export class ConsistentBucket<T, In = never> {
   readonly name: string;
   /** @internal */
   readonly registers: Registers<T>;
@@ -80,10 +81,10 @@ export class ConsistentBucket<T> {
    * Replaces the value. To change a value that depends on the old one, use `update`.
    * @throws ConditionFailedError if `ifVersion` or `ifAbsent` does not hold; then nothing was written.
    */
-  put(key: Key, value: T, options: ConsistentPutOptions = NO_OPTIONS): Promise<VersionWritten> {
+  put(key: Key, value: T | In, options: ConsistentPutOptions = NO_OPTIONS): Promise<VersionWritten> {
     const { registers } = this;
     return this.#call("put", key, options, async (key, each, deadline) => {
-      const given = registers.encodedForPut(key, value, each, deadline);
+      const given = registers.encodedForPut(key, value as T, each, deadline);
       if (given instanceof Promise) each = copyOfOptions("consistent put", each);
       const bytes = given instanceof Promise ? await given : given;
       return versionWritten(each, await registers.write(key, bytes, ownTypeOf(registers.codec), each, deadline));
@@ -95,7 +96,7 @@ export class ConsistentBucket<T> {
    * fails does not reject the whole call. Entries of one key are written in their order. Under one `idempotencyKey`, each entry takes effect once.
    */
   putMany(
-    entries: Iterable<ConsistentEntry<T>>,
+    entries: Iterable<ConsistentEntry<T | In>>,
     options: Omit<ConsistentPutOptions, "ifVersion"> = NO_OPTIONS,
   ): Promise<ConsistentPutOutcome[]> {
     const paced = this.#paced();
@@ -109,7 +110,7 @@ export class ConsistentBucket<T> {
    * Reads, writes and deletes many keys, each on its own: for all or nothing, use a transaction. The result has one entry for each operation, in their order;
    * one that fails does not reject the whole call. Operations on one key run in their order, all others at the same time.
    */
-  async batch<const O extends readonly ConsistentBatchOperation<T>[]>(
+  async batch<const O extends readonly ConsistentBatchOperation<T | In>[]>(
     operations: O,
     options: CallOptions = {},
   ): Promise<
@@ -118,7 +119,7 @@ export class ConsistentBucket<T> {
     checkOptions(taken("consistent batch", options));
     const { signal, timeout } = options;
     const paced = this.#paced();
-    return (await forEachInOrder<ConsistentBatchOperation<T>, object>([...operations], async (each) => {
+    return (await forEachInOrder<ConsistentBatchOperation<T | In>, object>([...operations], async (each) => {
       const own = optionsOfEntry({ signal, timeout }, each);
       if (each.op === "get") return { found: await paced.get(each, own) };
       if (each.op === "put") return paced.put(each, each.value, own);
@@ -141,12 +142,19 @@ export class ConsistentBucket<T> {
    */
   update(
     key: Key,
-    change: (current: T | undefined) => T | Promise<T>,
+    change: (current: T | undefined) => T | In | Promise<T | In>,
     options: ConsistentUpdateOptions = NO_OPTIONS,
   ): Promise<Versioned<T>> {
     return this.#call("update", key, copyOfOptions("consistent update", options), (key, each, deadline) =>
       this.#lines.update(
-        new Update<T, Versioned<T>>(this.registers, new RegisterRequests(this.registers), key, change, each, deadline),
+        new Update<T, Versioned<T>>(
+          this.registers,
+          new RegisterRequests(this.registers),
+          key,
+          change as () => T,
+          each,
+          deadline,
+        ),
       ),
     );
   }
@@ -189,7 +197,7 @@ export class ConsistentBucket<T> {
   /** Sets how long the value stays from now on, in seconds (0: it never expires). The value gets a new version. Returns undefined if the key has no value. */
   touch(
     key: Key,
-    ttl: number,
+    ttl: Duration,
     options: Omit<ConsistentUpdateOptions, "ttl"> = NO_OPTIONS,
   ): Promise<VersionWritten | undefined> {
     return this.#call("touch", key, options, (key, each, deadline) => {
@@ -228,7 +236,7 @@ export class ConsistentBucket<T> {
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */
-  collection(key: string): ConsistentCollection<T> {
+  collection(key: string): ConsistentCollection<T, In> {
     return consistentCollectionOf(this, key);
   }
 
@@ -251,7 +259,7 @@ export class ConsistentBucket<T> {
   }
 
   /** The same bucket over a transport that limits how many calls of one batch run at once. */
-  #paced(): ConsistentBucket<T> {
+  #paced(): ConsistentBucket<T, In> {
     const { name, transport, options, kinds } = this.registers;
     return new ConsistentBucket(new Registers(name, new PacedTransport(transport), options, kinds), this.#lines);
   }

@@ -2,14 +2,14 @@
 import type { Trace } from "@kvorum/core/client";
 import type { Outcome } from "../buckets/many.js";
 import type {
-  BucketDefaults,
+  BucketOptions,
   PatchOptions,
   PutOptions,
   RangeOptions,
   ReadOptions,
+  SchemaBucketOptions,
   UpdateOptions,
 } from "../buckets/options.js";
-import type { Codec } from "../codecs/codec.js";
 import type { ItemKey } from "../key.js";
 
 /** The result of a write. */
@@ -27,12 +27,17 @@ export interface Versioned<T> extends VersionWritten {
   readonly expires?: number;
 }
 
-export interface ConsistentBucketOptions<T> extends Pick<BucketDefaults, "timeout" | "hedge" | "ttl"> {
-  /** Converts values to bytes and back, and so determines `T`. */
-  readonly codec: Codec<T>;
-  /** `true`: if this object creates the bucket, it makes it ordered too. A first call with a sort key does so anyway. */
-  readonly ordered?: boolean | undefined;
-}
+/** A first call with a sort key makes a new bucket ordered even without `ordered`. */
+export interface ConsistentBucketOptions<T, In = never> extends Omit<
+  BucketOptions<T, In>,
+  "r" | "w" | "sloppy" | "resolve"
+> {}
+
+/** The same with a schema in place of the codec. */
+export interface ConsistentSchemaOptions<T, In = unknown> extends Omit<
+  SchemaBucketOptions<T, In>,
+  "r" | "w" | "sloppy" | "resolve"
+> {}
 
 export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy"> {}
 

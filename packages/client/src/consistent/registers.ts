@@ -1,6 +1,7 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
 import { sharedLimits, versionOfTag, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf, type Urgency } from "../buckets/asked.js";
+import { msOf, secondsOf } from "../buckets/durations.js";
 import { at } from "../buckets/error-at.js";
 import { tell } from "../buckets/found.js";
 import { copyOfOptions, taken } from "../buckets/known-options.js";
@@ -34,6 +35,7 @@ export type { Expiry, Held };
 export class Registers<T> {
   readonly codec: Codec<T>;
   readonly hasSchema: boolean;
+  readonly needsOutput = true;
 
   constructor(
     readonly name: string,
@@ -46,7 +48,7 @@ export class Registers<T> {
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
-    const timeoutMs = timeout ?? this.options.timeout ?? sharedLimits.requestTimeoutMs;
+    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? sharedLimits.requestTimeoutMs;
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 
@@ -137,7 +139,7 @@ export class Registers<T> {
 
   /** A put as a step of a transaction. */
   putOperation(item: ItemKey, value: Uint8Array, contentType: string, { ttl, expires }: Expiry): Operation {
-    const ttlSeconds = expires === undefined ? (ttl ?? this.options.ttl) : undefined;
+    const ttlSeconds = expires === undefined ? secondsOf(ttl ?? this.options.ttl) : undefined;
     return { op: "put", bucket: this.name, ...item, value, contentType, ttlSeconds, expiresAtMs: expires };
   }
 

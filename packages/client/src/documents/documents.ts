@@ -3,6 +3,7 @@ import { NO_OPTIONS } from "../buckets/asked.js";
 import type { Bucket } from "../buckets/bucket.js";
 import { putEach, runBatch } from "../buckets/bulk-calls.js";
 import type { WithCursor } from "../buckets/cursors.js";
+import type { Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { tell, type Written } from "../buckets/found.js";
 import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
@@ -30,8 +31,8 @@ import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } f
 import { DocumentSteps } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
-/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. */
-export class Documents<T, out Missing extends undefined = undefined> {
+/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. `In` is what writes take besides `T`: the input type of a schema. */
+export class Documents<T, out Missing extends undefined = undefined, In = never> {
   readonly name: string;
   /** @internal The same keys, with their siblings. */
   readonly bucket: Bucket<T>;
@@ -69,15 +70,19 @@ export class Documents<T, out Missing extends undefined = undefined> {
    */
   update(
     key: Key,
-    change: (current: T) => T | Promise<T>,
-    options: InitialOptions<T> & { readonly initial: T },
+    change: (current: T) => T | In | Promise<T | In>,
+    options: InitialOptions<T | In> & { readonly initial: T | In },
   ): Promise<Document<T>>;
   /** The same without an `initial` of its own. */
-  update(key: Key, change: (current: T | Missing) => T | Promise<T>, options?: InitialOptions<T>): Promise<Document<T>>;
   update(
     key: Key,
-    change: (current: T) => T | Promise<T>,
-    options: InitialOptions<T> = NO_OPTIONS,
+    change: (current: T | Missing) => T | In | Promise<T | In>,
+    options?: InitialOptions<T | In>,
+  ): Promise<Document<T>>;
+  update(
+    key: Key,
+    change: (current: T) => T | In | Promise<T | In>,
+    options: InitialOptions<T | In> = NO_OPTIONS,
   ): Promise<Document<T>> {
     return this.#call("update", key, options, ({ steps, key, deadline }, each) => {
       if (typeof change !== "function")
@@ -85,7 +90,7 @@ export class Documents<T, out Missing extends undefined = undefined> {
           "bad-parameter",
           "update takes a function of the current value; to set fields, use patch",
         );
-      const requests = new DocumentRequests(steps, each, initialOf(steps.codec, each.initial));
+      const requests = new DocumentRequests(steps, each, initialOf(steps.codec, each.initial as T));
       const changeAny = change as (current: T | undefined) => T | Promise<T>;
       return this.#lines.update(new Update<T, Document<T>>(steps, requests, key, changeAny, each, deadline));
     });
@@ -95,8 +100,8 @@ export class Documents<T, out Missing extends undefined = undefined> {
    * Replaces the current value. With a `context` it is an edit of what was read: only the differences count, and the changes of others stay.
    * An edit keeps the expiry, unless the call or this object has a `ttl`. The result's context is that of `value`, for the next save.
    */
-  put(key: Key, value: T, options: PutOptions = NO_OPTIONS): Promise<Written> {
-    return this.#call("put", key, options, (editing, each) => editing.put(value, each));
+  put(key: Key, value: T | In, options: PutOptions = NO_OPTIONS): Promise<Written> {
+    return this.#call("put", key, options, (editing, each) => editing.put(value as T, each));
   }
 
   /** Changes the document at its owner, and returns it. A missing key counts as `initial`, or else as `{}`. The patch is `{ increment, add, remove, set }`, or else the fields to set. */
@@ -127,7 +132,7 @@ export class Documents<T, out Missing extends undefined = undefined> {
   /** Sets how long the document stays from now on, in seconds (0: it never expires), and returns it. A delete at the same time wins. */
   touch(
     key: Key,
-    ttl: number,
+    ttl: Duration,
     options: Omit<DocumentUpdateOptions, "ttl"> = NO_OPTIONS,
   ): Promise<Document<T> | undefined> {
     return this.#call("touch", key, options, (editing, { r, w, sloppy, explain }) => {
@@ -145,18 +150,18 @@ export class Documents<T, out Missing extends undefined = undefined> {
 
   /** Writes many keys as `put` does, with results like those of {@link getMany}. */
   async putMany(
-    entries: Iterable<Entry<T> & ItemKey>,
+    entries: Iterable<Entry<T | In> & ItemKey>,
     options: Omit<PutOptions, "context"> = {},
   ): Promise<PutOutcome[]> {
-    return putEach<T>(this.#paced(), [...entries], copyOfOptions("documents.put", options), true);
+    return putEach<T | In>(this.#paced(), [...entries], copyOfOptions("documents.put", options), true);
   }
 
   /** Reads, writes and deletes many keys, each on its own. Operations on one key run in their order, all others at the same time. */
-  async batch<const O extends readonly BatchOperation<T>[]>(
+  async batch<const O extends readonly BatchOperation<T | In>[]>(
     operations: O,
     options: BatchOptions = {},
   ): Promise<BatchOutcomes<O, { get: { readonly found: Document<T> | undefined }; put: Written; delete: Written }>> {
-    return (await runBatch<T>(this.#paced(), operations, options)) as never;
+    return (await runBatch<T | In>(this.#paced(), operations, options)) as never;
   }
 
   /** Lists all keys, in no particular order. */
@@ -190,9 +195,9 @@ export class Documents<T, out Missing extends undefined = undefined> {
     yield* watchOf(this.#sourceFor(options), options);
   }
 
-  /** The documents of one key, by their sort keys. The bucket must be ordered: `kv.configure(name, { ordered: true })`. */
-  collection(key: string): DocumentCollection<T, Missing> {
-    return collectionOf<T, Missing>(this, key, (options = {}) => this.#range(key, options));
+  /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
+  collection(key: string): DocumentCollection<T, Missing, In> {
+    return collectionOf<T, Missing, In>(this, key, (options = {}) => this.#range(key, options));
   }
 
   async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>> & WithCursor, void> {
@@ -212,7 +217,7 @@ export class Documents<T, out Missing extends undefined = undefined> {
     };
   }
 
-  #paced(): Documents<T> {
+  #paced(): Documents<T, undefined, In> {
     const { name, transport, options, lastSeen, initial } = this.#steps;
     const steps = new DocumentSteps(name, new PacedTransport(transport), options, lastSeen, initial);
     return new Documents(this.bucket, steps, this.#lines);

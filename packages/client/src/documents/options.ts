@@ -1,19 +1,17 @@
 /** The options and results of the calls on documents. */
 import type { Trace } from "@kvorum/core/client";
-import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { BucketDefaults, ReadOptions, UpdateOptions, WriteOptions } from "../buckets/options.js";
-import type { NumberOptions } from "../codecs/codecs.js";
-import type { SchemaOptions } from "../codecs/schema.js";
+import type { JsonOptions } from "../codecs/options.js";
+import type { InputOf } from "../codecs/codec.js";
 import type { Question } from "../question.js";
 
-export interface DocumentsOptions<T> extends BucketDefaults, NumberOptions, SchemaOptions {
-  /** Checks what is read and written, and determines `T`. Without it, `T` is only a claim. */
-  readonly schema?: StandardSchemaV1<unknown, T> | undefined;
+/** Without a schema, `T` is only a claim. */
+export interface DocumentsOptions<T, In = unknown> extends BucketDefaults, JsonOptions<T, In> {
   /**
    * The value from which `update` and `patch` start if the key has none. Concurrent creations are merged as edits of it.
    * `get` still gives undefined for a missing key.
    */
-  readonly initial?: NoInfer<T> | undefined;
+  readonly initial?: NoInfer<T | InputOf<In, T>> | undefined;
 }
 
 /** A JSON value, read through the merge. */

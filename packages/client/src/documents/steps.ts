@@ -1,6 +1,7 @@
 /** The steps of which the calls on documents consist: requests, and values through the codec. */
 import { sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
+import { msOf } from "../buckets/durations.js";
 import type { BucketOptions, CallOptions, PutOptions, ReadOptions } from "../buckets/options.js";
 import { rememberSource } from "../buckets/sources.js";
 import { encoded } from "../buckets/values.js";
@@ -44,7 +45,7 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
-    const timeoutMs = timeout ?? this.options.timeout ?? sharedLimits.requestTimeoutMs;
+    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? sharedLimits.requestTimeoutMs;
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 

@@ -1,6 +1,7 @@
 /** Takes a lock by creating its key, and waits while another holder has it. */
 import { randomUUID } from "node:crypto";
 import { sharedLimits } from "@kvorum/core/client";
+import { msOf, secondsOf, type Duration } from "../buckets/durations.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import { onEnd, pause } from "../waits/aborts.js";
 import type { LockKeys } from "./lock-keys.js";
@@ -9,7 +10,7 @@ import { Waiter } from "./waiter.js";
 
 export interface LockOptions {
   /** Seconds after which the lock of a holder that has died is free: a whole number from 1 to 86,400, by default 30. A living holder renews it. */
-  readonly ttl?: number | undefined;
+  readonly ttl?: Duration | undefined;
   /** The consistent bucket of the lock; by default `_locks`. */
   readonly bucket?: string | undefined;
   /** Ends the wait for the lock. It does not concern a lock that was taken. */
@@ -18,7 +19,7 @@ export interface LockOptions {
 
 export interface LockWaitOptions extends LockOptions {
   /** Milliseconds to wait for the lock; by default without end. The last try gets up to 250 ms more. With 0 there is one try, as in `tryLock`. */
-  readonly timeout?: number | undefined;
+  readonly timeout?: Duration | undefined;
 }
 
 const TTL_DEFAULT_SECONDS = 30;
@@ -36,14 +37,15 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
 export async function tryLock(
   locks: LockKeys,
   name: string,
-  { ttl = TTL_DEFAULT_SECONDS, signal }: LockOptions,
+  { ttl: given = TTL_DEFAULT_SECONDS, signal }: LockOptions,
   waiter?: Waiter,
 ): Promise<Lock | undefined> {
+  const ttl = secondsOf(given);
   const most = sharedLimits.lockTtlSecondsMax;
   if (!Number.isInteger(ttl) || ttl < 1 || ttl > most)
     throw new ValidationError(
       "bad-parameter",
-      `a lock's ttl is a whole number of seconds from 1 to ${most}, not ${ttl}`,
+      `a lock's ttl is a whole number of seconds from 1 to ${most}, not ${given}`,
     );
   const { unanswered = new Set<string>(), endMs = 0 } = waiter ?? {};
   const lastMs = Math.max(endMs, performance.now() + sharedLimits.requestTimeoutMs);
@@ -78,7 +80,8 @@ export class LockHeldError extends TimeoutError {
 }
 
 export async function waitForLock(locks: LockKeys, name: string, options: LockWaitOptions): Promise<Lock> {
-  const { timeout = Infinity } = options;
+  const { timeout: given = Infinity } = options;
+  const timeout = msOf(given);
   if (typeof timeout !== "number" || !(timeout >= 0))
     throw new ValidationError("bad-parameter", `a lock's timeout is a number of milliseconds, not ${timeout}`);
   if (timeout === 0) return (await tryLock(locks, name, options)) ?? Promise.reject(new LockHeldError(timeout));

@@ -2,6 +2,7 @@
  * A Kvorum in memory for the tests of programs: the real client and one real node without a disk. Tests can create conflicts and errors.
  */
 import type { Bucket } from "../buckets/bucket.js";
+import { msOf } from "../buckets/durations.js";
 import type { Resolved, Siblings } from "../buckets/found.js";
 import { taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
@@ -19,7 +20,7 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
 
   /** @internal */
   constructor(faults: FaultyTransport, defaults: ClientDefaults) {
-    super(stackOver(faults, defaults.timeout), defaults);
+    super(stackOver(faults, msOf(defaults.timeout)), defaults);
     this.#faults = faults;
   }
 

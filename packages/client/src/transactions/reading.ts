@@ -1,6 +1,7 @@
 /** Sends the reads of a transaction. In a bucket that was deleted they find nothing, and do not create it again (SPEC, I552). */
 import type { Operation, Transacted } from "@kvorum/core/client";
-import { isOtherKind, type ConsistentKinds } from "../consistent/kinds.js";
+import { isOtherKind } from "../buckets/kinds.js";
+import type { ConsistentKinds } from "../consistent/kinds.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { Send } from "./run.js";
 

@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyNamesProblem, sharedLimits, valueBytesOf } from "@kvorum/core/client";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
+import { secondsOf } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
@@ -124,7 +125,7 @@ export class Run implements Transaction {
     const { registers, names } = this.#name(place, key);
     const { ttl, expires } = taken("tx.put", options);
     // A wrong expiry is refused here, where the program has given it, and not at the commit.
-    expiryOf({ ttl, expires });
+    expiryOf({ ttl: secondsOf(ttl), expires });
     const name = nameOf(names);
     // As in `update`, a value that the run has read or written keeps its content type and its expiry.
     const held = heldFrom(this.#reads.get(name));

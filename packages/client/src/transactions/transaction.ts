@@ -1,4 +1,5 @@
 /** What the function of `kv.transaction` works with. */
+import type { Duration } from "../buckets/durations.js";
 import type { CallOptions } from "../buckets/options.js";
 import type { ConsistentCollection } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
@@ -16,8 +17,18 @@ export interface Transaction {
    * Writes the value when the function has ended. Without `ttl` and `expires`, a value that the function has read or written keeps its
    * expiry, as in `update`, and any other gets the bucket's.
    */
-  put<T>(bucket: ConsistentBucket<T>, key: Key, value: NoInfer<T>, options?: TransactionPutOptions): void;
-  put<T>(collection: ConsistentCollection<T>, sort: string, value: NoInfer<T>, options?: TransactionPutOptions): void;
+  put<T, In = never>(
+    bucket: ConsistentBucket<T, In>,
+    key: Key,
+    value: NoInfer<T | In>,
+    options?: TransactionPutOptions,
+  ): void;
+  put<T, In = never>(
+    collection: ConsistentCollection<T, In>,
+    sort: string,
+    value: NoInfer<T | In>,
+    options?: TransactionPutOptions,
+  ): void;
   /** Deletes the key when the function has ended. */
   delete<T>(bucket: ConsistentBucket<T>, key: Key): void;
   delete<T>(collection: ConsistentCollection<T>, sort: string): void;
@@ -25,7 +36,7 @@ export interface Transaction {
 
 export interface TransactionPutOptions {
   /** Seconds until the value expires; 0: never. */
-  readonly ttl?: number | undefined;
+  readonly ttl?: Duration | undefined;
   /** In place of `ttl`: milliseconds since the epoch. */
   readonly expires?: number | undefined;
 }

@@ -1,5 +1,6 @@
 /** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
 import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
+import { msOf } from "../buckets/durations.js";
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
@@ -30,7 +31,7 @@ export class Transactions {
     if (typeof work !== "function")
       throw new ValidationError("bad-parameter", "it takes a function, such as async (tx) => { … }");
     const { closed } = this.transport;
-    const timeoutMs = timeout ?? Math.max(sharedLimits.clientTransactionTimeoutMs, this.requestTimeoutMs);
+    const timeoutMs = msOf(timeout) ?? Math.max(sharedLimits.clientTransactionTimeoutMs, this.requestTimeoutMs);
     const deadline = new Deadline(timeoutMs, { signal, closed });
     const begunMs = performance.now();
     let earlier: Run | undefined;

@@ -1,4 +1,5 @@
 /** Updates of one key whose changes are made from each other, so that one conditional write serves them all (SPEC, I384). */
+import { secondsOf } from "../buckets/durations.js";
 import { keeping } from "../buckets/kept.js";
 import type { Base, Changed, Expiry } from "./target.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
@@ -72,5 +73,6 @@ export class UpdateBatch {
 /** When a value that a later one of its batch has replaced would have expired. The cluster tells only the expiry that was written. */
 function expiresOf({ expiry }: Expiring, written: Expiring): number | undefined {
   if (expiry === written.expiry) return written.expires;
-  return expiry.ttl ? Date.now() + expiry.ttl * 1000 : expiry.expires;
+  const ttl = secondsOf(expiry.ttl);
+  return ttl ? Date.now() + ttl * 1000 : expiry.expires;
 }

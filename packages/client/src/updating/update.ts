@@ -4,6 +4,7 @@ import { contentTypeOf } from "../buckets/kept.js";
 import type { PutOptions } from "../buckets/options.js";
 import { isThenable } from "../buckets/values.js";
 import type { Source } from "../codecs/edits/source.js";
+import { mayReadOtherwise } from "../codecs/merge-aids.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
 import type { Key } from "../key.js";
 import { after } from "../waits/after.js";
@@ -59,7 +60,9 @@ export class Update<T, Result = unknown> {
       const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
       return after(target.encoded(value, held?.version, deadline, source), (bytes) => {
         target.transport.checkSize(bytes, this.requests.merges ? held?.bytes.length : 0);
-        return { value, bytes, contentType, initial };
+        const rereads = target.needsOutput === true && mayReadOtherwise(target.codec, value, bytes);
+        const output = rereads ? target.decoded({ bytes, contentType, version: "" }, deadline) : value;
+        return after(output, (shown) => ({ value: shown, bytes, contentType, initial }));
       });
     };
     const changedFrom = (start: Held | undefined): Draft<T> | Promise<Draft<T>> =>

@@ -123,10 +123,11 @@ test("a schema defines the type, and other values do not compile", () => {
   const user = z.object({ name: z.string(), born: z.coerce.date(), age: z.int().default(0) });
   compiled(() => {
     const users = kv.bucket("users", { codec: json(user) });
-    expectTypeOf(users).toEqualTypeOf<Bucket<z.output<typeof user>, Siblings<z.output<typeof user>>>>();
+    type User = z.output<typeof user>;
+    expectTypeOf(users).toEqualTypeOf<Bucket<User, Siblings<User>, z.input<typeof user>>>();
     void users.put("u", { name: "Ada", born: new Date(0), age: 36 });
-    // @ts-expect-error a field is missing
-    void users.put("u", { name: "Ada", born: new Date(0) });
+    // @ts-expect-error a field without a default is missing
+    void users.put("u", { born: new Date(0), age: 36 });
     // @ts-expect-error a field has another type
     void users.put("u", { name: 1, born: new Date(0), age: 36 });
     // @ts-expect-error the schema's output is not a valid input, so the value could not be read again

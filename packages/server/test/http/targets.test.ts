@@ -105,7 +105,7 @@ test.each([
   ["local=1", "local"],
   ["timeout=0", "timeout"],
   ["timeout=120001", "timeout"],
-  ["timeout=5s", "timeout"],
+  ["timeout=5x", "timeout"],
   ["timeout=1e3", "timeout"],
   ["q=1", '"q"'],
   ["R=1", '"R"'],

@@ -2,7 +2,7 @@
  * The buckets of `@kvorum/client` over a node in the same process. Requests are function calls to the node instead of
  * frames over TCP.
  */
-import { keptAlive, Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
+import { keptAlive, Kvorum, msOf, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
 import type { ClientDefaults } from "@kvorum/client";
 import { limits, type Primitives } from "@kvorum/core";
 import { Ending } from "./ending.js";
@@ -40,7 +40,7 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   /** @internal */
   constructor(node: EmbeddedNode, defaults: ClientDefaults) {
     const { api, primitives, valueBytesMax } = node;
-    const timeoutMs = defaults.timeout ?? limits.requestTimeoutMs;
+    const timeoutMs = msOf(defaults.timeout) ?? limits.requestTimeoutMs;
     let onClosed = (): void => {};
     const closed = new Promise<undefined>((resolve) => (onClosed = () => resolve(undefined)));
     const close = (): Promise<void> => node.stop().finally(onClosed);

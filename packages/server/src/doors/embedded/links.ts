@@ -1,11 +1,12 @@
 /** `kv.links`: the status of an embedded node's links, and what an operator would do with `kvorum link`. */
-import { checkOptions, KvorumError, TimeoutError, ValidationError, warnOfUnknown } from "@kvorum/client/internal";
+import type { Duration } from "@kvorum/client";
+import { checkOptions, KvorumError, msOf, TimeoutError, ValidationError, warnOfUnknown } from "@kvorum/client/internal";
 import { quote, type LinkStatus, type LinkView } from "@kvorum/core";
 import type { LinkDoor } from "./link-door.js";
 
 export interface LinkWaitOptions {
-  /** Milliseconds, or `Infinity` (default: ten minutes). */
-  readonly timeout?: number | undefined;
+  /** Milliseconds, a text such as `"30s"`, or `Infinity` (default: ten minutes). */
+  readonly timeout?: Duration | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -40,7 +41,8 @@ export class EmbeddedLinks {
    */
   async wait(name: string, options: LinkWaitOptions = {}): Promise<LinkStatus> {
     checkCall("wait", name, options, ["timeout", "signal"]);
-    const { timeout = WAIT_MS, signal } = options;
+    const { timeout: given = WAIT_MS, signal } = options;
+    const timeout = msOf(given);
     checkOptions({ signal });
     if (typeof timeout !== "number" || !(timeout > 0)) throw badCall("wait", "a timeout in milliseconds, above 0");
     const [door, startMs] = [this.#door, performance.now()];

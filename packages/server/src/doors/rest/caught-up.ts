@@ -1,5 +1,5 @@
 /** Holds back requests while a member may have missed a token, a table or a bucket's settings, before its start or in a pause (I445). */
-import type { Needs, Reply } from "@kvorum/core";
+import { parseDuration, type Needs, type Reply } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { parseTarget } from "./target.js";
 
@@ -22,7 +22,8 @@ export function whenHeard(exchange: Exchange, step: Reply<true>): void {
 function waitMsOf({ request, door, waitedMs }: Exchange): number {
   const { query } = parseTarget(request.url as string);
   // The route refuses a wrong timeout.
-  const timeoutMs = Number(/(?:^|&)timeout=(\d+)/.exec(query)?.[1] ?? door.limits.requestTimeoutMs);
+  const text = (/(?:^|&)timeout=([^&]*)/.exec(query)?.[1] ?? "").replace(/\+|%20/g, " ");
+  const timeoutMs = /^\d+$/.test(text) ? Number(text) : (parseDuration(text) ?? door.limits.requestTimeoutMs);
   return Math.max(0, timeoutMs - waitedMs) / 2;
 }
 

@@ -1,5 +1,12 @@
 /** Reads and checks the parameters of requests: names, quorums, timeouts and page sizes. */
-import { bucketProblem, keyNamesProblem, keyProblem, notOrderedText, parseQuorumArg } from "@kvorum/core";
+import {
+  bucketProblem,
+  keyNamesProblem,
+  keyProblem,
+  notOrderedText,
+  parseDuration,
+  parseQuorumArg,
+} from "@kvorum/core";
 import type { KeyNames, QuorumArg } from "@kvorum/core";
 import type { DoorContext, Exchange } from "./exchange.js";
 import { ProblemError, Denial } from "./problem.js";
@@ -127,7 +134,16 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
 /** What is left of the request's timeout. */
 export function timeoutOf({ door, waitedMs }: Exchange, query: Query): number {
   const bounds = { least: 1, most: door.limits.requestTimeoutMaxMs, unless: defaultTimeoutMs(door) };
-  return Math.max(1, wholeNumber(query, "timeout", bounds) - waitedMs);
+  return Math.max(1, durationOf(query, "timeout", bounds) - waitedMs);
+}
+
+/** The milliseconds in parameter `name`, which may also be a text such as `2s` (I991). */
+export function durationOf(query: Query, name: string, bounds: Parameters<typeof wholeNumber>[2]): number {
+  const text = query.get(name) ?? "";
+  const ms = /[a-z]/i.test(text) ? parseDuration(text) : undefined;
+  return ms !== undefined && ms >= bounds.least && ms <= bounds.most
+    ? ms
+    : wholeNumber(query, name, bounds, "of milliseconds (or a duration such as 2s) ");
 }
 
 /** The whole number in parameter `name`, or `unless` if it is missing or empty. */
@@ -135,6 +151,7 @@ export function wholeNumber(
   query: Query,
   name: string,
   { least, most, unless }: { readonly least: number; readonly most: number; readonly unless: number },
+  unit = "",
 ): number {
   const text = query.get(name) ?? "";
   if (text === "") return unless;
@@ -142,7 +159,7 @@ export function wholeNumber(
   if (number >= least && number <= most) return number;
   throw new ProblemError(
     "bad-parameter",
-    `${name} is a whole number from ${least} to ${most}, not ${JSON.stringify(text)}`,
+    `${name} is a whole number ${unit}from ${least} to ${most}, not ${JSON.stringify(text)}`,
   );
 }
 

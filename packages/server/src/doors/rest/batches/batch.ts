@@ -14,6 +14,7 @@ import { reading, writing, type Question, type Write, type Written } from "../ke
 import { ItemMerges } from "../keys/merged-reads.js";
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
+import { secondsOf } from "../lifetimes.js";
 import { checkedNames, checkSloppy, mergedFormOf, type QuorumParameters } from "../parameters.js";
 import { Denial, problemDocument, ProblemError } from "../problem.js";
 import type { Query } from "../target.js";
@@ -151,7 +152,8 @@ export class Batch {
 
   #writing(id: Uint8Array, fields: Fields, index: number): () => Promise<object> {
     const { limits } = this.exchange.door;
-    const { op, ifMatch, ifAbsent = false, ttl: ttlSeconds, expires: expiresAtMs } = fields;
+    const { op, ifMatch, ifAbsent = false, expires: expiresAtMs } = fields;
+    const ttlSeconds = secondsOf(fields.ttl);
     const { value, contentType } = valueIn(fields);
     const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds, expiresAtMs });
     refuse(problem);

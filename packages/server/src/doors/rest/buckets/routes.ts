@@ -7,7 +7,6 @@ import {
   type BucketCount,
   unknownList,
 } from "@kvorum/core";
-import { parseLifetime } from "@kvorum/core/checks";
 import type { Table } from "../../../dynamodb/table.js";
 import { emptyPage } from "../../../inbox/empty-bucket.js";
 import { readBody } from "../../../http/body.js";
@@ -15,6 +14,7 @@ import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
 import { order, SMALL } from "../keys/key-work.js";
+import { secondsOf } from "../lifetimes.js";
 import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -130,16 +130,10 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
     ...(r !== undefined && { r: checkedQuorum("r", r, n) }),
     ...(w !== undefined && { w: checkedQuorum("w", w, n) }),
     ...(conflicts !== undefined && { conflicts }),
-    ...(ttl !== undefined && { ttl: (typeof ttl === "string" ? secondsOf(ttl) : ttl) || null }),
+    ...(ttl !== undefined && { ttl: secondsOf(ttl) || null }),
     ...(merge !== undefined && { merge }),
     ...(changes !== undefined && { changes }),
     ...(consistency !== undefined && { consistency }),
     ...(ordered !== undefined && { ordered }),
   };
-}
-
-function secondsOf(ttl: string): number {
-  const seconds = parseLifetime(ttl);
-  if (typeof seconds === "number") return seconds;
-  throw new ProblemError("bad-parameter", `ttl ${seconds}`);
 }

@@ -8,7 +8,7 @@ import type { MergedFields } from "./merge-document.js";
 import { ItemMerges } from "./merged-reads.js";
 import { pageJson, tableFields } from "./page-json.js";
 import { mergedFormOf, type MergedForm } from "../parameters.js";
-import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
+import { bucketOf, checkedNames, durationOf, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf } from "../parameters.js";
 import { previewsOf } from "./previews.js";
 import { ProblemError, Denial } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -32,7 +32,7 @@ function keys(exchange: Exchange, target: Target): void {
   if (flag(query, "values", false)) return entries(exchange, bucket, query, form);
   const isWanted = (): boolean => !exchange.request.socket.destroyed;
   const timeoutMs = timeoutOf(exchange, query);
-  const withinMs = wholeNumber(query, "within", { least: 1, most: door.limits.requestTimeoutMaxMs, unless: timeoutMs });
+  const withinMs = durationOf(query, "within", { least: 1, most: door.limits.requestTimeoutMaxMs, unless: timeoutMs });
   const page = {
     bucket,
     prefix: prefixOf(door, bucket, query),

@@ -103,12 +103,16 @@ export function query(name: string, description: string, schema: Parameter["sche
   return { name, in: "query", description, schema };
 }
 
-export const timeout = query("timeout", "Milliseconds before the request is given up", {
-  type: "integer",
-  minimum: 1,
-  maximum: limits.requestTimeoutMaxMs,
-  default: limits.requestTimeoutMs,
-});
+export const timeout = query(
+  "timeout",
+  "Milliseconds before the request is given up. A duration such as 2s works too",
+  {
+    type: "integer",
+    minimum: 1,
+    maximum: limits.requestTimeoutMaxMs,
+    default: limits.requestTimeoutMs,
+  },
+);
 
 export const quorumParameters: readonly Parameter[] = [
   query("r", "Replicas that must answer a read: 1 to n, or a word; the bucket's unless given", quorum),
@@ -187,7 +191,7 @@ export const items = query("items", "In an ordered bucket: list each item, and n
 });
 export const within = query(
   "within",
-  "Milliseconds after which the page ends with the keys that were found: a rare prefix is looked for in all partitions",
+  "Milliseconds after which the page ends with the keys that were found: a rare prefix is looked for in all partitions. A duration such as 2s works too",
   { type: "integer", minimum: 1, maximum: limits.requestTimeoutMaxMs },
 );
 export const cursor = query("cursor", "The cursor of the page before; empty or left out for the first page", text);

@@ -15,6 +15,8 @@ import { readBody } from "../../../http/body.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument } from "../json-body.js";
+import { secondsOf } from "../lifetimes.js";
+import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { joinTokenOrder, tokenOrder } from "./schemas.js";
@@ -52,15 +54,21 @@ function list(exchange: Exchange, { query }: Target): void {
 function create(exchange: Exchange, target: Target): void {
   order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl, dynamodb }) => ({
     ...{ kind: "access", name, rights, buckets, dynamodb },
-    expiresAtMs: ttl === undefined ? 0 : exchange.door.clock.wallMs() + 1_000 * ttl,
+    expiresAtMs: ttl === undefined ? 0 : expiryAfter(exchange, ttl),
   }));
 }
 
 function admitMember(exchange: Exchange, target: Target): void {
   order(exchange, target, joinTokenOrder, ({ name, ttl = JOIN_SECONDS }) => ({
     ...{ kind: "join", name, rights: [], buckets: [] },
-    expiresAtMs: exchange.door.clock.wallMs() + 1_000 * ttl,
+    expiresAtMs: expiryAfter(exchange, ttl),
   }));
+}
+
+function expiryAfter({ door }: Exchange, ttl: number | string): number {
+  const seconds = secondsOf(ttl);
+  if (seconds === 0) throw new ProblemError("bad-parameter", "the ttl of a token is at least a second");
+  return door.clock.wallMs() + 1_000 * seconds;
 }
 
 function order<S extends z.ZodType>(

@@ -1,9 +1,10 @@
 /** Zod schemas of the documents about tokens, as in schemas.ts. */
 import { limits, rights, TOKEN_BUCKETS_MAX } from "@kvorum/core";
 import { z } from "zod";
+import { lifetime } from "../lifetimes.js";
 
 const name = z.string().regex(/^[A-Za-z0-9._-]{1,64}$/, "a name is 1-64 of A-Z a-z 0-9 . _ -");
-const ttl = z.int().min(1).max(limits.ttlSecondsMax);
+const ttl = lifetime(z.int().min(1).max(limits.ttlSecondsMax));
 const time = z.int().nonnegative();
 
 export const tokenOrder = z.strictObject({
@@ -18,7 +19,7 @@ export const tokenOrder = z.strictObject({
     .max(TOKEN_BUCKETS_MAX)
     .optional()
     .meta({ description: "The buckets on which it has its rights; a name that ends in * is a prefix; left out: all" }),
-  ttl: ttl.optional().meta({ description: "Seconds until it expires; left out: never" }),
+  ttl: ttl.optional().meta({ description: "Seconds, or a duration such as 7d, until it expires; left out: never" }),
   dynamodb: z
     .boolean()
     .optional()
@@ -27,7 +28,7 @@ export const tokenOrder = z.strictObject({
 
 export const joinTokenOrder = z.strictObject({
   name: name.meta({ description: "The name of the member that may join with it, once" }),
-  ttl: ttl.optional().meta({ description: "Seconds until it expires; left out: an hour" }),
+  ttl: ttl.optional().meta({ description: "Seconds, or a duration such as 7d, until it expires; left out: an hour" }),
 });
 
 const token = z.object({

@@ -8,6 +8,7 @@ import { valueDocument } from "../../../value-document.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument, readInSteps } from "../json-body.js";
 import { operationsIn, refuseHeadersOfOneKey, valueIn } from "../keys/operation-body.js";
+import { secondsOf } from "../lifetimes.js";
 import { timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -101,7 +102,8 @@ function* transactionIn(body: Uint8Array, most: number): Steps<SentOperation[]> 
 type SentOperation = Operation & { readonly ifMatch: string | undefined };
 
 function operationOf(document: z.infer<typeof transactionOperation>): SentOperation {
-  const { op, bucket, key, sort, ifMatch, ifAbsent, ttl: ttlSeconds, expires: expiresAtMs } = document;
+  const { op, bucket, key, sort, ifMatch, ifAbsent, expires: expiresAtMs } = document;
+  const ttlSeconds = secondsOf(document.ttl);
   const { value, contentType } = valueIn(document);
   const ifVersion = ifMatch === undefined ? undefined : versionIn(ifMatch);
   return { op, bucket, key, sort, ifMatch, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs };

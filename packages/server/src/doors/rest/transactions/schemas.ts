@@ -1,6 +1,7 @@
 /** Zod schemas of a transaction and its answer, as in schemas.ts. */
 import { limits, operationKinds } from "@kvorum/core";
 import { z } from "zod";
+import { lifetime } from "../lifetimes.js";
 
 const encoding = z.enum(["utf8", "base64"]);
 
@@ -14,10 +15,9 @@ export const transactionOperation = z.strictObject({
   value: z.string().optional().meta({ description: "For a `put`" }),
   encoding: encoding.optional().meta({ description: "Of the value; left out: utf8" }),
   contentType: z.string().optional().meta({ description: "Left out: JSON, text or bytes, as the value suggests" }),
-  ttl: z
-    .number()
-    .optional()
-    .meta({ description: "Seconds until the value expires, 0 for never; left out: the bucket's" }),
+  ttl: lifetime(z.number()).optional().meta({
+    description: "Seconds, or a duration such as 30m, until the value expires, 0 for never; left out: the bucket's",
+  }),
   expires: z.number().optional().meta({ description: "Instead of ttl: milliseconds since the epoch" }),
 });
 
