@@ -10,6 +10,7 @@ import { shownItem, type ImportSource, type Rejected, type SourceItem } from "..
 import { ImportedBucket } from "../bulk/imported-bucket.js";
 import type { ImportSummary } from "../bulk/importer.js";
 import { InputError } from "../bulk/input/input-error.js";
+import type { NumberColumns } from "../bulk/input/numbers.js";
 import { jsonLine, settingsLine } from "../bulk/json-lines.js";
 import { progressBar } from "../bulk/progress.js";
 import type { BulkStore, StoredValue } from "../bulk/store.js";
@@ -26,7 +27,7 @@ interface BulkOptions extends ClientOptions {
   readonly dir?: string;
 }
 
-interface ImportCommandOptions extends BulkOptions {
+interface ImportCommandOptions extends BulkOptions, NumberColumns {
   readonly key?: readonly string[];
   readonly sort?: readonly string[];
   readonly encoding?: string;
@@ -66,6 +67,17 @@ export function addBulkCommands(program: Command, cli: Cli): void {
       collected,
     )
     .option("--sort <field>", "with --key, in an ordered bucket: the field or fields of the sort key", collected)
+    .option(
+      "--numeric <columns>",
+      "with --key: store these columns of a CSV file as numbers, as in stock,price",
+      collected,
+    )
+    .addOption(
+      new Option(
+        "--decimal <mark>",
+        "with --numeric: the decimal mark; numbers may then have thousands separators",
+      ).choices([".", ","]),
+    )
     .option("--encoding <name>", "of a file that is not UTF-8 or UTF-16, such as windows-1250", encodingName)
     .option("--no-settings", "keep the bucket's settings, although the export has its own")
     .option("--dir <dir>", "store each file below it under its path; links are not followed")
@@ -81,6 +93,10 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         throw usageError(
           '--sort names a field, and goes with --key; Kvorum\'s own lines and tables have a field "sort"',
         );
+      if (options.numeric !== undefined && options.key === undefined)
+        throw usageError("--numeric goes with --key, which stores each row as a JSON object");
+      if (options.decimal !== undefined && options.numeric === undefined)
+        throw usageError("--decimal goes with --numeric, which names the columns that have numbers");
       if (options.dir !== undefined && (options.key ?? options.encoding) !== undefined) {
         throw usageError("--key and --encoding are for a file of records: with --dir, each file's path is its key");
       }
@@ -126,7 +142,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
 
 /** The options that only a bucket takes. */
 const OF_BUCKETS = {
-  import: ["key", "sort", "encoding", "settings", "blind", "allowTooLarge", "concurrency"],
+  import: ["key", "sort", "numeric", "decimal", "encoding", "settings", "blind", "allowTooLarge", "concurrency"],
   export: ["prefix", "siblings", "settings", "text", "concurrency"],
 };
 
@@ -178,7 +194,8 @@ function encodingName(name: string): string {
 }
 
 /** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
-async function recordSource(cli: Cli, file: string, { key, sort, encoding }: ImportCommandOptions): Promise<Source> {
+async function recordSource(cli: Cli, file: string, options: ImportCommandOptions): Promise<Source> {
+  const { readTwice } = await import("../bulk/input/read-twice.js");
   const { readInput } = await import("../bulk/input/read-input.js");
   const name = file === "-" ? "stdin" : file;
   const found = file === "-" ? undefined : await readable(file, () => stat(file));
@@ -187,7 +204,11 @@ async function recordSource(cli: Cli, file: string, { key, sort, encoding }: Imp
       `${file} cannot be read: it is a folder; give it with --dir, or create the table first if it is an export of DynamoDB`,
     );
   const stream = found === undefined ? cli.io.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES });
-  const pieces = readInput(stream, { key, sort, encoding, onNote: (note) => cli.say(printable(`${name} ${note}`)) });
+  const reading = { ...options, onNote: (note: string) => cli.say(printable(`${name} ${note}`)) };
+  const pieces =
+    options.numeric === undefined
+      ? readInput(stream, reading)
+      : readTwice(stream, reading, found?.isFile() ? file : undefined);
   const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
     pieces.next().catch((error: unknown) => {
       stream.destroy();

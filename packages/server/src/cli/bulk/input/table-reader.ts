@@ -6,6 +6,7 @@ import { LINE_FIELDS, lineEntry } from "../json-lines.js";
 import { DAMAGED, isDamaged } from "./decoder.js";
 import { InputError, namesOf } from "./input-error.js";
 import { keyFields, optionsNaming, recordEntry } from "./keys.js";
+import { numberOf, type NumberColumns } from "./numbers.js";
 
 /** Those with a space come first: where both fit the header, spaces before cells are only layout. */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
@@ -29,6 +30,7 @@ export class TableReader {
   readonly #keyCount: number;
   /** `"name":` for each column; with Kvorum's own columns, the name of the field. */
   readonly #labels: Row;
+  readonly #numericColumns: ReadonlySet<number>;
   #rows = 0;
   #line = 1;
   #rest = "";
@@ -38,6 +40,7 @@ export class TableReader {
     head: string,
     readonly key: readonly string[],
     readonly sort: readonly string[],
+    readonly numbers: NumberColumns = {},
   ) {
     this.#newline = /^[^\n]*\r[^\r\n]/.test(head.slice(0, 4096)) ? "\r" : "\n";
     this.#header = this.#headerOf(head);
@@ -53,6 +56,11 @@ export class TableReader {
     if (names.some((name, at) => name !== "" && this.#labels[at] === "")) throw new InputError(this.#misfit(names));
     if (isDamaged(names.join()))
       throw new InputError(`has a header that ${DAMAGED}: name the encoding with --encoding`);
+    const numeric = keyFields(numbers.numeric ?? [], (name) => placeIn(names, name) >= 0);
+    const missing = numeric.filter((name) => name === "" || placeIn(names, name) < 0);
+    if (missing.length > 0)
+      throw new InputError(`has ${namesOf(names)}, and not ${namesOf(missing)}, which --numeric names`);
+    this.#numericColumns = new Set(numeric.map((name) => placeIn(names, name)));
   }
 
   get pending(): number {
@@ -77,7 +85,7 @@ export class TableReader {
       // Rows are split at line feeds, so that a file may mix both kinds of line end.
       if (row.at(-1)?.endsWith("\r") === true) row.push((row.pop() as string).replace(/\r+$/, ""));
       if (this.#rows++ <= this.#header.at || row.every(isBlank) || this.#isHeader(row)) continue;
-      items.push(itemOf(mayBeDamaged && isDamaged(row.join()) ? DAMAGED : this.#entryOf(row), line));
+      items.push(itemOf(mayBeDamaged && isDamaged(row.join()) ? DAMAGED : this.#entryOf(row, line), line));
     }
     return items;
   }
@@ -87,7 +95,7 @@ export class TableReader {
     return this.#header.names.every((name, at) => name === (row[at] ?? "").trim());
   }
 
-  #entryOf(row: Row): ImportEntry | string {
+  #entryOf(row: Row, line: number): ImportEntry | string {
     const { names } = this.#header;
     if (row.length < names.length || row.some((cell, at) => !names[at] && !isBlank(cell))) {
       const cause =
@@ -101,9 +109,25 @@ export class TableReader {
     if (parts.includes(""))
       return `has an empty ${JSON.stringify(names[this.#keyColumns[parts.indexOf("")] as number])}`;
     let json = "";
-    for (let at = 0; at < names.length; at++)
-      if (names[at] !== "") json += `,${this.#labels[at]}${JSON.stringify(row[at])}`;
+    for (let at = 0; at < names.length; at++) {
+      const cell = row[at] as string;
+      if (names[at] === "") continue;
+      if (!this.#numericColumns.has(at)) json += `,${this.#labels[at]}${JSON.stringify(cell)}`;
+      // An empty cell gives no field, which an increment counts as 0.
+      else if (!isBlank(cell)) json += `,${this.#labels[at]}${this.#numberIn(cell, at, line)}`;
+    }
     return recordEntry(parts, this.#keyCount, `{${json.slice(1)}}`);
+  }
+
+  /** @throws InputError, because the whole column may be text, or have another decimal mark. */
+  #numberIn(cell: string, column: number, line: number): string {
+    const { names, delimiter } = this.#header;
+    const number = numberOf(cell, this.numbers.decimal, delimiter.charAt(0));
+    if (typeof number === "string") return number;
+    const shown = JSON.stringify(cell.length > 40 ? `${cell.slice(0, 40)}…` : cell);
+    throw new InputError(
+      `has ${shown} in line ${line}, column ${JSON.stringify(names[column])}, which ${number.problem}`,
+    );
   }
 
   #ownEntry(row: Row): ImportEntry | string {
@@ -146,10 +170,7 @@ export class TableReader {
 
   /** The places of the columns that are needed; -1 for one that is missing. */
   #columnsIn(names: Row, given: Row = [...this.key, ...this.sort]): number[] {
-    const placeOf = (wanted: string): number =>
-      names.includes(wanted)
-        ? names.indexOf(wanted)
-        : names.findIndex((name) => name.toLowerCase() === wanted.toLowerCase());
+    const placeOf = (wanted: string): number => placeIn(names, wanted);
     return (this.key.length === 0 ? ["key", "value"] : keyFields(given, (name) => placeOf(name) >= 0)).map(placeOf);
   }
 
@@ -159,6 +180,13 @@ export class TableReader {
       return `${table}, and not ${namesOf([...this.key, ...this.sort])}, which ${optionsNaming(this.sort)}`;
     return `${table}: give --key COLUMN to store each row under one of its columns, or give it the header key,value or key,sort,value and no other columns`;
   }
+}
+
+/** -1 if there is no such column. Case matters only if the header has both spellings. */
+function placeIn(names: Row, wanted: string): number {
+  return names.includes(wanted)
+    ? names.indexOf(wanted)
+    : names.findIndex((name) => name.toLowerCase() === wanted.toLowerCase());
 }
 
 /** Removes the spaces at the beginning of each cell, and leaves what is quoted as it is. */

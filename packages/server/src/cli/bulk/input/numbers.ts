@@ -1,0 +1,42 @@
+/** `--numeric` and `--decimal`: turns a cell of a table into a JSON number with all its digits. */
+
+export type DecimalMark = "." | ",";
+
+export interface NumberColumns {
+  readonly numeric?: readonly string[] | undefined;
+  /** Without it, a cell has no thousands separators, and its decimal mark is a point. */
+  readonly decimal?: DecimalMark | undefined;
+}
+
+/** A spreadsheet may write the minus sign U+2212, and separate thousands by any space or by an apostrophe. */
+const patternOf = (mark: string, groups: string): RegExp =>
+  new RegExp(`^([-+\u2212]?)(?=${mark}?\\d)(\\d*${groups})(?:${mark}(\\d*))?(e[-+]?\\d+)?$`, "i");
+const PLAIN = patternOf("\\.", "");
+const PATTERNS = {
+  ".": patternOf("\\.", "|[1-9]\\d{0,2}(?:[,\\s'\u2019]\\d{3})+"),
+  ",": patternOf(",", "|[1-9]\\d{0,2}(?:[.\\s'\u2019]\\d{3})+"),
+};
+/** A thousand in the countries whose spreadsheets separate cells by semicolons. */
+const AMBIGUOUS = /^\D?[1-9]\d{0,2}\.\d{3}$/;
+
+/** Returns the number as JSON text, or else what is wrong with the cell, as the end of a sentence. */
+export function numberOf(
+  cell: string,
+  decimal: DecimalMark | undefined,
+  delimiter: string,
+): string | { readonly problem: string } {
+  const text = cell.trim();
+  const isAmbiguous = decimal === undefined && delimiter === ";" && AMBIGUOUS.test(text);
+  const parts = isAmbiguous ? null : (decimal === undefined ? PLAIN : PATTERNS[decimal]).exec(text);
+  if (parts === null) {
+    if (decimal === undefined && (PATTERNS["."].test(text) || PATTERNS[","].test(text)))
+      return { problem: "needs the decimal mark of the file: give --decimal '.' or --decimal ','" };
+    return {
+      problem: decimal === undefined ? "is not a number" : `is not a number with the decimal mark "${decimal}"`,
+    };
+  }
+  const [, sign, whole = "", fraction, exponent = ""] = parts;
+  const digits = whole.replace(/\D/g, "").replace(/^0+/, "") || "0";
+  const json = `${sign === "" || sign === "+" ? "" : "-"}${digits}${fraction ? `.${fraction}` : ""}${exponent}`;
+  return Number.isFinite(Number(json)) ? json : { problem: "is too large for a number" };
+}
