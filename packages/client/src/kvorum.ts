@@ -123,6 +123,11 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   /**
    * Returns a typed bucket. The codec or the schema determines the type of values. If the bucket or the client has a resolver, reads return one value.
    */
+  bucket<T, In = never>(
+    name: string,
+    options: BucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
+  ): Bucket<T, Resolved<T>, In>;
+  // The first overload must have a codec: TypeScript infers the type of a bare `json()` only once.
   bucket<T, In = unknown>(
     name: string,
     options: SchemaBucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
@@ -131,10 +136,6 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     name: string,
     options: SchemaBucketOptions<T, In>,
   ): Bucket<T, Default<T, Resolving>, InputOf<In, T>>;
-  bucket<T, In = never>(
-    name: string,
-    options: BucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
-  ): Bucket<T, Resolved<T>, In>;
   bucket<T, In = never>(name: string, options: BucketOptions<T, In>): Bucket<T, Default<T, Resolving>, In>;
   bucket<T>(name: string, options: BucketOptions<T> | SchemaBucketOptions<T>): Bucket<T, never> {
     const complete = this.#complete("bucket", options, bucketCodec(name, options));
@@ -147,11 +148,12 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    * Returns a typed bucket in which only one of several writers can win (docs/guide/consistency.md). Its first call makes the bucket consistent, if
    * it is empty and the token may configure it. The calls reject with `kind-fixed` if the bucket is available and has keys.
    */
+  consistentBucket<T, In = never>(name: string, options: ConsistentBucketOptions<T, In>): ConsistentBucket<T, In>;
+  /** The same with a schema in place of the codec. */
   consistentBucket<T, In = unknown>(
     name: string,
     options: ConsistentSchemaOptions<T, In>,
   ): ConsistentBucket<T, InputOf<In, T>>;
-  consistentBucket<T, In = never>(name: string, options: ConsistentBucketOptions<T, In>): ConsistentBucket<T, In>;
   consistentBucket<T>(
     name: string,
     options: ConsistentBucketOptions<T> | ConsistentSchemaOptions<T>,

@@ -11,7 +11,7 @@ import type {
   Documents,
   Kvorum,
 } from "@kvorum/client";
-import type { Document, DocumentsOptions, Listed, Sorted, Versioned } from "@kvorum/client";
+import type { Document, DocumentsOptions, Listed, Siblings, Sorted, Versioned } from "@kvorum/client";
 import { openFake } from "@kvorum/client/testing";
 
 const schema = z.object({
@@ -112,6 +112,19 @@ export function earlier(kv: Kvorum) {
   const options: DocumentsOptions<Task> = { schema };
   const save = <T>(to: ConsistentBucket<T>, value: T) => kv.transaction((tx) => tx.put(to, "k", value));
   return { entries, range, made, options, save, codec, documents, items, bucket, sorted, consistent, opened, generic };
+}
+
+export function inferred(kv: Kvorum): [ConsistentBucket<number>, Bucket<number>, Bucket<number, Siblings<number>>] {
+  kv.bucket("b", {
+    schema,
+    resolve: ([first]) => (expectTypeOf(first?.value).toEqualTypeOf<Task | undefined>(), first?.value as Task),
+  });
+  kv.bucket("b", { schema, resolve: resolvers.merge((a) => (expectTypeOf(a).toEqualTypeOf<Task>(), a)) });
+  return [
+    kv.consistentBucket("c", { codec: json() }),
+    kv.bucket("b", { codec: json(), resolve: resolvers.lww() }),
+    kv.bucket("b", { codec: json() }),
+  ];
 }
 
 export async function durations(kv: Kvorum): Promise<void> {

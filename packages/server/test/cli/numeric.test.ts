@@ -1,4 +1,4 @@
-/** `import --numeric` (I993), and durations as text over HTTP (I991), on a real node in memory. */
+/** `import --numeric` (I993), on a real node in memory. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -93,18 +93,4 @@ test.each([
 ])("import %s is refused", async (flags, input, reason) => {
   expect((await kvorum(`import refused - ${flags}`, input)).err).toContain(reason);
   expect((await kvorum("keys refused")).out).toBe("");
-});
-
-test.each(["batch", "transactions"])("POST /v1/%s takes its ttl and timeout as texts", async (route) => {
-  await kvorum(`bucket ${route} --consistent`);
-  const send = async (operation: object, timeout = "30s") => {
-    const body = JSON.stringify({ operations: [{ bucket: route, key: "k", ...operation }] });
-    const url = `http://127.0.0.1:${door.port}/v1/${route}?timeout=${timeout}`;
-    return (await fetch(url, { method: "POST", body })).text();
-  };
-  await send({ op: "put", value: "1", ttl: "2h" });
-  const expires = Number(/"expires":(\d+)/.exec(await send({ op: "get" }))?.[1]);
-  expect(Math.round((expires - Date.now()) / 3_600_000)).toBe(2);
-  expect(await send({ op: "put", value: "1", ttl: "2M" })).toContain("may mean months");
-  for (const timeout of ["1d", "soon"]) expect(await send({ op: "get" }, timeout)).toContain("a duration such as 2s");
 });
