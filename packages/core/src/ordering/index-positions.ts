@@ -43,3 +43,14 @@ export function indexPosition(
 export function nameAt(position: Uint8Array): Uint8Array {
   return position.subarray(position.indexOf(MARK) + 1);
 }
+
+/** The parts of the index key with which a position begins. */
+export function indexKeyAt(text: TextCodec, position: Uint8Array): string[] {
+  const parts: string[] = [];
+  for (let from = 0, to; position[from] !== MARK; from = to + 1) {
+    to = position.indexOf(0, from);
+    const bytes = position.subarray(from, to).map((byte) => byte - 1);
+    parts.push(text.decode(bytes, 0, bytes.length));
+  }
+  return parts;
+}

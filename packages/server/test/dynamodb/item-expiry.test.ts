@@ -121,6 +121,45 @@ describe("I472: expiry", () => {
       expect(kinds()).not.toContain("candidates");
     });
 
+    it("I981: idle tables cost no search, and wake for an earlier item", async () => {
+      const { world, keys, left } = await expiring(3, 1);
+      const now = (): number => Math.floor(world.clock.wallMs() / 1000);
+      for (const name of ["empty", "far", "ancient"]) world.define(name, { ttlAttribute: "ends" });
+      await world.call("UpdateItem", setting("far", "k", "ends", N(now() + 86_400)));
+      await world.call("UpdateItem", setting("ancient", "k", "ends", N(3_600)));
+      expect(await left(keys)).toEqual([]);
+      const indexes = NODES.map((name) => world.cluster.node(name).indexes);
+      const searches = indexes.flatMap((each) => [vi.spyOn(each, "query"), vi.spyOn(each.own, "lowest")]);
+      await world.pass(10_000);
+      expect(searches.flatMap(({ mock }) => mock.calls)).toHaveLength(0);
+      for (const name of ["empty", "far", "ancient"]) {
+        await world.call("UpdateItem", setting(name, "soon", "ends", N(now() + 3)));
+        await world.pass(5_000);
+        expect(await world.call("GetItem", at(name, "soon"))).toEqual({});
+      }
+    });
+
+    it("I981: an item that arrives by repair wakes its table", async () => {
+      const { world, expirers, left } = await expiring(3, 0);
+      for (const other of ["n1", "n2"]) {
+        expirers.get(other)?.stop();
+        world.cluster.cut("n3", other);
+      }
+      await world.call("UpdateItem", setting("due", "k", "ends", N(Math.floor(world.clock.wallMs() / 1000) + 5)));
+      expect(await left(["k"], 20_000)).toEqual(["k"]);
+      for (const other of ["n1", "n2"]) world.cluster.heal("n3", other);
+      for (let round = 0; round < 5; round++) await world.pass(20_000);
+      expect(await left(["k"])).toEqual([]);
+    });
+
+    it("I981: an item that was stored before the start expires", async () => {
+      const { world, keys, expirers, left } = await expiring(3, 3);
+      for (const expirer of expirers.values()) expirer.stop();
+      const [node, catalogue] = [world.cluster.node("n1"), world.catalogueAt("n1")];
+      new Expirer({ node, catalogue, primitives, clock: world.clock, log: () => {}, timeoutMs: 5_000 }).start();
+      expect(await left(keys, 16_000)).toEqual([]);
+    });
+
     it("while a member that seems alive does not delete its share", async () => {
       const { keys, expirers, left } = await expiring(3, 20);
       expirers.get("n2")?.stop();

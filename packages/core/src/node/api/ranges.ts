@@ -129,6 +129,21 @@ export interface IndexReads {
   query(query: IndexQuery, options: RequestOptions, reply: PageReply): void;
   /** Whether enough members have built the index to answer for the whole bucket. It does not wait for them. */
   isReady(bucket: string, index: string, timeoutMs: number, reply: (outcome: Outcome<boolean>) => void): void;
+  /** This node's own entries, without a request and without reading a record. */
+  readonly own: OwnIndexEntries;
+}
+
+/** Lets background work find out that an index has nothing for it, and then wait until that may have changed. */
+export interface OwnIndexEntries {
+  /** The lowest index key from `start` on. Null if there is none, and undefined while the index is not built. */
+  lowest(
+    from: Pick<IndexQuery, "bucket" | "index" | "equal" | "start">,
+    done: (indexKey: readonly string[] | null | undefined) => void,
+  ): void;
+  /** Calls `hear` when a built index of a bucket may gain entries. Returns the function that ends this. */
+  watch(hear: (bucket: string) => void): () => void;
+  /** Grows when a full disk undoes writes. Removed entries then come back, and `watch` does not report them. */
+  readonly setbacks: number;
 }
 
 /** Of a node that builds its order: after an upgrade, a restore or damage, or for a new index. */

@@ -27,6 +27,7 @@ import type {
   IndexReads,
   ItemPage,
   KeyCandidates,
+  OwnIndexEntries,
 } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import { indexedValues } from "../order/indexed-values.js";
@@ -50,6 +51,10 @@ const OWN_CANDIDATES = 512;
 
 export class Indexes implements IndexReads {
   constructor(readonly parts: IndexesParts) {}
+
+  get own(): OwnIndexEntries {
+    return this.parts.own;
+  }
 
   query(query: IndexQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
     this.#take(query, options, reply, (read, definition) =>

@@ -2,19 +2,24 @@
 import { partitionOf } from "../../base/key-id.js";
 import { BITS_PER_LEVEL } from "../../merkle/prefix.js";
 import { Sum } from "../../merkle/sum.js";
+import { indexKeyAt, partBytes, partsBytes } from "../../ordering/index-positions.js";
 import { partitionOfGroup } from "../../ordering/item-positions.js";
-import { concat } from "../../ordering/span.js";
+import { concat, spanOf } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
 import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
+import type { IndexQuery, OwnIndexEntries } from "../api/ranges.js";
 import type { Suffrage } from "../consensus/api.js";
 import type { Build } from "../order/builds.js";
+import type { EntryWriter } from "../order/entry-writer.js";
+import { boundsOf } from "../ranges/page-intake.js";
 import type { Replica } from "../replica/replica.js";
 import type { OwnOrder } from "../order/own-order.js";
 import { EntryAudit, type EntryAuditParts } from "./entry-audit.js";
 
 export interface OwnIndexesOptions extends EntryAuditParts {
   readonly order: OwnOrder;
+  readonly entries: Pick<EntryWriter, "indexListeners">;
   readonly storage: Storage;
   readonly replica: Pick<Replica, "writer">;
   readonly suffrage: Suffrage;
@@ -26,7 +31,7 @@ const GROUP_LEVEL = 4;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const NOT_BUILT: CandidatesSaid = { kind: "candidates-said", covered: new Uint8Array(), positions: [], more: false };
 
-export class OwnIndexes {
+export class OwnIndexes implements OwnIndexEntries {
   readonly #options: OwnIndexesOptions;
   readonly #audit: EntryAudit;
 
@@ -42,6 +47,31 @@ export class OwnIndexes {
       if (said !== NOT_BUILT) answer(said);
       else this.#options.order.waitBriefly(() => this.#candidates(ask, answer));
     });
+  }
+
+  lowest(
+    from: Pick<IndexQuery, "bucket" | "index" | "equal" | "start">,
+    done: (indexKey: readonly string[] | null | undefined) => void,
+  ): void {
+    const { environment, order } = this.#options;
+    const { text } = environment.primitives;
+    const build = order.indexOf(from.bucket, from.index);
+    if (build === undefined) return done(undefined);
+    const bounds = boundsOf(from, (part) => partBytes(text, part));
+    const span = spanOf(concat(build.head, partsBytes(text, from.equal)), bounds, false);
+    order.read(build, span, 1, (found) =>
+      done(found && (found[0] === undefined ? null : indexKeyAt(text, found[0].subarray(build.head.length)))),
+    );
+  }
+
+  watch(hear: (bucket: string) => void): () => void {
+    const { indexListeners } = this.#options.entries;
+    indexListeners.add(hear);
+    return () => indexListeners.delete(hear);
+  }
+
+  get setbacks(): number {
+    return this.#options.replica.writer.setbacks;
   }
 
   #witness(ask: AskCandidates, group: number, answer: (said: CandidatesSaid) => void): void {

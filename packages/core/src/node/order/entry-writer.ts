@@ -23,6 +23,8 @@ export class EntryWriter implements EntriesToKeep {
   window: BuildWindow | undefined;
   /** They hear of each change in `due` and `open`, just before it is applied. */
   readonly listeners = new Set<(entry: Uint8Array, isAdded: boolean) => void>();
+  /** They hear of each bucket whose indexes gain entries, except by a build. */
+  readonly indexListeners = new Set<(bucket: string) => void>();
 
   constructor(
     readonly states: States,
@@ -53,7 +55,9 @@ export class EntryWriter implements EntriesToKeep {
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
         if (!this.injectedBugs.has("candidate-not-checked")) old.push(...indexEntries(states, kept, key.id, oldValues));
-        now.push(...indexEntries(states, kept, key.id, values), ...this.#firstMarks(kept));
+        const indexed = indexEntries(states, kept, key.id, values);
+        if (indexed.length > 0) this.announce(key);
+        now.push(...indexed, ...this.#firstMarks(kept));
       }
       for (const build of indexes.builds)
         if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
@@ -73,6 +77,11 @@ export class EntryWriter implements EntriesToKeep {
     const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body));
     if (only === undefined) indexed.push(...this.#firstMarks(kept));
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
+  }
+
+  /** The indexes of the key's bucket are about to gain entries. */
+  announce({ id }: KeyId): void {
+    for (const hear of this.indexListeners) hear(this.#names.of(id));
   }
 
   /** A start knows an index only by its marks. Without one, its entries would stay if it is dropped while the node is down. */

@@ -95,6 +95,7 @@ export class OwnOrder {
         const record =
           outcome.kind === "found" ? decodeRecord(environment.primitives, key.hash, outcome.value) : undefined;
         const added = record === undefined ? [] : entries.entriesIn(key, record);
+        if (added.length > 0) entries.announce(key);
         if (record === undefined && outcome.kind !== "absent") done();
         else storage.apply({ entries: { removed: without(suspects, added), added } }, () => done());
         release();

@@ -1,6 +1,6 @@
 /** Which items of a table have expired, and the hidden index by which they are found. */
 import type { Condition } from "../expressions/tree.js";
-import { keyText } from "../values/keys.js";
+import { keyText, keyValueOf } from "../values/keys.js";
 import { attributeOf, type Item } from "../values/value.js";
 
 /** Amazon ignores an earlier time: it is more likely a mistake, such as a duration, than a wish. */
@@ -13,6 +13,11 @@ export const expiryIndexId = (attribute: string): string => `ttl ${attribute}`;
 export function expiryKeyOf(attribute: string, item: Item): string[] | undefined {
   const value = attributeOf(item, attribute);
   return value?.N === undefined ? undefined : [ALL, keyText(value)];
+}
+
+/** The time in a key of the index, in milliseconds since the epoch. */
+export function expiryMsOf([, time = ""]: readonly string[]): number {
+  return Number(keyValueOf(time, "N").N) * 1000;
 }
 
 export interface Expired {

@@ -1,6 +1,6 @@
 /**
  * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the door, and
- * looks only into its own index, so an idle table costs no read and no message (I577). An item's first live owner
+ * searches only its own index, and only in tables that have something due (I577, I981). An item's first live owner
  * deletes it; the others step in when it is overdue. Two nodes that both delete it do no harm.
  */
 import type { IndexQuery, ItemPage, RequestOptions } from "@kvorum/core";
@@ -11,6 +11,7 @@ import { planWrite } from "../../../dynamodb/items/write.js";
 import type { Table } from "../../../dynamodb/table.js";
 import { NodeFailure } from "../../../node-failure.js";
 import type { Context } from "../operation.js";
+import { DueTables } from "./due-tables.js";
 import { type Calling, held } from "./holding.js";
 import { writeItem } from "./single.js";
 
@@ -29,6 +30,7 @@ const NO_BODY = new Uint8Array();
 
 export class Expirer {
   readonly #options: ExpirerOptions;
+  readonly #due: DueTables;
   /** Where the searches go on whose last page was not the last. */
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
@@ -38,6 +40,7 @@ export class Expirer {
 
   constructor(options: ExpirerOptions) {
     this.#options = options;
+    this.#due = new DueTables(options);
   }
 
   start(): void {
@@ -47,6 +50,7 @@ export class Expirer {
 
   stop(): void {
     this.#isStopped = true;
+    this.#due.stop();
     this.#cancel?.();
   }
 
@@ -54,10 +58,10 @@ export class Expirer {
     const { node, catalogue } = this.#options;
     this.#hasAdvanced = false;
     const cursors = new Map<string, string>();
-    for (const { bucket } of catalogue.all()) {
-      // Looked up again, because the tables before may have taken long.
+    for (const bucket of this.#due.candidates()) {
+      if (this.#isStopped || !node.canCoordinate() || !(await this.#due.isDue(bucket))) continue;
       const table = catalogue.ofBucket(bucket);
-      if (table?.ttlAttribute === undefined || this.#isStopped || !node.canCoordinate()) continue;
+      if (table?.ttlAttribute === undefined) continue;
       for (const own of ["first", "others"] as const) {
         const search = `${own} ${bucket}`;
         try {
