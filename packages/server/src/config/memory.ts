@@ -1,8 +1,7 @@
 /** Finds how much memory a node may take, and from that the default of `--memory` (I581). */
-import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import { join } from "node:path";
 import { MEMORY_BYTES_AMPLE, MEMORY_BYTES_MIN } from "@kvorum/core/checks";
+import { cgroupMemoryLimit } from "./cgroups.js";
 import { ConfigError } from "./config-error.js";
 import { formatSize } from "./size.js";
 
@@ -16,32 +15,10 @@ export interface AvailableMemory {
   readonly of: "container" | "machine";
 }
 
-/**
- * The lowest limit of this process's cgroup and of those above it, or else the machine's memory.
- * `process.constrainedMemory()` would miss the limit of a pod or a slice.
- */
+/** The limit of this process's cgroups, or else the machine's memory. */
 export function availableMemory(root = "/", machineBytes = totalmem()): AvailableMemory {
-  let bytes = machineBytes;
-  for (const line of textOf(join(root, "proc/self/cgroup")).split("\n")) {
-    const [, controllers, path] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
-    if (path === undefined || (controllers !== "" && !controllers?.split(",").includes("memory"))) continue;
-    const [mount, files] =
-      controllers === "" ? ["", ["memory.max", "memory.high"]] : ["memory", ["memory.limit_in_bytes"]];
-    // A container may see the host's path here, while its own group is mounted at the top.
-    for (const names = path.split("/"); names.length > 0; names.pop()) {
-      const limits = files.map((file) => Number(textOf(join(root, "sys/fs/cgroup", mount, ...names, file))));
-      bytes = Math.min(bytes, ...limits.filter((limit) => limit > 0));
-    }
-  }
+  const bytes = Math.min(machineBytes, cgroupMemoryLimit(root));
   return { bytes, of: bytes < machineBytes ? "container" : "machine" };
-}
-
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
 }
 
 /**

@@ -1,4 +1,4 @@
-/** `--memory`: how it is written, its default, and its checks (I581). */
+/** `--memory`: how it is written, its default, and its checks (I581, I982). */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -9,6 +9,8 @@ import { openConfigOf } from "../../src/config/open-options.js";
 const MIB = 1024 * 1024;
 const container = (mib: number) => ({ bytes: mib * MIB, of: "container" }) as const;
 const machine = { bytes: 65_536 * MIB, of: "machine" } as const;
+const INHERITED = `cache 4096\nhierarchical_memory_limit ${512 * MIB}\nhierarchical_memsw_limit ${1024 * MIB}`;
+const MOUNTS = "../../../proc/self/mountinfo";
 const read = (memory: string | number) => openConfigOf({ data: "unused", memory }).memoryBytes;
 
 it("reads sizes as people type them", () => {
@@ -24,6 +26,37 @@ it.each([
   ["MemoryHigh", "0::/a", { "a/memory.max": 900 * MIB, "a/memory.high": 512 * MIB }, container(512)],
   ["version 1", "5:cpu:/x\n4:memory:/docker/a\n0::/", { "memory/memory.limit_in_bytes": 512 * MIB }, container(512)],
   ["no limit", "4:memory:/", { "memory/memory.limit_in_bytes": "9223372036854771712" }, machine],
+  ["version 1, on a hidden parent", "4:memory:/pod/a", { "memory/memory.stat": INHERITED }, container(512)],
+  ["version 1, in a nested group", "4:memory:/pod/a", { "memory/pod/a/memory.stat": INHERITED }, container(512)],
+  [
+    "version 1, below the top of a container's subtree",
+    "4:memory:/docker/a/service",
+    {
+      [MOUNTS]: "30 25 0:26 /docker/a /sys/fs/cgroup/memory ro master:9 - cgroup cgroup rw,memory",
+      "memory/service/memory.limit_in_bytes": 512 * MIB,
+      "memory/docker/memory.limit_in_bytes": 128 * MIB,
+    },
+    container(512),
+  ],
+  [
+    "version 1, mounted with another controller",
+    "4:cpu,memory:/a",
+    {
+      [MOUNTS]: "30 25 0:26 / /sys/fs/cgroup/cpu,memory rw - cgroup none rw,cpu,memory",
+      "cpu,memory/a/memory.limit_in_bytes": 512 * MIB,
+    },
+    container(512),
+  ],
+  [
+    "version 2, in a subtree that is mounted elsewhere",
+    "0::/a\\x2db.scope/c/d",
+    {
+      [MOUNTS]: "30 25 0:26 /a\\134x2db.scope /sys/fs/cgroup/my\\040own rw - cgroup2 none rw",
+      "my own/c/memory.high": 512 * MIB,
+    },
+    container(512),
+  ],
+  ["a group outside of the namespace", "0::/../other", { "memory.max": 512 * MIB }, machine],
   ["no cgroups", "", {}, machine],
 ])("finds the available memory: %s", (_, groups, files, expected) => {
   const root = mkdtempSync(join(tmpdir(), "kvorum-cgroup-"));
