@@ -1,9 +1,9 @@
 /** `@kvorum/client/keyv`: a store for Keyv 5 and 6 (docs/guide/adapters.md). */
-import { createHash } from "node:crypto";
 import { EventEmitter } from "node:events";
 import { PlainStore } from "@kvorum/client/internal";
 import type { Stored } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
+import { isForeign, markOf, Refusals } from "./adapters/keyv-namespaces.js";
 import { draftOf, valueIn } from "./adapters/keyv-values.js";
 
 export type { AdapterOptions };
@@ -27,13 +27,14 @@ interface Entry {
 }
 
 /**
- * `new Keyv(new KeyvKvorum({ client }))`. Each Keyv needs a store of its own, because it sets the store's namespace.
+ * `new Keyv(new KeyvKvorum({ client }))`. Each Keyv needs a store of its own, because it sets the store's namespace. If several
+ * share one, the store refuses the calls whose namespace it cannot tell.
  *
  * The versions call the same methods with other meanings, and a project may have both. The store tells them apart by what a Keyv reads when it gets its
  * store: 5 reads `opts`, and 6 `capabilities`.
  */
 export class KeyvKvorum extends EventEmitter {
-  namespace: string | undefined;
+  readonly #refusals = new Refusals();
   readonly #store: PlainStore;
   readonly #separator: string;
   /** Keyv 5 offers `iterator()` only for the dialects that it knows by name. */
@@ -41,6 +42,13 @@ export class KeyvKvorum extends EventEmitter {
   #version: 5 | 6 | undefined;
   /** Whether keys have come without their namespace, as with `useKeyPrefix: false` of Keyv 5. Undefined before the first key. */
   #hasBareKeys: boolean | undefined;
+  #namespace: string | undefined;
+  /** Keyv 5 sets the namespace and then reads `opts`. Until that read, the change may be the first Keyv's own. */
+  #change: { readonly from: string | undefined } | undefined;
+  /** How many Keyv have taken this store. */
+  #users = 0;
+  /** Their namespaces, if there is more than one Keyv. */
+  readonly #shared = new Set<string | undefined>();
 
   constructor(options: KeyvKvorumOptions) {
     super();
@@ -48,8 +56,24 @@ export class KeyvKvorum extends EventEmitter {
     this.#separator = options.namespaceSeparator ?? "::";
   }
 
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  /** @throws ValidationError if another Keyv 6 uses the store, whose keys would move to the new namespace */
+  set namespace(namespace: string | undefined) {
+    if (this.#users > 1 && namespace !== this.#namespace) {
+      if (this.#version === 6) throw this.#refusals.of("KVORUM_KEYV_SHARED");
+      this.#shared.add(this.#namespace).add(namespace);
+    }
+    this.#change = { from: this.#namespace };
+    this.#namespace = namespace;
+  }
+
   get opts(): Record<string, unknown> {
     this.#version ??= 5;
+    if (this.#change && ++this.#users > 1) this.#shared.add(this.#change.from).add(this.#namespace);
+    this.#change = undefined;
     // Keyv 5 skips its hooks for a store with this method, and up to 5.5.0 also the namespace. Its single calls are paced just the same.
     if (this.#version === 5) Object.assign(this, { setMany: undefined });
     return this.#opts;
@@ -57,6 +81,7 @@ export class KeyvKvorum extends EventEmitter {
 
   get capabilities(): OfEither {
     this.#version ??= 6;
+    this.#users++;
     return { compatible: true, store: "keyvStorage", expires: this.#version === 6 };
   }
 
@@ -105,9 +130,7 @@ export class KeyvKvorum extends EventEmitter {
 
   /** Deletes the keys of the namespace. */
   async clear(): Promise<void> {
-    const { namespace } = this;
-    const keys = this.#mayHaveBareKeys ? keysIn(this.#entries(namespace)) : this.#store.keys(this.#prefixOf(namespace));
-    await this.#store.deleteAll(keys);
+    await this.#store.deleteAll(keysIn(this.#entries(this.namespace)));
   }
 
   async *iterator(namespace = this.namespace): AsyncGenerator<OfEither[], void> {
@@ -123,50 +146,74 @@ export class KeyvKvorum extends EventEmitter {
     await this.#store.finish();
   }
 
-  readonly #get = async (key: string): Promise<unknown> => valueIn(await this.#store.get(this.#keyOf(key)));
+  readonly #get = async (key: string): Promise<unknown> => {
+    const { name, namespace } = this.#placeOf(key);
+    const stored = await this.#store.get(name);
+    return this.#isForeign(name, stored, namespace) ? undefined : valueIn(stored);
+  };
 
   readonly #set = async ({ key, value, ttl, expires }: Entry): Promise<true> => {
     const ttlMs = typeof expires === "number" ? expires - Date.now() : Number(ttl) || undefined;
-    const name = this.#keyOf(key);
-    await this.#store.write(name, draftOf(value, ttlMs, this.#isBare(name) ? markOf(this.namespace) : ""));
+    const { name, namespace, isBare } = this.#placeOf(key);
+    // The keys of the namespace `a:b` begin like those of `a`.
+    const isNested = namespace?.includes(this.#ownSeparator) === true;
+    const draft = draftOf(value, ttlMs, isBare || isNested ? markOf(namespace) : "");
+    const unlessTaken = (old: Stored | undefined): typeof draft => {
+      if (this.#isForeign(name, old, namespace) && valueIn(old) !== undefined)
+        throw this.#refusals.of("KVORUM_KEYV_TAKEN");
+      return draft;
+    };
+    await this.#store.write(name, isBare ? unlessTaken : draft);
     return true;
   };
 
   readonly #delete = async (key: string): Promise<boolean> => {
+    const { name, namespace } = this.#placeOf(key);
     let last: Stored | undefined;
-    await this.#store.write(this.#keyOf(key), (old) => void (last = old));
+    await this.#store.write(name, (old) => {
+      const isSpared = this.#isForeign(name, old, namespace);
+      last = isSpared ? undefined : old;
+      return isSpared ? old : undefined;
+    });
     return valueIn(last) !== undefined;
   };
 
   async *#entries(namespace: string | undefined): AsyncGenerator<readonly [string, Stored]> {
+    if (this.#shared.size > 1) throw this.#refusals.of("KVORUM_KEYV_SHARED");
     const [prefix, mark] = [this.#prefixOf(namespace), markOf(namespace)];
-    for await (const [key, stored] of this.#store.entries(this.#mayHaveBareKeys ? "" : prefix))
-      if (key.startsWith(prefix) || stored.contentType.endsWith(mark)) yield [key, stored];
+    const mayHaveBareKeys = this.#version !== 6 && this.#hasBareKeys !== false;
+    for await (const [key, stored] of this.#store.entries(mayHaveBareKeys ? "" : prefix))
+      if (key.startsWith(prefix) ? !this.#isForeign(key, stored, namespace) : stored.contentType.endsWith(mark))
+        yield [key, stored];
   }
 
-  get #mayHaveBareKeys(): boolean {
-    return this.#version !== 6 && this.#hasBareKeys !== false;
+  /** A Keyv without a namespace covers the whole bucket. */
+  #isForeign(name: string, stored: Stored | undefined, namespace: string | undefined): boolean {
+    return stored !== undefined && !!namespace && isForeign(name, stored, namespace, this.#prefixOf(namespace));
   }
 
-  /** Keyv 5 adds the namespace itself. */
-  #keyOf(key: string): string {
-    const name = (this.#version === 6 ? this.#prefixOf(this.namespace) : "") + key;
-    this.#hasBareKeys ||= this.#isBare(name);
-    return name;
+  /** The stored key and its namespace. Keyv 5 adds the namespace itself, unless it has `useKeyPrefix: false`. */
+  #placeOf(key: string): { name: string; namespace: string | undefined; isBare: boolean } {
+    if (this.#shared.size > 1) {
+      const fitting = [...this.#shared].filter((each) => key.startsWith(this.#prefixOf(each)));
+      if (fitting.length === 0 || this.#version === 6) throw this.#refusals.of("KVORUM_KEYV_SHARED");
+      const namespace = fitting.reduce((a = "", b = "") => (a.length > b.length ? a : b));
+      return { name: key, namespace, isBare: false };
+    }
+    const prefix = this.#prefixOf(this.namespace);
+    const name = this.#version === 6 ? prefix + key : key;
+    const isBare = !name.startsWith(prefix);
+    this.#hasBareKeys ||= isBare;
+    return { name, namespace: this.namespace, isBare };
   }
 
-  #isBare(name: string): boolean {
-    return !name.startsWith(this.#prefixOf(this.namespace));
+  get #ownSeparator(): string {
+    return this.#version === 6 ? this.#separator : ":";
   }
 
   #prefixOf(namespace: string | undefined): string {
-    return namespace ? namespace + (this.#version === 6 ? this.#separator : ":") : "";
+    return namespace ? namespace + this.#ownSeparator : "";
   }
-}
-
-/** A key that does not name its namespace has it in its content type, so that `clear` finds it, and spares those of others. */
-function markOf(namespace: string | undefined): string {
-  return `; namespace=${createHash("sha256").update(String(namespace)).digest("hex").slice(0, 16)}`;
 }
 
 async function* keysIn(entries: AsyncIterable<readonly [string, Stored]>): AsyncGenerator<string> {
