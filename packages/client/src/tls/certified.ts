@@ -49,8 +49,14 @@ export function distrustOf(socket: Socket): string | undefined {
   return `${words} (${code})${datesAdvice(code)}`;
 }
 
-/** Continues the text of an error of TLS, if its code is about a certificate's dates. */
+/**
+ * Continues the text of an error of TLS, if its code is about a certificate's dates (I984). The time has no seconds, so that
+ * repeated failures have the same text, which logs leave out.
+ */
 export function datesAdvice(code: string | undefined): string {
-  if (code === "CERT_HAS_EXPIRED") return ": renew it, or check the clocks of both machines";
-  return code === "CERT_NOT_YET_VALID" ? ": check the clocks of both machines, and of the one that issued it" : "";
+  const clock = `: the clock of the machine that checked it shows ${new Date().toISOString().slice(0, 16)}Z; `;
+  if (code === "CERT_HAS_EXPIRED") return `${clock}renew it, or check the clocks of both machines`;
+  return code === "CERT_NOT_YET_VALID"
+    ? `${clock}check the clocks of both machines, and of the one that issued it`
+    : "";
 }

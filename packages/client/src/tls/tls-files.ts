@@ -95,7 +95,7 @@ function chainOf(own: Link, authorities: readonly Link[], nowMs: number): Link[]
 }
 
 function timeProblem({ certificate, endsAtMs }: Link, nowMs: number): string | undefined {
-  if (endsAtMs < nowMs) return `has expired: it ended at ${new Date(endsAtMs).toISOString()}`;
+  if (endsAtMs < nowMs) return `has expired by this machine's clock: it ended at ${new Date(endsAtMs).toISOString()}`;
   const begin = new Date(certificate.validFrom);
   if (begin.getTime() <= nowMs) return undefined;
   return `is not yet valid by this machine's clock: it begins at ${begin.toISOString()}`;

@@ -1,5 +1,6 @@
 /** Says why a call to another site has failed, and whether waiting may help. */
 import type { IncomingMessage } from "node:http";
+import { datesAdvice } from "@kvorum/client/tls";
 
 export interface Ending {
   readonly reason: string;
@@ -26,7 +27,7 @@ export function endingOfError(to: string, { code = "", message, syscall }: NodeJ
   if (UNTRUSTED.test(code))
     return refused(`the certificate of ${to} is not trusted (${shown(message)}); give that of its authority with --ca`);
   if (/CERT_|^INVALID_(?:CA|PURPOSE)$/.test(code))
-    return refused(`the certificate of ${to} is refused: ${shown(message)}`);
+    return refused(`the certificate of ${to} is refused: ${shown(message)}${datesAdvice(code)}`);
   if (/wrong version number|packet length too long/.test(message)) return refused(`${to} does not answer with TLS`);
   if (code === "EPROTO" || code.startsWith("ERR_SSL")) return refused(`TLS with ${to} has failed: ${shown(message)}`);
   if (code === "" || code.startsWith("HPE_"))

@@ -43,7 +43,7 @@ export interface CertificatesOptions {
 export class Certificates {
   readonly #options: CertificatesOptions;
   #loaded: Loaded;
-  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  #warned: { readonly state: string; readonly atMs: number } | undefined;
   /** Why the folder's files failed at the last look. It counts at the second one: files are replaced one after the other. */
   #failure: { readonly why: string; readonly isConfirmed: boolean } | undefined;
   readonly #listeners: ((options: SecureContextOptions) => void)[] = [];
@@ -136,10 +136,17 @@ export class Certificates {
     const { folder, log, clock } = this.#options;
     const nowMs = clock.wallMs();
     const { endsAtMs, what } = this.#loaded.firstToEnd;
-    if (endsAtMs - nowMs >= CERTIFICATE_WARNING_MS || nowMs - this.#warnedAtMs < DAY_MS) return;
-    this.#warnedAtMs = nowMs;
-    const event = endsAtMs < nowMs ? "this node's certificate has ended" : "this node's certificate ends soon";
-    log("warn", event, { until: new Date(endsAtMs).toISOString(), what, folder });
+    const begin = new Date(this.#loaded.own.validFrom);
+    // The certificate was valid when it was loaded, so the clock has been set back since.
+    const isEarly = nowMs < begin.getTime();
+    const state = isEarly ? "is not yet valid by this machine's clock" : endsAtMs < nowMs ? "has ended" : "ends soon";
+    if (!isEarly && endsAtMs - nowMs >= CERTIFICATE_WARNING_MS) return;
+    if (state === this.#warned?.state && Math.abs(nowMs - this.#warned.atMs) < DAY_MS) return;
+    this.#warned = { state, atMs: nowMs };
+    const dates = isEarly
+      ? { from: begin.toISOString(), what: "tls.crt" }
+      : { until: new Date(endsAtMs).toISOString(), what };
+    log("warn", `this node's certificate ${state}`, { ...dates, clock: new Date(nowMs).toISOString(), folder });
   }
 }
 

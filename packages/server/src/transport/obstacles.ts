@@ -48,10 +48,13 @@ export class Obstacles {
 
   /** Watches a connection that this node opens. `mayBePlain`: it is no fault if the other side speaks no TLS. */
   dialled(socket: Socket, address: Address, host: string, mayBePlain: boolean): void {
+    let shown: Readonly<Record<string, string>> = {};
     const failed = (why: string): void => {
       this.note(address, why);
-      this.#write("cannot connect to a member", { address, why });
+      this.#write("cannot connect to a member", { address, why, ...shown });
     };
+    // Node's own listener destroys the socket if it refuses the certificate, which can't be read after that.
+    socket.prependOnceListener("secure", () => (shown = certificateOf(socket as TLSSocket)));
     let isResolved = isIP(host) !== 0;
     const begunMs = this.clock.monotonicMs();
     socket.once("lookup", () => (isResolved = true));
@@ -72,9 +75,7 @@ export class Obstacles {
   accepted(socket: TLSSocket): void {
     const why = distrustOf(socket);
     if (why === undefined) return;
-    const { subjectaltname, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate();
-    const { names = [] } = namedIn(subjectaltname) ?? {};
-    const about = { from: socket.remoteAddress ?? "", names: names.slice(0, 8).join(), why, validFrom, validTo };
+    const about = { from: socket.remoteAddress ?? "", why, ...certificateOf(socket) };
     this.#write("TLS refuses the certificate of a connection", about);
   }
 
@@ -90,6 +91,13 @@ export class Obstacles {
   #write(event: string, about: Readonly<Record<string, string>>): void {
     if (this.#lines.take(JSON.stringify(about))) this.log("warn", event, about);
   }
+}
+
+/** Whom the other side's certificate names, and its dates. */
+function certificateOf(socket: TLSSocket): Record<string, string> {
+  const { subjectaltname, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate() ?? {};
+  const { names = [] } = namedIn(subjectaltname) ?? {};
+  return { names: names.slice(0, 8).join(), validFrom, validTo };
 }
 
 function reasonOf({ code, reason, message }: SocketError): string {

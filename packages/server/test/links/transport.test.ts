@@ -1,11 +1,13 @@
 /** The WebSockets of links, between a real door and a real dialer: who gets in (I652), and what a faulty site can cost (I653). */
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { get } from "node:https";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fail, LINK_PROTOCOL, linkLimits, ok, openAccess } from "@kvorum/core";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { systemClock } from "../../../client/src/system-clock.js";
+import { ConnectionError } from "../../src/cli/http/connection-error.js";
 import { endingOfError } from "../../src/links/reasons.js";
 import { LinkTransport } from "../../src/links/transport.js";
 import { issueAuthority, issueFor } from "../../src/tls/issue.js";
@@ -278,4 +280,22 @@ test.each([false, true])("certificates are checked, also with --insecure (TLS is
   }
   await site.door.close();
   expect(watcher.handshakeFailed.mock.calls.map(([{ code }]) => code)).not.toContain("ERR_TLS_HANDSHAKE_TIMEOUT");
+});
+
+test.each([
+  ["not yet valid", 3],
+  ["has expired", -30],
+])("I984: a link and a command name the clock for a certificate that is refused as: %s", async (words, hours) => {
+  const authority = await issueAuthority(1);
+  const now = vi.spyOn(Date, "now").mockReturnValue(Date.now() + hours * 3_600_000);
+  const own = await issueFor({ role: "member", names: ["n1"] }, ["127.0.0.1"], authority, 1).finally(() =>
+    now.mockRestore(),
+  );
+  const watcher = { accepted() {}, handshakeFailed() {} };
+  const secure = (server) => secureServer(server, { follow: (use) => use(own), isOptional: false }, watcher);
+  const [to, ca] = [`https://127.0.0.1:${(await openSite({}, { secure })).port}`, authority.cert];
+  const named = new RegExp(`certificate.*${words}.*clock.*shows \\d{4}-`);
+  await dial(to, { ca }).ends(named);
+  const [error] = await once(get(to, { ca }), "error");
+  expect(new ConnectionError(to, error, "none").message).toMatch(named);
 });

@@ -23,7 +23,9 @@ async function write({ cert, key }: Issue): Promise<void> {
     await writeFile(join(folder, name), text);
 }
 
-const load = (wallMs = Date.now()): Promise<Certificates> => {
+let wallMs = 0;
+const load = (atMs = Date.now()): Promise<Certificates> => {
+  wallMs = atMs;
   const options: CertificatesOptions = {
     folder,
     name: "n1",
@@ -75,4 +77,20 @@ it("the log says when a certificate ends soon", async () => {
   expect(log).toEqual(["this node's certificate ends soon"]);
   await expect(load(Date.now() + 60 * 86_400_000)).rejects.toThrow("tls.crt has expired");
   await expect(load(Date.now() - 86_400_000)).rejects.toThrow("tls.crt is not yet valid by this machine's clock");
+});
+
+it("I984: the log says when the clock of a running node leaves the dates of its certificate", async () => {
+  await write(await member("n1", 10));
+  const certificates = await load();
+  certificates.follow(() => {});
+  for (const days of [-2, 0, 12.5]) {
+    wallMs += days * 86_400_000;
+    clock.advance(2_000);
+  }
+  certificates.close();
+  expect(log).toEqual([
+    "this node's certificate ends soon",
+    "this node's certificate is not yet valid by this machine's clock",
+    "this node's certificate has ended",
+  ]);
 });

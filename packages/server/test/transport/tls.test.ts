@@ -87,18 +87,23 @@ it("both sides log the reason for which TLS refuses a certificate", async () => 
 it.each([
   ["not yet valid", 3],
   ["has expired", -30],
-])("both sides know what keeps them apart: a certificate %s", async (words, hours) => {
+])("I984: both sides know what keeps them apart: a certificate %s", async (words, hours) => {
   const now = vi.spyOn(Date, "now").mockReturnValue(Date.now() + hours * 3_600_000);
   issues.set(
     "dated",
     await issueFor({ role: "member", names: ["a"] }, [], authority, 1).finally(() => now.mockRestore()),
   );
-  const [a, b] = await pair(tlsFor("dated"), tlsFor("b"));
+  const lines = new Map<string, object | undefined>();
+  const log = (_level: string, event: string, about?: object) => void lines.set(event, about);
+  world = new TcpWorld({}, { log }, (name) => tlsFor(name === "a" ? "dated" : name));
+  const [a, b] = [await world.endpoint("a"), await world.endpoint("b")];
   a.network.send(b.address, ask(1));
   b.network.send(a.address, ask(2));
   await world.until(() => a.refusals.length > 0 && b.losses.length > 0);
   for (const why of [a.network.obstacleAt?.(b.address), b.network.obstacleAt?.(a.address)])
-    expect(why).toMatch(new RegExp(`${words}.*clocks`));
+    expect(why).toMatch(new RegExp(`${words}.*shows \\d{4}-.*clocks`));
+  for (const event of ["cannot connect to a member", "TLS refuses the certificate of a connection"])
+    expect(lines.get(event)).toMatchObject({ names: "a", validFrom: expect.any(String), validTo: expect.any(String) });
 });
 
 describe("while a cluster turns TLS on", () => {

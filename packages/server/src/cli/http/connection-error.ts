@@ -1,4 +1,5 @@
 /** The error of a request that got no answer: whether it may have arrived, and what the user can do. */
+import { datesAdvice } from "@kvorum/client/tls";
 import { CliError, exitCodes, messageOf } from "../exit.js";
 
 /** No answer arrived. `effect` says whether a write may have happened: `none` if there was never a connection. */
@@ -41,9 +42,7 @@ function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
   const { code } = cause;
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
     return "; use one of those in --url, or add it with kvorum certs node --host";
-  if (code === "CERT_HAS_EXPIRED") return "; renew the node's certificate, or look at this machine's clock";
-  if (code === "CERT_NOT_YET_VALID") return "; look at this machine's clock";
-  if (isDistrusted(cause)) return "; --tls names the ca.crt of the cluster";
+  if (isDistrusted(cause)) return datesAdvice(code) || "; --tls names the ca.crt of the cluster";
   if (cause.message.includes("wrong version number")) return "; this node uses no TLS, so its URL begins with http:";
   const isHere = /\/\/(127\.|localhost|\[::1\])/.test(url);
   if (code === "ECONNREFUSED" && isHere) {
