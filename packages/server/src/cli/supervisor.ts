@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@kvorum/core";
 import { hasLeft } from "../data-folder/left.js";
+import { keepOwner } from "../data-folder/owner.js";
 import { PRIVATE_FILE } from "../data-folder/private.js";
 import { ChildNode, isForGood, nodeFailed } from "./child-node.js";
 import type { Cli } from "./cli.js";
@@ -100,6 +101,7 @@ export class Supervisor {
     this.#ready.set(name, about);
     if (this.#ready.size < plans.length) return;
     writeFileSync(foundedFile, "", PRIVATE_FILE);
+    keepOwner(foundedFile);
     void this.#cli.print(`ready ${plans.map((plan) => this.#ready.get(plan.name)).join(", ")}\n`);
   }
 }

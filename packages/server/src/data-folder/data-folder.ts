@@ -2,15 +2,16 @@
  * Opens the folder that contains all data of a node. Only one process at a time can open it, and only if this version
  * of Kvorum can read its format (docs/formats/data-folder.md).
  */
-import { mkdir, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { refuseFormat2Holder } from "./format-2-lock.js";
+import { deniedBy, deniedIn } from "./denied.js";
 import { DataFolderError } from "./errors.js";
 import { createFormat, FORMAT, FORMAT_FILE, isFormatLeftover, readFormat } from "./format-file.js";
 import { HOLDER_FILE } from "./holder.js";
 import { lockFolder } from "./lock.js";
 import { judgeMount } from "./mount.js";
-import { PRIVATE_FOLDER } from "./private.js";
+import { keepOwner, makePrivateFolder } from "./owner.js";
 import { refuseWindows } from "./refuse-windows.js";
 import { syncFolder } from "./sync-folder.js";
 
@@ -35,14 +36,14 @@ export interface DataFolder {
 
 /**
  * Opens and locks the folder, and creates it if it does not exist. Rejects with a {@link DataFolderError} if another
- * process uses the folder, if it contains other files than Kvorum's, or if its format or engine does not match. The
- * folder is not changed in these cases.
+ * process uses the folder, if it contains other files than Kvorum's, if its format or engine does not match, or if
+ * this process may not write to it. The folder is not changed in these cases.
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<DataFolder> {
   refuseWindows();
   const folder = resolve(path);
   try {
-    await makeFolder(folder);
+    await makePrivateFolder(folder);
     await refuseForeign(folder);
     const warning = await judgeMount(folder);
     await settleFormat(folder, options);
@@ -51,7 +52,13 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
       // Read again: the process that had the lock until now may have migrated the folder.
       const format = (await readFormat(folder))?.format ?? FORMAT;
       if (format === 2) await refuseFormat2Holder(folder);
-      return { path: folder, storagePath: join(folder, options.engine), format, warning, release };
+      const storagePath = join(folder, options.engine);
+      // A store that cannot open one of its files may take it for damaged.
+      const denied = await deniedIn(storagePath);
+      if (denied !== undefined) throw denied;
+      // Earlier releases have left files of root behind.
+      keepOwner(storagePath);
+      return { path: folder, storagePath, format, warning, release };
     } catch (error) {
       await release();
       throw error;
@@ -59,28 +66,11 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
   } catch (error) {
     if (error instanceof DataFolderError) throw error;
     const { message } = error as Error;
-    throw new DataFolderError(`${folder} cannot be used as a data folder: ${message}`, { cause: error });
+    throw (
+      deniedBy(error, folder) ??
+      new DataFolderError(`${folder} cannot be used as a data folder: ${message}`, { cause: error })
+    );
   }
-}
-
-/**
- * Creates a folder and its missing parents. mkdir's own option `recursive` is not used, because it never ends on file
- * systems such as /proc, which answer ENOENT when a folder cannot be created.
- */
-async function makeFolder(path: string): Promise<void> {
-  try {
-    await mkdir(path, PRIVATE_FOLDER);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "EEXIST") return;
-    if (code !== "ENOENT" || dirname(path) === path) throw error;
-    await makeFolder(dirname(path));
-    await mkdir(path, PRIVATE_FOLDER).catch(unlessThere);
-  }
-}
-
-function unlessThere(error: NodeJS.ErrnoException): void {
-  if (error.code !== "EEXIST") throw error;
 }
 
 /**

@@ -4,7 +4,9 @@ import { link, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { version } from "../version.js";
+import { deniedBy } from "./denied.js";
 import { DataFolderError } from "./errors.js";
+import { keepOwner } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 import { syncFolder } from "./sync-folder.js";
 
@@ -55,7 +57,7 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
     text = await readFile(join(folder, FORMAT_FILE), "utf8");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
+    throw deniedBy(error, folder) ?? error;
   }
   const json = parseJson(text);
   // Only the version is checked first, because a newer format may have changed all other fields.
@@ -89,6 +91,7 @@ export async function createFormat(folder: string, format: Omit<Format, "format"
   const temporary = join(folder, `${TEMPORARY}-${randomBytes(8).toString("hex")}`);
   const file = await open(temporary, "wx", PRIVATE_FILE.mode);
   try {
+    keepOwner(temporary);
     await file.writeFile(`${JSON.stringify({ format: FORMAT, ...format })}\n`);
     await file.sync();
   } finally {

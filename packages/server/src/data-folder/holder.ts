@@ -6,6 +6,7 @@ import { readFile, readlink, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
+import { keepOwner } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 
 export const HOLDER_FILE = "PID";
@@ -20,6 +21,7 @@ type Holder = z.infer<typeof holder>;
 export async function writeHolder(folder: string): Promise<void> {
   const text = `${JSON.stringify(await thisProcess())}\n`;
   await writeFile(join(folder, HOLDER_FILE), text, PRIVATE_FILE).catch(() => undefined);
+  keepOwner(join(folder, HOLDER_FILE));
 }
 
 /** Describes the process, as the end of the sentence "in use by …". */

@@ -11,6 +11,7 @@ import { close, constants, open } from "node:fs";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { DataFolderError } from "./errors.js";
+import { keepOwner } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 
 // Not a FileHandle: if a worker thread opened it, it would be closed at the end of the thread, while the node continues
@@ -47,9 +48,11 @@ export async function lockFile(path: string, create = false): Promise<Unlock | u
     const descriptor = await openFile(path, flags | openLocked | (constants.O_NONBLOCK ?? 0), PRIVATE_FILE.mode).catch(
       unlessHeld,
     );
+    if (create) keepOwner(path);
     return descriptor === undefined ? undefined : closing(descriptor);
   }
   const descriptor = await openFile(path, flags, PRIVATE_FILE.mode);
+  if (create) keepOwner(path);
   try {
     if (await lockDescriptor(descriptor)) return closing(descriptor);
   } catch (error) {

@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Log } from "@kvorum/core";
+import { keepOwner } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 
 const LEFT_FILE = "LEFT";
@@ -14,6 +15,7 @@ const LEFT_FILE = "LEFT";
 export async function markLeft(data: string, log: Log): Promise<void> {
   try {
     await writeFile(join(data, LEFT_FILE), "", PRIVATE_FILE);
+    keepOwner(join(data, LEFT_FILE));
   } catch (error) {
     log("warn", "the data folder could not be marked as that of a member that has left", { why: String(error) });
   }

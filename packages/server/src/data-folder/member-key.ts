@@ -4,7 +4,9 @@
  */
 import { open, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
+import { deniedBy } from "./denied.js";
 import { DataFolderError } from "./errors.js";
+import { keepOwner, otherOwnerOf } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 import { syncFolder } from "./sync-folder.js";
 
@@ -17,7 +19,7 @@ export async function readMemberKey(folder: string): Promise<Uint8Array | undefi
   const path = join(folder, MEMBER_KEY_FILE);
   const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return undefined;
-    throw error;
+    throw deniedBy(error, folder) ?? error;
   });
   if (text === undefined) return undefined;
   if (!KEY.test(text.trim())) throw new DataFolderError(`${path} is damaged; copy the one of another member`);
@@ -28,11 +30,13 @@ export function writeMemberKey(folder: string, key: Uint8Array): Promise<void> {
   return writeSecret(folder, MEMBER_KEY_FILE, Buffer.from(key).toString("hex"));
 }
 
-/** Replaces the file in one step. When this resolves, it is on disk. */
+/** Replaces the file in one step, and keeps its owner. When this resolves, it is on disk. */
 export async function writeSecret(folder: string, name: string, text: string): Promise<void> {
   const temporary = join(folder, `${name}.tmp`);
   const file = await open(temporary, "w", PRIVATE_FILE.mode);
   try {
+    // An operator may have given only this file to the service, such as the key of a certificate.
+    keepOwner(temporary, otherOwnerOf(join(folder, name)));
     await file.writeFile(`${text}\n`);
     await file.sync();
   } finally {

@@ -28,6 +28,7 @@ import { isExposed } from "../config/exposure.js";
 import { availableMemory, checkMemory, defaultMemory } from "../config/memory.js";
 import { formatSize } from "../config/size.js";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
+import { deniedIn } from "../data-folder/denied.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { goneText, watchFolder } from "../data-folder/gone.js";
 import { readMemberKey, writeMemberKey } from "../data-folder/member-key.js";
@@ -242,7 +243,11 @@ async function startOn(
       composed.send({ node, begin });
     },
     onFatal: (kind, reason) => {
-      const send = (gone: boolean): void => (gone ? onGone() : fatal.send(errorOf(kind, reason, folder.path)));
+      const send = async (gone: boolean): Promise<void> => {
+        if (gone) return onGone();
+        const denied = kind === "storage" ? await deniedIn(folder.storagePath) : undefined;
+        fatal.send(errorOf(kind, denied?.message ?? reason, folder.path));
+      };
       void folderWatch.isGone().then(send);
     },
     dismissClients: config.drainMs > 0 ? dismissClients : undefined,

@@ -2,7 +2,6 @@
  * The storage port on LMDB, a B+tree on disk. Writes are collected and committed together, and are answered after the
  * flush (Dynamo §5, local persistence).
  */
-import { mkdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import {
   assert,
@@ -22,7 +21,7 @@ import {
 import type { RangeOptions, RootDatabase } from "lmdb";
 import { Group, type KeyedWrite, PAGE_BYTES, writesBetween } from "./group.js";
 import { hasMoved, pin, type Pinned } from "../data-folder/pinned.js";
-import { PRIVATE_FOLDER } from "../data-folder/private.js";
+import { keepOwner, makePrivateFolder } from "../data-folder/owner.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
 import { causeOf, lacksSpace } from "./disk-errors.js";
 import {
@@ -59,7 +58,7 @@ export const loadLmdb = (): Promise<typeof import("lmdb")> => import("lmdb");
 export async function openLmdb(options: LmdbOptions): Promise<Storage> {
   const { open } = await loadLmdb();
   const path = resolve(options.path);
-  await mkdir(path, { recursive: true, ...PRIVATE_FOLDER });
+  await makePrivateFolder(path);
   const db = open<Uint8Array, Buffer>({
     path,
     // Without this option, lmdb takes a path with a dot for the name of a file.
@@ -72,6 +71,7 @@ export async function openLmdb(options: LmdbOptions): Promise<Storage> {
     eventTurnBatching: false,
     pageSize: PAGE_BYTES,
   });
+  keepOwner(path);
   // LMDB flushes its files, but not the folders that contain their names.
   await syncFolder(path);
   await syncFolder(dirname(path));

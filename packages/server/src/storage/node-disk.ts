@@ -6,6 +6,7 @@ import * as fs from "node:fs";
 import { basename, join } from "node:path";
 import { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "@kvorum/store";
 import { lockFile } from "../data-folder/kernel-lock.js";
+import { keepOwner, ownerFor, type Owner } from "../data-folder/owner.js";
 import { checkMoved, pin } from "../data-folder/pinned.js";
 import { PRIVATE_FILE } from "../data-folder/private.js";
 import { CommitThread } from "./commit-thread.js";
@@ -27,12 +28,18 @@ const LOCK_FILE = "LOCK";
 export class NodeDisk implements Disk {
   /** Ends when the folder is unlocked. */
   readonly #thread: CommitThread;
+  readonly #owner: Owner | undefined;
 
-  /** `onTruncated` is called when a file was cut, before anything is appended to it again. */
+  /**
+   * `onTruncated` is called when a file was cut, before anything is appended to it again. With the flags `r`, files can only
+   * be read, which also works in a read-only backup.
+   */
   constructor(
     readonly folder: string,
     readonly onTruncated = (): void => {},
+    readonly flags: "r" | "r+" = "r+",
   ) {
+    this.#owner = ownerFor(folder);
     this.#thread = new CommitThread(pin(folder));
   }
 
@@ -42,7 +49,7 @@ export class NodeDisk implements Disk {
 
   open(name: string, done: (file: DiskFile | "absent" | "failed") => void): void {
     this.#unlessMoved(done, () => {
-      fs.open(this.#path(name), "r+", (error, descriptor) => {
+      fs.open(this.#path(name), this.flags, (error, descriptor) => {
         if (error) return done(error.code === "ENOENT" ? "absent" : "failed");
         fs.fstat(descriptor, (failed, stats) =>
           done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread, this.onTruncated)),
@@ -53,9 +60,10 @@ export class NodeDisk implements Disk {
 
   create(name: string, done: (file: DiskFile | DiskError) => void): void {
     this.#unlessMoved(done, () => {
-      fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) =>
-        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread, this.onTruncated)),
-      );
+      fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) => {
+        if (!error && this.#owner !== undefined) keepOwner(this.#path(name), this.#owner);
+        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread, this.onTruncated));
+      });
     });
   }
 

@@ -1,10 +1,10 @@
 /** Opens the log, the default storage engine, on real files. */
 import { getRandomValues } from "node:crypto";
-import { mkdir, statfs } from "node:fs/promises";
+import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { ampleMemory, limits, type Primitives } from "@kvorum/core";
 import { openLog, run, type LogOptions, type LogStorage, type OpenLog, type Pace } from "@kvorum/store";
-import { PRIVATE_FOLDER } from "../data-folder/private.js";
+import { makePrivateFolder } from "../data-folder/owner.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
 import { gatherBatches } from "./gather-batches.js";
 import { NodeDisk } from "./node-disk.js";
@@ -27,7 +27,7 @@ export interface LogStorageOptions {
 
 /** Rejects with an error that says what an operator can do. */
 export async function openLogStorage({ path, primitives, sizes, onTruncated }: LogStorageOptions): Promise<LogStorage> {
-  await mkdir(path, { recursive: true, ...PRIVATE_FOLDER });
+  await makePrivateFolder(path);
   await syncFolder(dirname(path));
   const { blocks, bsize } = await statfs(path);
   const segmentBytes = clamp((blocks * bsize) / SEGMENTS_ON_A_DISK, SEGMENT_BYTES_MIN, limits.segmentBytes);

@@ -1,11 +1,12 @@
 /** Keeps the snapshots that this node has taken for cuts (I501), as hard links, until a backup fetches them. */
-import { copyFile, mkdir, rename, rm, writeFile } from "node:fs/promises";
+import { copyFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { limits } from "@kvorum/core";
 import type { LogSnapshot } from "@kvorum/store";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
-import { PRIVATE_FILE, PRIVATE_FOLDER } from "../data-folder/private.js";
+import { makePrivateFolder } from "../data-folder/owner.js";
+import { PRIVATE_FILE } from "../data-folder/private.js";
 import { linked, MANIFEST } from "./backup-folder.js";
 import { createPrimitives, LOG_FOLDER, ownerOf } from "./log-folder.js";
 
@@ -61,7 +62,7 @@ export class CutSnapshots {
 
   async #link(folder: string, { files, manifest }: LogSnapshot): Promise<void> {
     const log = join(folder, LOG_FOLDER);
-    for (const each of [folder, log]) await mkdir(each, PRIVATE_FOLDER);
+    for (const each of [folder, log]) await makePrivateFolder(each);
     for (const name of files.keys()) {
       await linked(join(this.data, LOG_FOLDER), log, name).catch((error: NodeJS.ErrnoException) => {
         // A start makes a lost index file again from its segment.

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { createPrimitives } from "@kvorum/client/internal";
 import { copyOf, type CopyOf, type Primitives } from "@kvorum/core";
 import { readFacts, run } from "@kvorum/store";
+import { deniedIn } from "../data-folder/denied.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { readFormat } from "../data-folder/format-file.js";
 import { NodeDisk } from "../storage/node-disk.js";
@@ -33,12 +34,15 @@ export async function refuseExisting(path: string): Promise<void> {
   if (exists) throw new DataFolderError(`${path} is there already: name a new folder`);
 }
 
-/** The name and cluster of the member that the folder belongs to. Only reads. */
+/** The name and cluster of the member that the folder belongs to. Only reads, and rejects if this process may not. */
 export async function ownerOf(logFolder: string, primitives: Primitives): Promise<CopyOf | undefined> {
   const facts = await new Promise<ReadonlyMap<string, Uint8Array | undefined> | "failed">((done) =>
-    run(readFacts(new NodeDisk(logFolder), primitives), done),
+    run(readFacts(new NodeDisk(logFolder, undefined, "r"), primitives), done),
   );
-  return facts === "failed" ? undefined : copyOf(primitives, facts.get("identity"));
+  const owner = facts === "failed" ? undefined : copyOf(primitives, facts.get("identity"));
+  const denied = owner === undefined ? await deniedIn(logFolder, "r") : undefined;
+  if (denied !== undefined) throw denied;
+  return owner;
 }
 
 export { createPrimitives };

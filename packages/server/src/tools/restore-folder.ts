@@ -7,14 +7,14 @@
  * To restore a whole cluster, all members' backups become a new cluster with their data.
  */
 import { getRandomValues } from "node:crypto";
-import { constants, copyFile, mkdir, readdir, rename, rm } from "node:fs/promises";
+import { constants, copyFile, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { beginJoining, beginNewCluster, type CopyOf, type Log, type Primitives, type StorageError } from "@kvorum/core";
 import { isOrderFile, type LogStorage } from "@kvorum/store";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT, markMigrating, needsConversion, readFormat } from "../data-folder/format-file.js";
-import { PRIVATE_FOLDER } from "../data-folder/private.js";
+import { keepOwner, makePrivateFolder } from "../data-folder/owner.js";
 import { migrateFolder } from "../migration/migrate-folder.js";
 import { openLogStorage } from "../storage/open-log-storage.js";
 import { version } from "../version.js";
@@ -110,13 +110,14 @@ async function told(
  * is.
  */
 async function copyLog(from: string, to: string, move: boolean): Promise<void> {
-  await mkdir(to, PRIVATE_FOLDER);
+  await makePrivateFolder(to);
   for (const name of await readdir(from)) {
     // A copy of a data folder may serve as a backup, and its order may be from another moment than its log.
     if (isOrderFile(name)) continue;
     if (move) await rename(join(from, name), join(to, name));
     else await copyFile(join(from, name), join(to, name), constants.COPYFILE_FICLONE);
   }
+  keepOwner(to);
 }
 
 function drawInstance(): number {

@@ -8,6 +8,7 @@ import { open, readdir, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { DataFolderError } from "../data-folder/errors.js";
+import { keepOwner } from "../data-folder/owner.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
 import type { Held, Resuming, Snapshot, Snapshots } from "../doors/rest/backups/snapshots.js";
 import { backupFolder } from "./backup-folder.js";
@@ -78,7 +79,10 @@ export class FolderSnapshots implements Snapshots {
       const truncations = this.truncations();
       // Reading the identity rebuilds the index of all keys. That is too much for a backup that sends only new bytes.
       const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
-      if (cut === undefined) await backupFolder(this.data, folder);
+      if (cut === undefined) {
+        await backupFolder(this.data, folder);
+        keepOwner(folder);
+      }
       const lengths = cut === undefined ? undefined : await this.cuts.move(cut, folder, { checksIdentity });
       const files = await filesOf(folder, lengths);
       let plan = await this.#plan(files, held, truncations);

@@ -2,11 +2,13 @@
  * A data folder that is being restored. It is made in a hidden folder inside its target and then moved up, because the
  * target may be a mount point: that can't be renamed, and the folder around it may be small or read-only.
  */
+import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { deniedBy } from "../data-folder/denied.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
-import { PRIVATE_FOLDER } from "../data-folder/private.js";
+import { keepOwner, makePrivateFolder } from "../data-folder/owner.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
 import { LOG_FOLDER } from "./log-folder.js";
 
@@ -23,22 +25,22 @@ class StagedFolder {
   static async begin(data: string): Promise<StagedFolder> {
     const target = resolve(data);
     try {
-      await mkdir(dirname(target), { recursive: true });
-      const staged = new StagedFolder(
-        target,
-        (await mkdir(target, { recursive: true, ...PRIVATE_FOLDER })) !== undefined,
-      );
+      const firstParent = await mkdir(dirname(target), { recursive: true });
+      if (firstParent !== undefined) keepOwner(firstParent);
+      const staged = new StagedFolder(target, !existsSync(target));
+      await makePrivateFolder(target);
       const names = (await readdir(target)).filter((name) => name !== "lost+found");
       const left = names.includes(STAGE) ? [LOG_FOLDER, STAGE] : [];
       if (names.some((name) => !left.includes(name))) {
         throw new DataFolderError(`${target} is there already: name a new or an empty folder`);
       }
       for (const name of left) await rm(join(target, name), { recursive: true, force: true });
-      await mkdir(join(target, STAGE), PRIVATE_FOLDER);
+      await makePrivateFolder(join(target, STAGE));
       return staged;
     } catch (error) {
       if (error instanceof DataFolderError) throw error;
-      throw new DataFolderError(`nothing can be restored to ${target}: ${(error as Error).message}`, { cause: error });
+      const { message } = deniedBy(error, target) ?? (error as Error);
+      throw new DataFolderError(`nothing can be restored to ${target}: ${message}`, { cause: error });
     }
   }
 

@@ -1,12 +1,12 @@
 /** `certs`: the authority of a cluster, and the certificates of its members and clients. */
 import { existsSync } from "node:fs";
-import { mkdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Argument, type Command } from "commander";
 import { certificatesIn, keyIn, type PemFile } from "@kvorum/client/tls";
 import { memberProblem } from "@kvorum/core/checks";
 import { writeSecret } from "../../data-folder/member-key.js";
-import { PRIVATE_FOLDER } from "../../data-folder/private.js";
+import { makePrivateFolder } from "../../data-folder/owner.js";
 import type { Issue } from "../../tls/issue.js";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
 import { failedError, messageOf, usageError } from "../exit.js";
@@ -95,7 +95,7 @@ async function authorityIn(dir: string): Promise<Issue> {
     const own = all.find((each) => each.checkPrivateKey(key));
     if (own === undefined) throw new Error(`${keyFile.name} does not belong to ${certFile.name}`);
     if (key.asymmetricKeyDetails?.namedCurve !== "prime256v1") throw new Error(`${keyFile.name} is no key on P-256`);
-    if (Date.parse(own.validTo) < Date.now()) throw new Error(`${certFile.name} has expired`);
+    if (Date.parse(own.validTo) < Date.now()) throw new Error(`${certFile.name} has expired by this machine's clock`);
     const cert = [own, ...all.filter((each) => each !== own)].map(String).join("");
     return { cert, key: key.export({ type: "pkcs8", format: "pem" }).toString() };
   } catch (error) {
@@ -105,7 +105,7 @@ async function authorityIn(dir: string): Promise<Issue> {
 
 async function save(folder: string, files: Readonly<Record<string, string>>): Promise<void> {
   try {
-    await mkdir(folder, { recursive: true, ...PRIVATE_FOLDER });
+    await makePrivateFolder(folder);
     for (const [name, text] of Object.entries(files)) await writeSecret(folder, name, text.trim());
   } catch (error) {
     throw failedError("not-saved", "Not saved", messageOf(error));

@@ -5,6 +5,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { keepOwner } from "../../data-folder/owner.js";
 import { formatAddress, parseAddress, type Address } from "../../config/address.js";
 import { availableMemory, checkMemory, defaultMemory } from "../../config/memory.js";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
@@ -174,7 +175,8 @@ async function runDev(cli: Cli, options: DevOptions, args: readonly string[]): P
   const temporary = options.data === undefined ? mkdtempSync(join(tmpdir(), "kvorum-dev-")) : undefined;
   const data = resolve(options.data ?? (temporary as string));
   if (temporary !== undefined) cli.say(`data in ${temporary}, removed at the end; keep it with --data DIR`);
-  mkdirSync(data, { recursive: true });
+  const made = mkdirSync(data, { recursive: true });
+  if (made !== undefined) keepOwner(made);
   const nodes: ChildNode[] = [];
   const command = startCommand(cli, args, options.nodes);
   try {
@@ -255,6 +257,7 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], { data, stop, again 
   }
   const addresses = nodes.map(({ plan: { name, http, peer } }) => ({ name, http, peer }));
   writeFileSync(join(data, FOUNDED), `${JSON.stringify({ nodes: addresses })}\n`);
+  keepOwner(join(data, FOUNDED));
   const lines = nodes.map(
     ({ plan, pid }) => `${plan.name} http://${plan.http} peer ${plan.peer} dynamodb http://${plan.dynamodb} pid ${pid}`,
   );

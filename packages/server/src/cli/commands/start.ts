@@ -106,8 +106,10 @@ async function nameIn(data: string): Promise<string | undefined> {
   const { createPrimitives, logFolderOf, ownerOf } = await import("../../tools/log-folder.js");
   try {
     return (await ownerOf(await logFolderOf(data), await createPrimitives()))?.name;
-  } catch {
-    // The start itself will say what is wrong with the folder.
+  } catch (error) {
+    // Without the name, the start would end before it has looked at the folder.
+    if (error instanceof (await import("../../data-folder/denied.js")).DeniedError) throw error;
+    // The start itself will say what else is wrong with the folder.
     return undefined;
   }
 }

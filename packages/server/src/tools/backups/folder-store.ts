@@ -1,8 +1,9 @@
 /** Backups in a folder, such as that of a mounted network disk. */
 import { createReadStream } from "node:fs";
-import { lchown, mkdir, open, readdir, rename, rm, rmdir, stat, type FileHandle } from "node:fs/promises";
+import { open, readdir, rename, rm, rmdir, stat, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { PRIVATE_FILE, PRIVATE_FOLDER } from "../../data-folder/private.js";
+import { keepOwner, makePrivateFolder, otherOwnerOf, type Owner } from "../../data-folder/owner.js";
+import { PRIVATE_FILE } from "../../data-folder/private.js";
 import { syncFolder } from "../../data-folder/sync-folder.js";
 import { CATALOGUES_FOLDER } from "./catalogue.js";
 import type { BackupStore, ListedFile } from "./store.js";
@@ -19,9 +20,11 @@ export class FolderStore implements BackupStore {
     const path = join(this.place, name);
     const folder = dirname(path);
     const unfinished = `${path}${UNFINISHED}`;
-    const file = await created(unfinished);
+    // The place itself may belong to root, as the top of a volume does.
+    const owner = otherOwnerOf(join(this.place, CATALOGUES_FOLDER));
+    const file = await created(unfinished, owner);
     try {
-      await this.#keepOwner(unfinished);
+      keepOwner(unfinished, owner);
       for await (const chunk of contents) await file.writeFile(chunk);
       await file.datasync();
     } catch (error) {
@@ -32,16 +35,6 @@ export class FolderStore implements BackupStore {
     }
     await rename(unfinished, path);
     await syncFolder(folder);
-  }
-
-  /** Root may restore from the folder of a service user, who must still be able to write and remove everything in it. */
-  async #keepOwner(path: string): Promise<void> {
-    if (process.getuid?.() !== 0) return;
-    const owner = await stat(join(this.place, CATALOGUES_FOLDER)).catch(unlessGone);
-    if (owner === undefined || owner.uid === 0) return;
-    // A network disk may refuse this to root.
-    for (let each = path; each !== this.place; each = dirname(each))
-      await lchown(each, owner.uid, owner.gid).catch(() => undefined);
   }
 
   async get(name: string): Promise<AsyncIterable<Uint8Array>> {
@@ -78,10 +71,10 @@ export class FolderStore implements BackupStore {
 }
 
 /** Another process removes the folders that it has emptied, also between our making one and our opening the file. */
-async function created(path: string): Promise<FileHandle> {
+async function created(path: string, owner: Owner | undefined): Promise<FileHandle> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await mkdir(dirname(path), { recursive: true, ...PRIVATE_FOLDER });
+      await makePrivateFolder(dirname(path), owner);
       return await open(path, "w", PRIVATE_FILE.mode);
     } catch (error) {
       if (attempt === ATTEMPTS_MAX) throw error;

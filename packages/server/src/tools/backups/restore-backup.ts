@@ -3,10 +3,9 @@
  * checksum in the catalogue before a folder is made.
  */
 import { randomBytes, type KeyObject } from "node:crypto";
-import { mkdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { DataFolderError } from "../../data-folder/errors.js";
-import { PRIVATE_FOLDER } from "../../data-folder/private.js";
+import { makePrivateFolder } from "../../data-folder/owner.js";
 import { createPrimitives, LOG_FOLDER, logFolderOf, ownerOf } from "../log-folder.js";
 import { written } from "../receive-backup.js";
 import { makeJoiningFolder, restoreFolder, type Restored } from "../restore-folder.js";
@@ -81,7 +80,7 @@ async function restoreMember(
   newCluster: string,
 ): Promise<Restored> {
   const { members, cluster } = options.found.backup;
-  await mkdir(join(scratch, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER });
+  await makePrivateFolder(join(scratch, LOG_FOLDER));
   for (const file of members.find((each) => each.name === name)?.files ?? []) {
     const path = join(scratch, file.name);
     await written(path, async (handle) => {
