@@ -28,7 +28,7 @@ interface Entry {
 
 /**
  * `new Keyv(new KeyvKvorum({ client }))`. Each Keyv needs a store of its own, because it sets the store's namespace. If several
- * share one, the store refuses the calls whose namespace it cannot tell.
+ * share one, the store refuses the writes whose namespace it cannot tell.
  *
  * The versions call the same methods with other meanings, and a project may have both. The store tells them apart by what a Keyv reads when it gets its
  * store: 5 reads `opts`, and 6 `capabilities`.
@@ -130,10 +130,13 @@ export class KeyvKvorum extends EventEmitter {
 
   /** Deletes the keys of the namespace. */
   async clear(): Promise<void> {
+    if (this.#shared.size > 1) throw this.#refusals.of("KVORUM_KEYV_SHARED");
     await this.#store.deleteAll(keysIn(this.#entries(this.namespace)));
   }
 
   async *iterator(namespace = this.namespace): AsyncGenerator<OfEither[], void> {
+    // Keyv's own test suite lists a shared store through its newest Keyv, whose namespace this is.
+    if (this.#shared.size > 1) this.#refusals.warn("KVORUM_KEYV_SHARED");
     const hidden = this.#version === 6 ? this.#prefixOf(namespace).length : 0;
     for await (const [key, stored] of this.#entries(namespace)) {
       const value = valueIn(stored);
@@ -179,7 +182,6 @@ export class KeyvKvorum extends EventEmitter {
   };
 
   async *#entries(namespace: string | undefined): AsyncGenerator<readonly [string, Stored]> {
-    if (this.#shared.size > 1) throw this.#refusals.of("KVORUM_KEYV_SHARED");
     const [prefix, mark] = [this.#prefixOf(namespace), markOf(namespace)];
     const mayHaveBareKeys = this.#version !== 6 && this.#hasBareKeys !== false;
     for await (const [key, stored] of this.#store.entries(mayHaveBareKeys ? "" : prefix))

@@ -35,9 +35,13 @@ const reasons = {
 export class Refusals {
   readonly #warned = new Set<string>();
 
-  of(code: keyof typeof reasons): ValidationError {
+  warn(code: keyof typeof reasons): void {
     if (!this.#warned.has(code)) warn(code, reasons[code]);
     this.#warned.add(code);
+  }
+
+  of(code: keyof typeof reasons): ValidationError {
+    this.warn(code);
     return new ValidationError("bad-parameter", reasons[code]);
   }
 }

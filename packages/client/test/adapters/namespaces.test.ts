@@ -35,14 +35,13 @@ test.each([false, true])(
   },
 );
 
-test("Keyv 5 that share a store keep their prefixed keys, and may neither clear nor list", async () => {
+test("Keyv 5 that share a store keep their prefixed keys, and may not clear", async () => {
   const client = await fake();
   const store = new KeyvKvorum({ client });
   const [one, two] = ["one", "two"].map((namespace) => new Keyv({ store, namespace }));
   await Promise.all([one.set("k", 1), two.set("k", 2)]);
   await Promise.all([one.clear(), two.clear()]);
   expect(warned.mock.calls).toEqual([[expect.stringContaining("a store of its own"), expect.anything()]]);
-  await expect(collect(one.iterator())).rejects.toThrow("share one KeyvKvorum");
   await new Keyv({ store: new KeyvKvorum({ client }), namespace: "two" }).clear();
   expect([await one.get("k"), await two.get("k")]).toEqual([1, undefined]);
   const bare = new Keyv({ store, namespace: "three", useKeyPrefix: false, throwOnErrors: true });
