@@ -24,6 +24,8 @@ export class EntryWriter implements EntriesToKeep {
   window: BuildWindow | undefined;
   /** They hear of each change in `due` and `open`, just before it is applied. */
   readonly listeners = new Set<(entry: Uint8Array, isAdded: boolean) => void>();
+  /** They hear of each bucket whose indexes gain entries, except by a build. */
+  readonly indexListeners = new Set<(bucket: string) => void>();
   /** For the metric. Each index counts a list that it cuts, at each write and build. */
   listsCut = 0;
   readonly #onCut = (): void => void this.listsCut++;
@@ -58,7 +60,9 @@ export class EntryWriter implements EntriesToKeep {
       if (isWhole || !areEqual(oldValues, values)) {
         if (!this.injectedBugs.has("candidate-not-checked"))
           old = old.concat(indexEntries(states, kept, key.id, oldValues));
-        now = now.concat(indexEntries(states, kept, key.id, values, this.#onCut), this.#firstMarks(kept));
+        const indexed = indexEntries(states, kept, key.id, values, this.#onCut);
+        if (indexed.length > 0) this.announce(key);
+        now = now.concat(indexed, this.#firstMarks(kept));
       }
       for (const build of indexes.builds)
         if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
@@ -78,6 +82,11 @@ export class EntryWriter implements EntriesToKeep {
     const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body), this.#onCut);
     if (only === undefined) indexed.push(...this.#firstMarks(kept));
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
+  }
+
+  /** The indexes of the key's bucket are about to gain entries. */
+  announce({ id }: KeyId): void {
+    for (const hear of this.indexListeners) hear(this.#names.of(id));
   }
 
   /** A start knows an index only by its marks. Without one, its entries would stay if it is dropped while the node is down. */
