@@ -11,6 +11,7 @@ import type {
   CutView,
   ConflictViews,
   Explanation,
+  IndexView,
   KeyPage,
   LinkStatus,
   PlaceView,
@@ -31,7 +32,7 @@ import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
 import type { Held } from "../doors/rest/backups/snapshots.js";
 import { downloadSnapshot } from "./snapshot-download.js";
 import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type Entry } from "./http/envelope.js";
-import { bucketSegment, keyPath, namesPath, itemOf, query, type Parameters } from "./http/paths.js";
+import { bucketSegment, keyPath, namesPath, itemOf, query, segment, type Parameters } from "./http/paths.js";
 import {
   readQuery,
   silenceAfter,
@@ -163,6 +164,14 @@ export class KvorumApi {
     page: Parameters,
   ): Promise<{ items: readonly Omit<Entry, "key">[]; cursor: string | null }> {
     return this.#items(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
+  }
+
+  find(bucket: string, index: string, page: Parameters): Promise<{ entries: readonly Entry[]; cursor: string | null }> {
+    return this.#items(`/v1/indexes/${bucketSegment(bucket)}/${segment(index)}${query(page)}`);
+  }
+
+  async indexes(bucket: string): Promise<readonly IndexView[]> {
+    return (await this.json<{ indexes: IndexView[] }>(`/v1/indexes/${bucketSegment(bucket)}?progress=true`)).indexes;
   }
 
   conflicts(page: {

@@ -35,6 +35,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],
   range: ["kvorum range orders ada --reverse --limit 10", "kvorum range orders ada --prefix 2026-12"],
+  find: [
+    "kvorum find todos byTag --equal home --limit 20",
+    "kvorum find todos byDue --key ada --equal false --end 2027-02",
+  ],
   watch: ["kvorum watch carts --prefix al", "kvorum watch orders ada --limit 1 --json"],
   buckets: ["kvorum buckets"],
   bucket: [
@@ -43,6 +47,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum bucket orders --ordered",
     "kvorum bucket sessions --conflicts lww --ttl 1h",
     "kvorum bucket shop --merge /stock=sum --merge /lines=by:sku",
+    "kvorum bucket todos --index 'byTag=/tags/*,/due'",
   ],
   resolve: [
     "kvorum resolve                      # all conflicts, one after the other",

@@ -40,6 +40,7 @@ export const groups: readonly Group[] = [
     commands: ["entries", "range"],
     add: async (to, cli) => (await import("./commands/entries.js")).addEntryCommands(to, cli),
   },
+  { commands: ["find"], add: async (to, cli) => (await import("./commands/find.js")).addFindCommand(to, cli) },
   {
     commands: ["buckets", "bucket"],
     add: async (to, cli) => (await import("./commands/buckets.js")).addBucketCommands(to, cli),
@@ -107,6 +108,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
     "keys",
     "entries",
     "range",
+    "find",
     "watch",
     "buckets",
     "bucket",

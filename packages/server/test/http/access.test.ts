@@ -28,6 +28,7 @@ const access = {
   identify({ token = "" }) {
     if (token === "observer" && !revoked.has(token)) return admin;
     if (token === "writer") return { ...ofBucket("mine"), may: (right: Right) => right === "write" };
+    if (token === "reader") return { ...ofBucket("mine"), may: (right: Right) => right === "read" };
     if (token === "revoked") return { ...ofBucket("mine"), isValid: false };
     return token === "admin" ? admin : ["mine", "other", "carts"].includes(token) ? ofBucket(token) : undefined;
   },
@@ -135,6 +136,14 @@ test("lists over all buckets show only those of the token", async () => {
   expect((await ask("GET", "/v1/conflicts?bucket=other", "mine")).status).toBe(403);
   expect((await ask("POST", "/v1/resolutions", "mine", '{"rule":"newest","bucket":"other"}')).status).toBe(403);
   expect((await ask("POST", "/v1/resolutions/x/undo", "mine", "{}")).status).toBe(403);
+});
+
+test("I1004: a search of the whole bucket needs the right to list, and one of a key does not", async () => {
+  door.node.find = (_query, _options, reply) => reply({ ok: true, value: { items: [], cursor: null } });
+  const statusOf = async (query: string, token: string) =>
+    (await ask("GET", `/v1/indexes/mine/byDue${query}`, token)).status;
+  expect([await statusOf("", "reader"), await statusOf("?key=", "reader")]).toEqual([403, 403]);
+  expect([await statusOf("?key=ada", "reader"), await statusOf("", "mine")]).toEqual([200, 200]);
 });
 
 test("a page with live data is closed when its token is revoked", { timeout: 10_000 }, async () => {

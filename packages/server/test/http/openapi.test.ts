@@ -119,14 +119,14 @@ test("no schema has an id that points elsewhere", () => {
 
 test("described parameters are accepted, and others are refused", async () => {
   for (const { method, path, it } of operationsOf()) {
-    const at = path.replace("{bucket}", "b").replace("{key}", "k").replace("{name}", "n1");
+    const at = path.replace("{bucket}", "b").replace("{key}", "k").replace("{name}", "n1").replace("{index}", "i");
     // Some documents cannot be empty: resolving a conflict needs a context, restoring a value its dot, previews their keys, and a transaction its operations.
     const isBare =
       it.requestBody === undefined ||
       !(it.tags.includes("conflicts") || /\/(restore|previews|transactions|batch)$/.test(path));
-    // The fake node's buckets are not ordered, and it serves no ranges and no watchers.
+    // The fake node's buckets are not ordered, and it serves no ranges, indexes or watchers.
     const isServed = (name: string): boolean =>
-      !/\/(ranges|watch)\//.test(path) && name !== "sort" && name !== "values";
+      !/\/(ranges|indexes|watch)\//.test(path) && name !== "sort" && name !== "values";
     for (const { name, schema } of (it.parameters ?? []).filter(
       (one) => one.in === "query" && isBare && isServed(one.name),
     )) {

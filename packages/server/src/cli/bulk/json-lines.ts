@@ -103,12 +103,21 @@ export function settingsOf(fields: Fields): BucketChange | undefined {
 }
 
 /** Without `n`, which belongs to the cluster. */
-export function settingsLine({ conflicts, r, w, ttl, merge, changes, consistency, ordered }: BucketConfig): {
+export function settingsLine({ conflicts, r, w, ttl, merge, changes, indexes, consistency, ordered }: BucketConfig): {
   readonly settings: BucketChange;
 } {
   const kind = { ...(consistency === "consistent" && { consistency }), ...(ordered === true && { ordered }) };
   return {
-    settings: { ...kind, conflicts, r, w, ttl: ttl ?? null, ...(merge && { merge }), ...(changes && { changes }) },
+    settings: {
+      ...kind,
+      conflicts,
+      r,
+      w,
+      ttl: ttl ?? null,
+      ...(merge && { merge }),
+      ...(changes && { changes }),
+      ...(indexes && { indexes }),
+    },
   };
 }
 

@@ -1,11 +1,12 @@
 /** `buckets` and `bucket`: which buckets there are, and how one is configured. */
 import type { BucketChange, BucketConfig, MergeRule, MergeRules } from "@kvorum/core";
-import { changesSettings, mergeRuleNames, mergeRuleText } from "@kvorum/core/checks";
+import { changesSettings, indexesToBuild, mergeRuleNames, mergeRuleText } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
 import { secondsOf } from "../http/request-options.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
+import { buildText, changedIndexes, indexChanges, type IndexChange } from "../index-text.js";
 import { printable } from "../output.js";
 import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
@@ -20,6 +21,8 @@ interface BucketOptions extends ClientOptions {
   readonly w?: string;
   readonly merge?: readonly RuleChange[];
   readonly changes?: BucketConfig["changes"];
+  readonly index?: readonly IndexChange[];
+  readonly localIndex?: readonly IndexChange[];
   readonly delete?: boolean;
 }
 
@@ -70,6 +73,16 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     .addOption(
       new Option("--changes <what>", "what a version keeps of the values that it replaced").choices(changesSettings),
     )
+    .option(
+      "--index <name=paths>",
+      "add or replace an index for kvorum find, such as byOwner=/owner,/created; NAME=none removes it; can be repeated",
+      indexChanges(false),
+    )
+    .option(
+      "--local-index <name=paths>",
+      "as --index, in an ordered bucket: each key has an index of its own items",
+      indexChanges(true),
+    )
     .addOption(
       new Option("--delete", "delete its keys and its settings, for good").conflicts([
         "consistent",
@@ -80,6 +93,8 @@ export function addBucketCommands(program: Command, cli: Cli): void {
         "w",
         "merge",
         "changes",
+        "index",
+        "localIndex",
       ]),
     )
     .action((bucket: string, options: BucketOptions) =>
@@ -98,9 +113,7 @@ async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: B
 }
 
 async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
-  const rules = options.merge && changedRules((await api.bucket(bucket)).merge, options.merge);
-  const change = { ...changeOf(options), ...(rules !== undefined && { merge: rules }) };
-  const config = Object.keys(change).length > 0 ? await api.setBucket(bucket, change) : await api.bucket(bucket);
+  const config = await configure(cli, api, bucket, options);
   if (options.json === true) return await cli.printJson(config);
   const { consistency = "available", conflicts, r, w, n, changes = changesSettings[0], merge = {} } = config;
   const ttl = config.ttl === undefined ? "none" : formatDuration(config.ttl * 1_000);
@@ -110,8 +123,39 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
       consistency === "consistent" ? { ...kind, ttl, n } : { ...kind, conflicts, ttl, r, w, n, changes },
     ),
     ...Object.entries(merge).map(([path, rule]) => ["merge", printable(`${path}=${mergeRuleText(rule)}`)] as const),
+    ...(config.indexes === undefined ? [] : await indexRows(api, bucket)),
   ];
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
+}
+
+/** Makes the changes that the options ask for, if any, and gives the bucket's settings. */
+async function configure(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<BucketConfig> {
+  const { merge, index = [], localIndex = [] } = options;
+  const named = [...index, ...localIndex];
+  const plain = changeOf(options);
+  if (merge === undefined && named.length === 0)
+    return await (Object.keys(plain).length > 0 ? api.setBucket(bucket, plain) : api.bucket(bucket));
+  const before = await api.bucket(bucket);
+  const after = await api.setBucket(bucket, {
+    ...plain,
+    ...(merge !== undefined && { merge: changedRules(before.merge, merge) }),
+    ...(named.length > 0 && { indexes: changedIndexes(before.indexes, named) }),
+  });
+  const had = (name: string): boolean => Object.hasOwn(before.indexes ?? {}, name);
+  for (const [name, setting] of named) if (setting === undefined && !had(name)) cli.say(`there was no index ${name}`);
+  for (const name of indexesToBuild(before, after)) {
+    const isNamed = named.some(([each]) => each === name);
+    const why = isNamed ? "" : " again, because the merge rules of its fields have changed";
+    cli.say(`the members build the index ${name}${why}; searches by it wait until it is ready`);
+  }
+  return after;
+}
+
+async function indexRows(api: KvorumApi, bucket: string): Promise<(readonly [string, string])[]> {
+  return (await api.indexes(bucket)).map((view) => [
+    view.local ? "local index" : "index",
+    printable(`${view.name}=${view.paths.join(",")} (${buildText(view)})`),
+  ]);
 }
 
 /** Several rules may stand in one argument. A separator counts only between a rule and a path, because names may contain it. */

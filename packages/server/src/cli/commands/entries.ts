@@ -16,7 +16,7 @@ import {
 import { keyLine, plural, printable } from "../output.js";
 import { refuseTable } from "../table-names.js";
 
-interface ListOptions extends DocumentOptions {
+export interface ListOptions extends DocumentOptions {
   readonly prefix?: string;
   readonly limit?: number;
   readonly cursor?: string;
@@ -30,7 +30,7 @@ interface RangeOptions extends ListOptions {
 }
 
 type Row = Omit<Entry, "key"> & { readonly key?: string };
-type AskPage = (
+export type AskPage = (
   limit: number,
   cursor: string | undefined,
   siblings: "document" | undefined,
@@ -85,7 +85,11 @@ export function addEntryCommands(program: Command, cli: Cli): void {
 }
 
 /** Prints the rows page by page, or with `--json` returns them. */
-async function list(cli: Cli, ask: AskPage, options: ListOptions): Promise<{ rows: Row[]; cursor: string | null }> {
+export async function list(
+  cli: Cli,
+  ask: AskPage,
+  options: ListOptions,
+): Promise<{ rows: Row[]; cursor: string | null }> {
   const rows: Row[] = [];
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let cursor = options.cursor ?? null;

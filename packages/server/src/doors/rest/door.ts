@@ -18,6 +18,7 @@ import { consoleRoutes } from "./console/routes.js";
 import { enter, type Entry } from "./enter.js";
 import { Events } from "./events.js";
 import type { DoorContext, Exchange } from "./exchange.js";
+import { indexRoutes } from "./indexes/routes.js";
 import { historyRoutes } from "./keys/history-routes.js";
 import { kvRoutes } from "./keys/routes.js";
 import { linkRoutes } from "./links/routes.js";
@@ -69,6 +70,7 @@ export const routes: readonly Route[] = [
   ...transactionRoutes,
   ...historyRoutes,
   ...listRoutes,
+  ...indexRoutes,
   ...watchRoutes,
   ...conflictRoutes,
   ...bucketRoutes,

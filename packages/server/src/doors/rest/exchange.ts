@@ -89,7 +89,7 @@ export class Exchange extends HttpExchange<DoorContext> {
   }
 
   /** For a right that the route at `path` needs only with certain parameters. @throws ProblemError */
-  needs(right: "read", bucket: string, path: string): void {
+  needs(right: "list" | "read", bucket: string, path: string): void {
     const why = refusalOf(this.caller, right, bucket);
     if (why === undefined) return;
     const { method, socket } = this.request;

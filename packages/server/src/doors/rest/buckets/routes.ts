@@ -114,6 +114,7 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
     ttl,
     merge,
     changes,
+    indexes,
     consistency,
     ordered,
     n: wanted,
@@ -133,6 +134,7 @@ function changeOf(body: Uint8Array, n: number): BucketChange {
     ...(ttl !== undefined && { ttl: (typeof ttl === "string" ? secondsOf(ttl) : ttl) || null }),
     ...(merge !== undefined && { merge }),
     ...(changes !== undefined && { changes }),
+    ...(indexes !== undefined && { indexes }),
     ...(consistency !== undefined && { consistency }),
     ...(ordered !== undefined && { ordered }),
   };

@@ -3,6 +3,7 @@ import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS } fro
 import type { BucketConfig, KeyPage, QuorumArg } from "@kvorum/core";
 import { z } from "zod";
 import { LIFETIME } from "../../../config/duration.js";
+import { indexSettings } from "../indexes/schemas.js";
 import { count, cursor, name } from "../openapi/schema-parts.js";
 
 export const quorumArg = z
@@ -46,6 +47,7 @@ const settings = z.strictObject({
     .optional()
     .meta({ description: "Seconds after which a value expires, unless its PUT says otherwise; left out: never" }),
   merge: merge.optional(),
+  indexes: indexSettings.optional(),
   changes: z
     .enum(changesSettings)
     .optional()
@@ -66,11 +68,12 @@ export const bucketChange = settings
       `expected ${TTL_WORDS}, or a duration such as "30m"`,
     ),
     merge: merge.nullable(),
+    indexes: indexSettings.nullable(),
   })
   .partial()
   .meta({
     description:
-      'What is left out stays. n may only be what it is; with a ttl of 0, null or "none", values do not expire by default. merge replaces all rules, and null removes them',
+      'What is left out stays. n may only be what it is; with a ttl of 0, null or "none", values do not expire by default. merge replaces all rules, and indexes all indexes; null removes them',
   });
 
 export const emptyOrder = z.strictObject({ cursor: cursor.optional() });

@@ -1,12 +1,10 @@
 /** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
 import { boundsProblem, keyProblem, notOrderedText } from "@kvorum/core";
-import type { ItemPage, KeyPage, RequestOptions } from "@kvorum/core";
+import type { ItemPage, KeyPage } from "@kvorum/core";
 import type { DoorContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
-import type { MergedFields } from "./merge-document.js";
-import { ItemMerges } from "./merged-reads.js";
-import { pageJson, tableFields } from "./page-json.js";
+import { answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "./pages.js";
 import { mergedFormOf, type MergedForm } from "../parameters.js";
 import { bucketOf, checkedNames, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf, wholeNumber } from "../parameters.js";
 import { previewsOf } from "./previews.js";
@@ -16,7 +14,6 @@ import { parseQuery } from "../target.js";
 import type { Query, Target } from "../target.js";
 
 const LIST_PATH = "/v1/kv/:bucket";
-const PAGE_PARAMETERS = ["prefix", "limit", "cursor", "timeout", "r", "siblings"] as const;
 
 export const listRoutes: readonly Route[] = [
   { method: "GET", path: LIST_PATH, needs: "list", operation: "list", handle: keys },
@@ -69,43 +66,11 @@ function range(exchange: Exchange, target: Target): void {
   const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
-  const reverse = query.get("reverse") !== "" && flag(query, "reverse", false);
-  const page = { bucket, key, prefix, start, end, reverse, r, ...pageOf(door, query) };
+  const page = { bucket, key, prefix, start, end, reverse: reverseOf(query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(
     (reply) => door.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
     (listed) => answerPage(exchange, bucket, "items", listed, form),
   );
-}
-
-function answerPage(
-  exchange: Exchange,
-  bucket: string,
-  name: "items" | "entries",
-  page: ItemPage,
-  form: MergedForm | undefined,
-): void {
-  const { primitives, tables } = exchange.door;
-  const send = (merged?: readonly Partial<MergedFields>[]): void =>
-    exchange.sendPieces(200, pageJson(primitives, name, page, merged));
-  if (form !== undefined) return exchange.awaits(mergedPage(exchange, bucket, page, form), send);
-  if (tables?.catalogue.ofBucket(bucket)?.isAvailable !== true) return send();
-  exchange.awaits(tableFields(primitives, page), send);
-}
-
-async function mergedPage(
-  exchange: Exchange,
-  bucket: string,
-  { items }: ItemPage,
-  form: MergedForm,
-): Promise<MergedFields[]> {
-  const merges = new ItemMerges(exchange.door, form);
-  const fields = [];
-  for (const { got } of items) if (exchange.open) fields.push((await merges.of(bucket, got)).fields);
-  return fields;
-}
-
-function optionsOf({ id, caller, connection }: Exchange, timeoutMs: number): RequestOptions {
-  return { door: "http", timeoutMs, requestId: id, caller: caller.name, hangup: connection.hangup };
 }
 
 /** A POST, because the names of many keys do not fit into an address. */

@@ -10,6 +10,7 @@ import { batchDocuments } from "../batches/schemas.js";
 import { conflictOperations } from "../conflicts/openapi.js";
 import { bucketOperations } from "../buckets/openapi.js";
 import { clusterOperations } from "../cluster/openapi.js";
+import { indexOperations } from "../indexes/openapi.js";
 import { keyOperations } from "../keys/openapi.js";
 import { linkOperations } from "../links/openapi.js";
 import { linkDocuments } from "../links/schemas.js";
@@ -75,6 +76,7 @@ function pathsOf(): Json {
     ...transactionOperations,
     ...watchOperations,
     ...bucketOperations,
+    ...indexOperations,
     ...clusterOperations,
     ...linkUpgradeOperations,
     ...nodeOperations,

@@ -17,6 +17,7 @@ import {
   risk,
   stay,
 } from "../cluster/schemas.js";
+import { indexList } from "../indexes/schemas.js";
 import { entryPage, envelope, explainedWrite, kvorumPatch, openPath, rangePage, trace } from "../keys/schemas.js";
 import { count } from "./schema-parts.js";
 
@@ -86,6 +87,7 @@ export const documents = {
   ExplainedWrite: explainedWrite,
   Explanation: explanation,
   Health: health,
+  IndexList: indexList,
   Jobs: jobs,
   KeyPage: keyPage,
   KvorumPatch: kvorumPatch,

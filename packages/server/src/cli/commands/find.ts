@@ -1,0 +1,100 @@
+/** `find`: lists the documents that match in one of a bucket's indexes. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { indexFilterProblem, indexNameProblem, keyProblem } from "@kvorum/core/checks";
+import type { IndexValue } from "@kvorum/core";
+import type { Command } from "commander";
+import type { KvorumApi } from "../api.js";
+import { addClientCommand, addTimeoutOption, wholeNumber, type Cli } from "../cli.js";
+import { printItems } from "../documents.js";
+import { CliError, usageError } from "../exit.js";
+import { buildText } from "../index-text.js";
+import { refuseTable } from "../table-names.js";
+import { list, type AskPage, type ListOptions } from "./entries.js";
+
+interface FindOptions extends ListOptions {
+  readonly key?: string;
+  readonly equal?: readonly IndexValue[];
+  readonly start?: string;
+  readonly end?: string;
+  readonly reverse?: boolean;
+  readonly r?: string;
+}
+
+/** How long a search waits for an index that is being built, unless it has `--timeout`. */
+const BUILD_WAIT_MS = 30_000;
+const RETRY_MS = 250;
+
+export function addFindCommand(program: Command, cli: Cli): void {
+  const command = addClientCommand(program, "find", "list the documents that match in an index, in its order")
+    .argument("<bucket>")
+    .argument("<index>")
+    .option("--key <key>", "for a local index: the key whose items are searched")
+    .option(
+      "--equal <value>",
+      "the value at the index's first path, and when repeated at the next ones: JSON, or else a string",
+      (text, earlier: readonly IndexValue[] | undefined) => [...(earlier ?? []), valueOf(text)],
+    )
+    .option("--prefix <prefix>", "at the next path: only strings that begin with it")
+    .option("--start <value>", "at the next path: the least value, which is included")
+    .option("--end <value>", "at the next path: all values are less than this one")
+    .option("--reverse", "the greatest value comes first")
+    .option("--limit <count>", "at most so many, and a cursor for the rest", wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option("--cursor <cursor>", "go on where a search with --limit ended")
+    .option("--r <replies>", "read from this many replicas: 1…n, one, quorum or all");
+  addTimeoutOption(command).action((bucket: string, index: string, options: FindOptions) =>
+    cli.client(options, (api) => find(cli, api, bucket, index, options)),
+  );
+}
+
+async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, options: FindOptions): Promise<void> {
+  const { key, equal, prefix, reverse, r, timeout } = options;
+  // These are read here, because commander would take a parser's null for an empty string.
+  const [start, end] = [options.start, options.end].map((text) => (text === undefined ? text : valueOf(text)));
+  // JSON would turn a number that is too large into null, and the server takes an empty key for none.
+  const problem =
+    indexNameProblem(index) ??
+    indexFilterProblem({ equal, prefix, start, end }) ??
+    (key === undefined ? undefined : keyProblem(key, true));
+  if (problem !== undefined) throw usageError(problem);
+  await refuseTable(api, bucket);
+  const filter = { key, equal: JSON.stringify(equal), prefix, start: JSON.stringify(start), end: JSON.stringify(end) };
+  const ask: AskPage = async (limit, cursor, siblings) => {
+    const search = { ...filter, reverse, r, timeout, limit, cursor, siblings };
+    const page = await whenBuilt(cli, api, { bucket, index, timeout }, () => api.find(bucket, index, search));
+    return [page.entries, page.cursor];
+  };
+  // An index goes by the merged value, so that is what the results show.
+  const shown = { ...options, document: true };
+  const { rows, cursor } = await list(cli, ask, shown);
+  if (options.json === true) await printItems(cli, shown, { entries: rows, cursor });
+  else if (cursor !== null) cli.say(`there may be more: go on with --cursor ${cursor}`);
+}
+
+function valueOf(text: string): IndexValue {
+  try {
+    return JSON.parse(text) as IndexValue;
+  } catch {
+    return text;
+  }
+}
+
+/** Repeats a request that is refused as `overloaded`, which is the response while the index is being built. */
+async function whenBuilt<T>(
+  cli: Cli,
+  api: KvorumApi,
+  { bucket, index, timeout }: { readonly bucket: string; readonly index: string; readonly timeout: number | undefined },
+  ask: () => Promise<T>,
+): Promise<T> {
+  const untilMs = performance.now() + (timeout ?? BUILD_WAIT_MS);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";
+      if (!isBusy || performance.now() + RETRY_MS > untilMs) throw error;
+    }
+    const view = attempt === 1 ? (await api.indexes(bucket)).find(({ name }) => name === index) : undefined;
+    if (view?.ready === false) cli.say(`waiting for the index ${index}: ${buildText(view)}`);
+    await sleep(RETRY_MS);
+  }
+}

@@ -1,0 +1,35 @@
+/** Indexes at the command line: `NAME=/path,/path` as users type it, and the state of a build in words. */
+import type { IndexSetting, IndexSettings, IndexView } from "@kvorum/core";
+import { indexNameProblem, indexSettingsProblem } from "@kvorum/core/checks";
+import { InvalidArgumentError } from "commander";
+
+/** An index's name and its new setting; undefined removes the index. */
+export type IndexChange = readonly [name: string, index: IndexSetting | undefined];
+
+/** A parser for an option that can be repeated. */
+export function indexChanges(isLocal: boolean): (text: string, earlier?: readonly IndexChange[]) => IndexChange[] {
+  return (text, earlier = []) => {
+    const [, name, list] = /^\s*(.*?)\s*=\s*(.*?)\s*$/s.exec(text) ?? [];
+    if (name === undefined || list === undefined)
+      throw new InvalidArgumentError("It is NAME=PATHS, such as byOwner=/owner,/created, or NAME=none.");
+    const index = list === "none" ? undefined : { paths: list.split(/\s*,\s*/), ...(isLocal && { local: true }) };
+    const problem = indexNameProblem(name) ?? (index && indexSettingsProblem({ [name]: index }));
+    if (problem !== undefined) throw new InvalidArgumentError(`${problem.charAt(0).toUpperCase()}${problem.slice(1)}.`);
+    return [...earlier, [name, index]];
+  };
+}
+
+/** A bucket's indexes are one setting, so those that the command does not name are sent again. */
+export function changedIndexes(indexes: IndexSettings = {}, changes: readonly IndexChange[]): IndexSettings {
+  // Removals come first, so that one command can turn a local index into another kind.
+  const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
+  const all = [...new Map([...Object.entries(indexes), ...ordered])];
+  return Object.fromEntries(all.filter((entry): entry is [string, IndexSetting] => entry[1] !== undefined));
+}
+
+export function buildText({ ready, progress, members }: IndexView): string {
+  if (ready) return "ready";
+  const silent = members.filter((member) => member.progress === null).map(({ node }) => node);
+  const built = `${Math.floor(progress * 100)} % built`;
+  return silent.length === 0 ? built : `${built}, no response from ${silent.join(", ")}`;
+}

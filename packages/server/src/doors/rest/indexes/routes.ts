@@ -1,0 +1,73 @@
+/** A bucket's indexes over HTTP: lists them, and finds documents by them. The node checks a search against its index. */
+import { rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
+import { whenHeard } from "../caught-up.js";
+import type { Exchange } from "../exchange.js";
+import { answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "../keys/pages.js";
+import { bucketOf, flag, mergedFormOf, pageOf, quorumsOf, timeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { decodeSegment, parseQuery, type Query, type Target } from "../target.js";
+
+const FIND_PATH = "/v1/indexes/:bucket/:index";
+const EXAMPLES = { equal: '["open",3]', start: '"2027-01" or 10', end: '"2027-02" or 20' } as const;
+
+export const indexRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/indexes/:bucket", needs: "read", operation: "get-bucket", handle: list },
+  { method: "GET", path: FIND_PATH, needs: "read", operation: "find", handle: find },
+];
+
+function list(exchange: Exchange, target: Target): void {
+  const { node } = exchange.door;
+  const bucket = bucketOf(target);
+  const query = parseQuery(target.query, ["progress", "timeout"]);
+  const showsProgress = flag(query, "progress", false);
+  const timeoutMs = timeoutOf(exchange, query);
+  const answer = (): void =>
+    exchange.ask<readonly IndexView[]>(
+      (reply) => node.listIndexes(bucket, timeoutMs, reply),
+      (views) => {
+        const brief = views.map(({ name, paths, local, ready }) => ({ name, paths, local, ready }));
+        exchange.json(200, { indexes: showsProgress ? views : brief });
+      },
+    );
+  // This member may have missed their creation, so it hears a majority before it says that there are none (I520).
+  if (node.bucketConfig(bucket).indexes !== undefined) answer();
+  else whenHeard(exchange, (heard) => (heard.ok ? answer() : exchange.fail(heard.failure)));
+}
+
+function find(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const bucket = bucketOf(target);
+  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "key", "equal", "start", "end", "reverse"]);
+  const form = mergedFormOf(query);
+  const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
+  // An empty parameter is one that a form has left out.
+  const [key, prefix] = [query.get("key") || undefined, query.get("prefix") || undefined];
+  for (const right of rightsToFind({ key })) exchange.needs(right, bucket, FIND_PATH);
+  const search = {
+    bucket,
+    index: decodeSegment(target.path.at(-1) ?? "", "the index's name"),
+    key,
+    equal: jsonOf(query, "equal"),
+    prefix,
+    start: jsonOf(query, "start"),
+    end: jsonOf(query, "end"),
+    reverse: reverseOf(query),
+    r,
+    ...pageOf(door, query),
+  } as FindQuery;
+  exchange.ask<FoundPage>(
+    (reply) => door.node.find(search, optionsOf(exchange, timeoutMs), reply),
+    (page) => answerPage(exchange, bucket, "entries", page, form),
+  );
+}
+
+function jsonOf(query: Query, name: keyof typeof EXAMPLES): unknown {
+  const text = query.get(name) ?? "";
+  try {
+    return text === "" ? undefined : JSON.parse(text);
+  } catch {
+    const detail = `${name} is JSON, such as ${EXAMPLES[name]}: a string needs its double quotes, and all of it percent-encoding`;
+    throw new ProblemError("bad-parameter", detail);
+  }
+}

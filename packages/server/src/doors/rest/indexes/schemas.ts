@@ -1,0 +1,29 @@
+/** The JSON documents about indexes: their setting, and their list. */
+import { z } from "zod";
+
+const paths = z.array(z.string()).meta({
+  description:
+    "JSON Pointers. The index is sorted by their values. One path may have one *, for each element of a list",
+});
+const local = z.boolean().meta({ description: "Each key of an ordered bucket has an index of its own items" });
+const share = z.number().min(0).max(1);
+
+export const indexSettings = z
+  .record(z.string(), z.strictObject({ paths, local: local.optional() }))
+  .meta({ description: "The indexes that find searches, by their names" });
+
+export const indexList = z.object({
+  indexes: z.array(
+    z.object({
+      name: z.string(),
+      paths,
+      local,
+      ready: z.boolean().meta({ description: "Enough members have built it, and are up, to answer every search" }),
+      progress: share.optional().meta({ description: "With progress=true: the mean of the members that answered" }),
+      members: z
+        .array(z.object({ node: z.string(), progress: share.nullable() }))
+        .optional()
+        .meta({ description: "With progress=true: all members, with null for one that has not answered" }),
+    }),
+  ),
+});
