@@ -6,7 +6,7 @@ import { ValidationError } from "../errors.js";
 export declare class WithCursor {
   /**
    * Pass it as the option `cursor` to continue behind this result, also in another process, over HTTP or on the command line. It is
-   * URL-safe and does not expire. It is not enumerable, so a spread and `JSON.stringify` leave it out.
+   * URL-safe and does not expire. In `entries` and `range` it is not enumerable, so a spread and `JSON.stringify` leave it out.
    */
   get cursor(): string;
 }
@@ -31,7 +31,9 @@ export function withCursor<T extends object>(
   list: ListName | undefined,
   bare: () => string,
 ): T & WithCursor {
-  Object.defineProperty(result, CURSOR, { value: list === undefined ? bare : () => boundCursor(list, bare()) });
+  // A find's cursor has come with its result. No earlier release had `find`, so it can be a field that reaches a page in JSON.
+  if (list === undefined) return Object.assign(result, { cursor: bare() });
+  Object.defineProperty(result, CURSOR, { value: () => boundCursor(list, bare()) });
   return Object.defineProperty(result, "cursor", property) as T & WithCursor;
 }
 

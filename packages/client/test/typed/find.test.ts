@@ -53,10 +53,14 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
       const { key, ...options } = { ...search, pageSize: pick([1, 3, 100]) };
       const source = key === undefined ? bucket : bucket.collection(key);
       const [all, expected] = [await collect(source.find(index, options)), plainFind(entries, paths, search)];
-      expect(all, JSON.stringify([index, search])).toEqual(expected);
+      // A spread keeps the cursor of a find, and leaves that of an entry out.
+      expect(
+        all.map((each) => ({ ...each })),
+        JSON.stringify([index, search]),
+      ).toEqual(expected.map((each) => ({ ...each, cursor: expect.any(String) })));
       const at = rng.below(all.length + 1);
       const next = await collect(source.find(index, { ...options, cursor: all[at - 1]?.cursor, limit: 2 }));
-      expect(next).toEqual(expected.slice(at, at + 2));
+      expect(next).toEqual(all.slice(at, at + 2));
       shown += all.length;
     }
   }
@@ -73,7 +77,7 @@ test("I1001: a result is what get gives, also with a merged text, a schema and a
   ];
   await kv.injectConflict(notes, "k", edits, { ancestor: { text: "a\nb\nc\n", n: 0 } });
   const found = await collect(notes.find("byText", { equal: ["A\nb\nC\n", 2] }));
-  expect(found).toEqual([{ key: "k", ...(await notes.get("k")) }]);
+  expect(found).toEqual([{ key: "k", cursor: expect.any(String), ...(await notes.get("k")) }]);
   expect(found[0]?.questions.map(({ path }) => path)).toEqual(["/n"]);
   expectTypeOf(found[0]?.value.n).toEqualTypeOf<number | undefined>();
 
