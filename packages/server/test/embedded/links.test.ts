@@ -100,7 +100,7 @@ test.concurrent("a wrong token blocks only the link, waits end as they are told,
   expect(warnings.join()).toContain("the link hq is blocked");
   await expect(kv.links.wait("hq", { timeout: 1 })).rejects.toThrow(/is blocked: .*token/);
   await expect(kv.links.wait("hq", { signal: AbortSignal.abort(new Error("mine")) })).rejects.toThrow("mine");
-  await expect(kv.links.wait("hq", { timeout: "1m" as never })).rejects.toMatchObject(failure("bad-parameter"));
+  await expect(kv.links.wait("hq", { timeout: "soon" })).rejects.toMatchObject(failure("bad-parameter"));
   await expect(kv.links.resync("hq", { merge: "no" as never })).rejects.toMatchObject(failure("bad-parameter"));
   for (const call of ["wait", "resync", "remove"] as const)
     await expect(kv.links[call]("other")).rejects.toMatchObject(failure("not-found"));
