@@ -118,6 +118,9 @@ export class Place implements Catalogues {
     // A backup that another process has pruned meanwhile would seem damaged.
     const still = new Set(await listBackups(store));
     const isThere = ({ name }: { readonly name: string }): boolean => still.has(name);
+    // With `--keep 1`, a newer backup may have replaced all that were listed.
+    if (still.size > 0 && ![...backups, ...unreadable].some(isThere))
+      return await Place.read(store, { verify, earlier });
     const place = new Place(store, backups.filter(isThere), unreadable.filter(isThere), files);
     if (verify) return place;
     for (const { pieces } of new Set(backups.flatMap(({ backup }) => filesOf(backup)))) {

@@ -138,6 +138,16 @@ it("a backup that is pruned while the place is read does not look damaged", asyn
   expect((await Place.read(slow)).backups).toHaveLength(1);
 });
 
+it("a place does not look empty if its only backup is replaced while it is read", async () => {
+  await take({ "1.log": "old" });
+  let replacing: Promise<unknown> | undefined;
+  const slow = new MemoryStore(store.files, async (_, name) => {
+    if (name !== "files/") return;
+    await (replacing ??= take({ "2.log": "new" }).then(({ place }) => pruneBackups(place, "c", { keep: 1 })));
+  });
+  expect(await restored((await findBackup(await Place.read(slow))).found)).toEqual({ "2.log": "new" });
+});
+
 describe("thinning (I962)", () => {
   async function after(minutes: readonly number[], retention: Retention, downAfter = Infinity) {
     for (const minute of minutes) {
