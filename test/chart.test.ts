@@ -59,7 +59,7 @@ it("the chart is valid, and starts members with settings that exist", async (con
 it("settings replace those of the chart, add to its host names, and keep their digits", async (context) => {
   for (const hosts of ["a.example,b.example", ["a.example", "b.example"]]) {
     const settings = { "value-bytes-max": 4194304, "http-hosts": hosts, "log-format": "text", zone: "a", auth: true };
-    const large = { leaveSeconds: 2_000_000, backup: { ...SECURED.backup, keep: 1_000_000 } };
+    const large = { leaveSeconds: 2_000_000, backup: { ...SECURED.backup, keep: 1_000_000, keepDaily: 2_000_000 } };
     const { member, backup } = render(context, { ...SECURED, ...large, settings });
     expect(await settingsOf(member)).toMatchObject({
       "value-bytes-max": "4194304",
@@ -67,7 +67,8 @@ it("settings replace those of the chart, add to its host names, and keep their d
       "log-format": "text",
       zone: "a",
     });
-    expect(backup.template.spec.containers[0].args).toContain("--keep=1000000");
+    const kept = backup.template.spec.containers[0].args.filter((arg) => arg.startsWith("--keep"));
+    expect(kept).toEqual(["--keep=1000000", "--keep-daily=2000000"]);
   }
 });
 

@@ -45,6 +45,9 @@ backup:
   to: ""
   schedule: "0 * * * *"
   keep: 24
+  # Beside the newest backups, keep the last one of so many hours and days. 0 keeps no others.
+  keepHourly: 0
+  keepDaily: 0
   # A job that has not ended after this time is stopped, so that the next one can run.
   deadlineSeconds: 10800
   # Of the jobs that back up and restore. Those of a member if empty.

@@ -46,6 +46,12 @@ spec:
                 - --url={{ empty .Values.tls.secret | ternary "http" "https" }}://{{ $name }}:7400
                 - {{ printf "--to=%s" .Values.backup.to | quote }}
                 - --keep={{ int .Values.backup.keep }}
+                {{- with .Values.backup.keepHourly }}
+                - --keep-hourly={{ int . }}
+                {{- end }}
+                {{- with .Values.backup.keepDaily }}
+                - --keep-daily={{ int . }}
+                {{- end }}
                 {{- if .Values.tls.secret }}
                 - --tls=/etc/kvorum/ca/ca.crt
                 {{- end }}
