@@ -88,7 +88,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   check: ["kvorum check --data /var/lib/kvorum"],
   backup: [
-    "kvorum backup --to /mnt/backups --every 1m --keep 60 --keep-hourly 24 --keep-daily 30",
+    "kvorum backup --to /mnt/backups --every 1m --keep 60 --keep-hourly 24",
     "kvorum backup --to s3://my-bucket/kvorum --keep 7 --encrypt-to age1…",
   ],
   backups: ["kvorum backups /mnt/backups"],
