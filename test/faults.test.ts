@@ -154,7 +154,8 @@ test("I488: a disk that is full of data takes deletes of keys, items and tables,
   for (let i = 0; i < 80; i++) await db.putItem({ TableName, Item: { pk: { S: `${i}` }, v: { S: value } } });
   const put = async (key: string): Promise<number> => (await node.http.send("PUT", kv("b", key), {}, value)).status;
   for (let i = 0; (await put(`k${i}`)) === 204; i++);
-  expect(await put("more")).toBe(507);
+  // Merging may still find room for a small value.
+  expect((await node.http.send("PUT", kv("b", "more"), {}, "v".repeat(1_000_000))).status).toBe(507);
   expect((await node.http.send("DELETE", kv("b", "k0"))).status).toBe(204);
   await db.deleteItem({ TableName, Key: { pk: { S: "0" } } });
   expect((await node.http.get("/v1/risk")).body.toString()).toContain("the disk of n1 is full");

@@ -75,6 +75,7 @@ export * from "./ports/memory-storage.js";
 export * from "./ports/no-network.js";
 export * from "./ports/piped-endpoint.js";
 export * from "./ports/session.js";
+export * from "./ports/reserve.js";
 export * from "./ports/storage.js";
 export { majority } from "./quorum/needed.js";
 export { CERTIFICATE_TOPIC, CERTIFICATE_WARNING_MS, type CertificateReport } from "./replication/certificate-risk.js";

@@ -117,8 +117,6 @@ export class BatchWriter {
       tag,
     };
     const at = this.#append(group, fields, key, value, isLast, name.fingerprint, write.isCold);
-    if (write.reserve === undefined) group.hasValues = true;
-    else if (write.reserve === "tombstone") group.hasTombstones = true;
     group.undo.put(index, partition, group.segment.entries?.words as Uint32Array, at);
   }
 
@@ -150,7 +148,6 @@ export class BatchWriter {
 
   #entries(group: Group, changes: EntryChanges, isLast: boolean): void {
     this.#append(group, withoutValue(kinds.entries), NOTHING, encodeEntryChanges(changes), isLast);
-    if (changes.isBulk === true) group.hasValues = true;
     group.undo.changedEntries(this.#options.order.apply(changes));
   }
 

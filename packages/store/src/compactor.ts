@@ -1,9 +1,11 @@
-/** Maintains the segments in the background: prepares the next one, writes index files, merges, and keeps disk space free for merging. */
-import { assert, limits, run, wait, type Task } from "@kvorum/core";
+/** Maintains the segments in the background: prepares the next one, writes index files, merges, and tells the budget how much space merging needs. */
+import { assert, limits, run, wait, type Task, type WriteRank } from "@kvorum/core";
 import type { RecordCache } from "./record-cache.js";
 import { WriteThrottle } from "./write-throttle.js";
-import type { Disk, DiskError } from "./disk.js";
+import type { DiskError } from "./disk.js";
 import type { Hash64 } from "./format/hash.js";
+import { UNIT_BYTES } from "./format/record.js";
+import { SEGMENT_HEADER_BYTES } from "./format/segment-header.js";
 import type { KeyIndex } from "./index/key-index.js";
 import type { Counts } from "./batch-writer.js";
 import type { LogWriter } from "./log-writer.js";
@@ -15,27 +17,26 @@ import {
   segmentBytesFor,
   spaceBounds,
   type MergeLimits,
-  type SegmentStats,
   type SpaceBounds,
 } from "./merge-plan.js";
 import type { Order } from "./order/order.js";
+import { copiesOf, fits, planReclaim } from "./reclaim-plan.js";
 import type { Segment, SegmentSet } from "./segment.js";
 import type { SegmentFiles } from "./segment-files.js";
+import type { SpaceBudget, SpaceUse } from "./space-budget.js";
 
 export interface CompactorOptions {
-  readonly disk: Disk;
   readonly hash64: Hash64;
   readonly encodeName: (name: string) => Uint8Array;
   readonly index: KeyIndex;
   readonly segments: SegmentSet;
   readonly cache: RecordCache;
   readonly files: SegmentFiles;
-  readonly order: Pick<Order, "pass">;
+  readonly order: Pick<Order, "pass" | "whenRoom" | "shrink" | "diskBytes" | "unwrittenBytes" | "isMerging">;
   readonly segmentBytes: number;
   readonly segmentBytesMin: number;
   readonly spaceTarget: number;
-  /** With no more free bytes than this, writes of values are refused, so that merging still has room to free some. */
-  readonly reserveBytes: number;
+  readonly budget: SpaceBudget;
   readonly pace: Pace;
 }
 
@@ -48,12 +49,14 @@ const LOOK_SHARE = 1 / 64;
 const MARGIN_SHARE = 1 / 8;
 /** However short space is, one byte may be written for every four that a merge copies, so that writes never stop. */
 const WRITES_LEAST = 1 / 4;
-/** With no more free space than so many reserves, merging frees what it can, so that writes find room before they are refused. */
-const SHORT_RESERVES = 3;
-/** Such a merge copies at most this share of what is left of the reserve: if it ran out of space, no other could start. */
+/** A merge that runs early, on a disk that is short of space, copies at most this share of a segment. */
 const SHORT_COPIES_SHARE = 0.7;
-/** Tombstones leave this share of the reserve to merging, which alone gives the space of their values back. */
-const MERGING_SHARE = 3 / 4;
+/** When deletes are about to be refused, they may use this share of what the running merge frees. */
+const PRESSED_WRITES_SHARE = 1 / 2;
+/** A merge may free nothing itself, when it only clears the way to removal records. */
+const PRESSED_WRITES_LEAST = 1 / 256;
+/** Removed entries of the order take four times their size: as entry and as removal, and both again as the room for their merge. */
+const REMOVED_ENTRY_COST = 4;
 
 export class Compactor {
   readonly #options: CompactorOptions;
@@ -62,13 +65,21 @@ export class Compactor {
   #writer: LogWriter | undefined;
   #spare: Segment | undefined;
   #isMaking = false;
+  #onMade: (() => void) | undefined;
   #isMerging = false;
-  #isAsking = false;
+  #isRotating = false;
+  #isLookDue = false;
+  #isShrinkingOrder = false;
+  #hasClearedQuarantine = false;
+  /** Segments whose index file found no room. Without one they cannot be merged. */
+  readonly #unclosed: { readonly segment: Segment; readonly counts: Counts }[] = [];
   /** A merge that ran out of disk space. It must be finished before another one starts. */
   #unfinished: Merge | undefined;
   /** Segments that the current merge reads, and whether it is copying right now. */
   #inputs: readonly Segment[] = [];
   #isCopying = false;
+  /** What the current merge frees for each byte that it copies. */
+  #gainPerCopied = 0;
   /** How many merges are waiting for earlier batches to become durable. */
   #barriers = 0;
   readonly #throttle = new WriteThrottle((bytes) => this.#perCopied(bytes));
@@ -77,7 +88,6 @@ export class Compactor {
   /** The writer must switch to the next segment at its next group, full or not. */
   #mustRotate = false;
   #lookedAtBytes = 0;
-  #freeBytes = Number.POSITIVE_INFINITY;
   #onQuiet: (() => void) | undefined;
   mergedBytes = 0;
   merges = 0;
@@ -98,17 +108,47 @@ export class Compactor {
   /** Called once the writer exists; the writer needs the compactor first. */
   start(writer: LogWriter): void {
     this.#writer = writer;
-    this.#ask();
+    const { budget } = this.#options;
+    budget.measure();
     this.look();
+    if (budget.isShort) this.mergeIfDue();
+    else if (!this.#isMerging) budget.noteIdle();
   }
 
-  /** Only merging, removals, tombstones and facts may still write. */
-  get isTight(): boolean {
-    return this.#freeBytes <= this.#options.reserveBytes;
+  spaceUse(): SpaceUse {
+    const { segments, order } = this.#options;
+    let [owedBytes, largestUnits] = [order.unwrittenBytes, 0];
+    for (const segment of segments.all) {
+      owedBytes += segment.entries?.bytes ?? 0;
+      largestUnits = Math.max(largestUnits, segment.largestUnits);
+    }
+    return {
+      unflushedBytes: this.#writer?.unflushedBytes ?? 0,
+      owedBytes,
+      mergeBytes: this.#largestMergeBytes + order.diskBytes + order.unwrittenBytes,
+      storeBytes: segments.totalBytes + order.diskBytes,
+      largestRecordBytes: largestUnits * UNIT_BYTES,
+      isMerging: this.#isMerging || this.#isShrinkingOrder || order.isMerging,
+    };
   }
 
-  get #isShort(): boolean {
-    return this.#freeBytes <= this.#options.reserveBytes * SHORT_RESERVES;
+  /** Merges of runs leave the room for a merge of segments, unless there is none: then they are the only way to gain some. */
+  roomForRuns(): number {
+    const { budget } = this.#options;
+    if (budget.isShort) budget.measure();
+    const roomBytes = budget.freeBytes - this.#largestMergeBytes;
+    return roomBytes < 0 && !this.#isMerging ? budget.freeBytes : roomBytes;
+  }
+
+  /** At least a whole segment, which several small ones may become. An index file repeats the facts of its segment. */
+  get #largestMergeBytes(): number {
+    const { segments, index } = this.#options;
+    let [largest, all] = [0, 0];
+    for (const { liveBytes, pinnedBytes } of segments.all) {
+      largest = Math.max(largest, liveBytes + pinnedBytes);
+      all += liveBytes + pinnedBytes;
+    }
+    return Math.max(largest, Math.min(all, this.#segmentBytes)) + index.factUnits * UNIT_BYTES;
   }
 
   get #segmentBytes(): number {
@@ -117,15 +157,15 @@ export class Compactor {
   }
 
   get #limits(): MergeLimits {
-    const { segmentBytes, spaceTarget, reserveBytes } = this.#options;
+    const { segmentBytes, spaceTarget, budget } = this.#options;
     const allowedBytes = segmentBytes * limits.storeSegmentsLeast;
     return {
       segmentBytes: this.#segmentBytes,
       allowedBytes,
       spaceTarget,
-      isTight: this.isTight,
+      isTight: budget.isTight,
       inputsMax: INPUTS_MAX,
-      earlyCopiesMost: this.#isShort ? Math.min(this.#freeBytes, reserveBytes) * SHORT_COPIES_SHARE : 0,
+      earlyCopiesMost: budget.isShort ? segmentBytes * SHORT_COPIES_SHARE : 0,
     };
   }
 
@@ -134,16 +174,18 @@ export class Compactor {
   }
 
   get #urgency(): number {
-    return this.#isShort ? 1 : urgencyAt(this.#options.segments.totalBytes, this.#bounds);
+    return this.#options.budget.isShort ? 1 : urgencyAt(this.#options.segments.totalBytes, this.#bounds);
   }
 
   /** For the throttle: how many bytes may be written for each byte that the merge copies, so that both fit. Infinite when writes need not wait. */
   #perCopied(bytes: number): number {
     if ((!this.#isMerging && this.#closings === 0) || this.#barriers > 0) return Number.POSITIVE_INFINITY;
-    const { segments } = this.#options;
+    const { segments, budget } = this.#options;
+    if (budget.isPressed && this.#isMerging)
+      return this.#isCopying ? Math.max(PRESSED_WRITES_LEAST, this.#gainPerCopied * PRESSED_WRITES_SHARE) : 0;
     const room = this.#bounds.mostBytes - segments.totalBytes - this.#segmentBytes * MARGIN_SHARE;
     const left = this.#inputs.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
-    if (!this.#isCopying || left === 0) return room >= bytes ? Number.POSITIVE_INFINITY : 0;
+    if (!this.#isCopying || left === 0) return room - left >= bytes ? Number.POSITIVE_INFINITY : 0;
     return Math.max(WRITES_LEAST, (room - left) / left);
   }
 
@@ -166,11 +208,12 @@ export class Compactor {
     this.#closings++;
     // Without its index file the segment is merely read in full at the next start.
     const close = files.alone(() => files.close(segment, counts, index));
-    run(close, () => {
+    run(close, (error) => {
+      if (error === "full") this.#unclosed.push({ segment, counts });
       this.#closings--;
       this.#throttle.release();
       this.#tellQuiet();
-      this.mergeIfDue();
+      if (error !== "full") this.mergeIfDue();
     });
   }
 
@@ -178,28 +221,58 @@ export class Compactor {
   look(): void {
     const writer = this.#writer;
     if (writer === undefined || writer.hasFailed || this.#isClosing) return;
-    const { segments } = this.#options;
-    const segmentBytes = this.#segmentBytes;
-    if (this.#spare === undefined && !this.#isMaking && writer.active.end > segmentBytes * SPARE_AT) this.#makeSpare();
+    const { segments, budget } = this.#options;
+    // One merge often follows another, and starts sooner if its segment exists.
+    const needsSpare = this.#isCopying || writer.active.end > this.#segmentBytes * SPARE_AT;
+    if (needsSpare && this.#spare === undefined && !this.#isMaking && !this.#isRotating) this.#makeSpare();
     const total = segments.totalBytes;
-    const isDue = Math.abs(total - this.#lookedAtBytes) > this.#options.segmentBytes * LOOK_SHARE || this.isTight;
+    const isDue = Math.abs(total - this.#lookedAtBytes) > this.#options.segmentBytes * LOOK_SHARE || budget.isTight;
     if (!isDue) return;
     this.#lookedAtBytes = total;
-    this.#ask();
+    if (!budget.isShort) budget.measureLater(() => this.mergeIfDue());
     this.mergeIfDue();
   }
 
+  /** Like {@link look}, but not in the middle of the caller's work, and once for many calls. */
+  lookSoon(): void {
+    if (this.#isLookDue) return;
+    this.#isLookDue = true;
+    this.#options.files.pause(() => {
+      this.#isLookDue = false;
+      this.look();
+    });
+  }
+
   mergeIfDue(): void {
-    if (this.#isMerging || this.#isClosing) return;
-    if (this.#unfinished === undefined && this.#plan().length === 0) return;
+    const { budget, files } = this.#options;
+    if (this.#isMerging || this.#isClosing || this.#writer?.hasFailed !== false) return;
+    if (budget.isShort) budget.measure();
+    const hasLeftovers = this.#unfinished !== undefined || this.#unclosed.length > 0 || files.hasLeaving;
+    const mustClear = budget.isTight && !this.#hasClearedQuarantine;
+    if (!hasLeftovers && !mustClear && this.#plan().length === 0) return this.#rest();
     this.#isMerging = true;
     run(this.#merge(), (error) => {
       this.#isMerging = false;
       this.#isCopying = false;
+      this.#inputs = [];
       this.#throttle.release();
       this.#tellQuiet();
       if (error === undefined) this.mergeIfDue();
     });
+  }
+
+  /** No segment is worth merging. On a full disk, the order may still have space to give. */
+  #rest(): void {
+    const { budget, order } = this.#options;
+    if (this.#isShrinkingOrder || this.#closings > 0) return;
+    this.#isShrinkingOrder = true;
+    const shrunk = (): void => {
+      this.#isShrinkingOrder = false;
+      this.mergeIfDue();
+    };
+    if (budget.isTight && order.shrink(budget.garbageBytesMax / REMOVED_ENTRY_COST, shrunk)) return;
+    this.#isShrinkingOrder = false;
+    if (!order.isMerging) budget.noteIdle();
   }
 
   /** Starts nothing new and calls `done` when the current work has ended. */
@@ -216,22 +289,12 @@ export class Compactor {
     done?.();
   }
 
-  /** Asks whether a group of values or tombstones may be written: waits for a merge to free space, or, when the disk is full, measures the free space again. */
-  hasRoom(bytes: number, hasValues: boolean, done: (hasRoom: boolean) => void): void {
-    if (!this.isTight) return this.#throttle.pass(bytes, () => done(true));
-    this.#options.disk.freeBytes((freeBytes) => {
-      this.#freeBytes = freeBytes ?? Number.POSITIVE_INFINITY;
-      done(!this.isTight || (!hasValues && this.#freeBytes - bytes > this.#options.reserveBytes * MERGING_SHARE));
-    });
-  }
-
-  #ask(): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    this.#options.disk.freeBytes((bytes) => {
-      this.#isAsking = false;
-      this.#freeBytes = bytes ?? Number.POSITIVE_INFINITY;
-    });
+  /** Calls `go` when a group may be written. Groups that add no data wait only on a full disk. */
+  throttle(bytes: number, rank: WriteRank, go: () => void): void {
+    const { budget, order } = this.#options;
+    if (rank === "value" || rank === "tombstone") order.whenRoom(() => this.#throttle.pass(bytes, go));
+    else if (budget.isPressed && rank !== "start") this.#throttle.pass(bytes, go);
+    else go();
   }
 
   #makeSpare(): void {
@@ -239,6 +302,9 @@ export class Compactor {
     run(this.#create(), (made) => {
       this.#isMaking = false;
       if (typeof made !== "string") this.#spare = made;
+      const onMade = this.#onMade;
+      this.#onMade = undefined;
+      onMade?.();
       this.#tellQuiet();
     });
   }
@@ -252,23 +318,41 @@ export class Compactor {
     return this.#options.segments.all.filter(({ isClosed }) => isClosed);
   }
 
-  #plan(): readonly number[] {
-    const { segments } = this.#options;
-    const stats: SegmentStats[] = [];
+  /** The segments to merge. On a full disk it may be the active one, which must be closed first. */
+  #plan(): readonly Segment[] {
+    const { segments, budget } = this.#options;
     const active = { bytes: 0, liveBytes: 0 };
-    for (const { id, bytes, liveBytes, pinnedBytes, isClosed } of segments.all) {
-      if (isClosed) stats.push({ id, bytes, liveBytes, pinnedBytes });
-      else [active.bytes, active.liveBytes] = [active.bytes + bytes, active.liveBytes + liveBytes];
+    for (const { bytes, liveBytes, isClosed } of segments.all)
+      if (!isClosed) [active.bytes, active.liveBytes] = [active.bytes + bytes, active.liveBytes + liveBytes];
+    const closed = this.#closed();
+    const ids = planMerge(closed, active, this.#limits);
+    const inputs = closed.filter(({ id }) => ids.includes(id));
+    if (inputs.length > 0 && fits(inputs, segments.all, budget)) return inputs;
+    if (!budget.isTight || this.#closings > 0) return [];
+    const used = segments.all.filter(({ isClosed, end }) => isClosed || end > SEGMENT_HEADER_BYTES);
+    const chosen = planReclaim(used, budget, budget.garbageBytesMax);
+    return chosen !== undefined && (chosen.isClosed || chosen === this.#writer?.active) ? [chosen] : [];
+  }
+
+  /** Completes what a full disk has interrupted, and deletes the damaged segments that were kept for examination if their space is needed. */
+  *#tidy(): Task<DiskError | undefined> {
+    const { files, index, budget } = this.#options;
+    if (budget.isTight && !this.#hasClearedQuarantine) yield* files.thinOut(0);
+    this.#hasClearedQuarantine = budget.isTight;
+    const unfinished = this.#unfinished && (yield* this.#unfinished.finish());
+    if (unfinished !== undefined) return unfinished;
+    this.#unfinished = undefined;
+    for (let next; (next = this.#unclosed[0]); this.#unclosed.shift()) {
+      const { segment, counts } = next;
+      const error = yield* files.alone(() => files.close(segment, counts, index));
+      if (error !== undefined) return error;
     }
-    return planMerge(stats, active, this.#limits);
+    return files.hasLeaving ? yield* this.#discard([]) : undefined;
   }
 
   *#merge(): Task<DiskError | undefined> {
-    if (this.#unfinished !== undefined) {
-      const unfinished = yield* this.#unfinished.finish();
-      if (unfinished !== undefined) return unfinished;
-      this.#unfinished = undefined;
-    }
+    const untidy = yield* this.#tidy();
+    if (untidy !== undefined) return untidy;
     const isEmpty = ({ liveRecords, pinnedRecords }: Segment): boolean => liveRecords === 0 && pinnedRecords === 0;
     const empty = this.#closed().filter(isEmpty);
     if (empty.length > 0) {
@@ -276,12 +360,16 @@ export class Compactor {
       if (!(yield* wait<boolean>((done) => this.barrier(done)))) return "failed";
       return yield* this.#discard(empty.filter(isEmpty));
     }
-    const plan = this.#plan();
-    const inputs = this.#closed().filter(({ id }) => plan.includes(id));
-    const output = yield* this.#rotate();
-    if (typeof output === "string") return output;
-    const merge = new Merge(this.#mergeOptions, inputs, output);
+    const inputs = this.#plan();
+    if (inputs.length === 0) return undefined;
+    const { keptBytes } = copiesOf(inputs, this.#options.segments.all);
+    this.#gainPerCopied = inputs.reduce((sum, { bytes }) => sum + bytes, -keptBytes) / Math.max(1, keptBytes);
     this.#inputs = inputs;
+    this.#isRotating = true;
+    const output = yield* inputs.every(({ isClosed }) => isClosed) ? this.#rotate() : this.#switchSegment();
+    this.#isRotating = false;
+    if (typeof output !== "object") return output;
+    const merge = new Merge(this.#mergeOptions, inputs, output);
     const error = yield* merge.run();
     if (error !== undefined && !output.isClosed) this.#unfinished = merge;
     this.mergedBytes += merge.copiedBytes;
@@ -291,8 +379,8 @@ export class Compactor {
   }
 
   *#discard(segments: readonly Segment[]): Task<DiskError | undefined> {
-    const { order, files } = this.#options;
-    return (yield* order.pass(segments)) ?? (yield* files.alone(() => files.discard(segments)));
+    const { order, files, budget } = this.#options;
+    return (yield* order.pass(segments)) ?? (yield* files.alone(() => files.discard(segments, budget.isShort)));
   }
 
   #stepped(copiedBytes: number): void {
@@ -306,20 +394,35 @@ export class Compactor {
    * made during the merge.
    */
   *#rotate(): Task<Segment | DiskError> {
-    const output = this.#spare ?? (yield* this.#create());
-    this.#spare = undefined;
+    const output = yield* this.#takeSpare();
     if (typeof output === "string") return output;
-    const next = yield* this.#create();
-    if (typeof next === "string") {
-      // Keep the first one: it is still empty and can serve as the next segment.
-      this.#spare = output;
-      return next;
-    }
-    this.#spare = next;
-    this.#mustRotate = true;
-    while (this.#mustRotate) if (!(yield* wait<boolean>((done) => this.barrier(done)))) return "failed";
+    const error = yield* this.#switchSegment();
+    // The log has not moved on, so the empty segment can serve as its next one.
+    if (error !== undefined) this.#spare ??= output;
+    if (error !== undefined) return error;
     assert(output.id < (this.#writer as LogWriter).active.id, "copies lie before the writes made during a merge");
     return output;
+  }
+
+  *#switchSegment(): Task<DiskError | undefined> {
+    const next = yield* this.#takeSpare();
+    if (typeof next === "string") return next;
+    this.#spare = next;
+    this.#mustRotate = true;
+    // A group that the disk refuses switches too, and is undone. Only a failed store never switches.
+    while (this.#mustRotate) {
+      yield* wait<boolean>((done) => this.barrier(done));
+      if (this.#writer?.hasFailed === true) return "failed";
+    }
+    return undefined;
+  }
+
+  /** Waits for a segment that is being prepared. Otherwise that would stay empty and open, and keep all later removal records alive. */
+  *#takeSpare(): Task<Segment | DiskError> {
+    while (this.#isMaking) yield* wait<void>((done) => void (this.#onMade = done));
+    const spare = this.#spare;
+    this.#spare = undefined;
+    return spare ?? (yield* this.#create());
   }
 
   /** Calls `done` when all batches applied so far have settled; with false if some were undone. */

@@ -51,6 +51,8 @@ export interface Disk {
   flushFolder(done: Done): void;
   /** Gives undefined when the file system does not say. */
   freeBytes(done: (bytes: number | undefined) => void): void;
+  /** Like {@link freeBytes}, but blocks. The log asks this only when space is short. */
+  freeBytesNow(): number | undefined;
   /** Gives undefined when another process holds the lock. */
   lock(done: (unlock: Unlock | undefined) => void): void;
 }

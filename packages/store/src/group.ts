@@ -1,5 +1,5 @@
 /** A group commit: batches that are appended and flushed together, the callbacks to run afterwards, and what is needed to undo them. */
-import { assert, type StorageError } from "@kvorum/core";
+import { assert, type StorageError, type WriteRank } from "@kvorum/core";
 import type { Predecessor } from "./format/predecessor.js";
 import type { KeyIndex } from "./index/key-index.js";
 import type { Segment } from "./segment.js";
@@ -12,10 +12,8 @@ export class Group {
   readonly settles: Settle[] = [];
   /** Set when the group's first record opens a segment: what that record says. */
   opens: Predecessor | undefined;
-  /** Whether it writes values. Such groups are refused when only the space reserved for merging is left. */
-  hasValues = false;
-  /** Whether it writes tombstones, which may use a part of that space. */
-  hasTombstones = false;
+  /** That of its strictest batch. */
+  rank: WriteRank = "start";
   readonly #pinned: readonly [number, number];
   readonly #listed: readonly [number, number];
 

@@ -30,6 +30,7 @@ export function listRecord(
   const at = entries.grow();
   const { words } = entries;
   const units = length / UNIT_BYTES;
+  segment.noteRecord(offset / UNIT_BYTES, units);
   words[at + listed.hashHigh] = fields.high;
   words[at + listed.hashLow] = fields.low;
   words[at + listed.digestHigh] = fields.digestHigh;

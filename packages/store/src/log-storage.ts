@@ -32,8 +32,11 @@ import type { StoreMistake } from "./mistakes.js";
 import type { Order, OrderStats } from "./order/order.js";
 import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordReader } from "./record-reader.js";
 import { placeIn, type RecordPlace } from "./record-place.js";
+import type { Mending } from "./recovery/mending.js";
 import type { RecoveryReport } from "./recovery/recover.js";
+import type { ReserveFile } from "./reserve-file.js";
 import type { SegmentFiles } from "./segment-files.js";
+import type { SpaceBudget } from "./space-budget.js";
 
 /** Numbers for the metrics. */
 export interface LogStats {
@@ -67,6 +70,9 @@ export interface LogParts {
   readonly compactor: Compactor;
   readonly order: Order;
   readonly files: SegmentFiles;
+  readonly budget: SpaceBudget;
+  readonly reserve: ReserveFile;
+  readonly mending: Mending;
   readonly fingerprint: (key: Uint8Array) => number;
   readonly losses: Losses;
   readonly report: RecoveryReport;
@@ -93,6 +99,11 @@ export class LogStorage implements Storage {
   /** What recovery found when the store was opened. */
   get report(): RecoveryReport {
     return this.#parts.report;
+  }
+
+  /** Why the start has emptied the order: a file of it was damaged or missing, or it did not match the log. */
+  get orderLossAtStart(): Order["lossAtStart"] {
+    return this.#parts.order.lossAtStart;
   }
 
   /** One more than the largest partition that has a record. */
@@ -213,12 +224,28 @@ export class LogStorage implements Storage {
 
   apply(batch: Batch, done: Settle): void {
     if (this.#isClosed) return done("failed");
-    const { writer } = this.#parts;
+    const { writer, mending, budget, compactor } = this.#parts;
+    if (!mending.isDone) return done(mending.refusalOf(batch));
+    // Here, and not in a group, so that a refused batch takes no other with it (I943).
+    if (!writer.hasFailed && !budget.admits(batch)) {
+      // On a full disk, no group may settle that would make the compactor look for work.
+      compactor.lookSoon();
+      return done("full");
+    }
     if (batch.heard !== true) return writer.apply(batch, done);
     writer.apply(batch, (error) => {
       if (error === undefined) this.#losses = { records: false, facts: false };
       done(error);
     });
+  }
+
+  hasRoom(bytes: number): boolean | undefined {
+    const { mending, budget, compactor } = this.#parts;
+    if (this.#isClosed) return undefined;
+    mending.retry();
+    const hasRoom = mending.isDone && budget.hasRoom(bytes);
+    if (hasRoom === false) compactor.lookSoon();
+    return hasRoom;
   }
 
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void {
@@ -250,7 +277,8 @@ export class LogStorage implements Storage {
   }
 
   *#close(): Task<void> {
-    const { compactor, order, writer, files, index, unlock } = this.#parts;
+    const { compactor, order, writer, files, index, mending, reserve, unlock } = this.#parts;
+    yield* mending.close();
     yield* wait<void>((done) => compactor.close(done));
     yield* order.close();
     yield* wait<void>((done) => writer.whenIdle(done));
@@ -258,9 +286,10 @@ export class LogStorage implements Storage {
     yield* wait<void>((done) => compactor.close(done));
     const { active } = writer;
     // An index file saves the next start from reading the segment. Not after a failed flush: then only recovery can tell what is on disk.
-    if (!writer.hasFailed && !active.isClosed && active.end > SEGMENT_HEADER_BYTES)
+    if (mending.isDone && !writer.hasFailed && !active.isClosed && active.end > SEGMENT_HEADER_BYTES)
       yield* files.alone(() => files.close(active, writer.counts, index));
-    for (const segment of index.segments.all) yield* wait<void>((done) => segment.release(done));
+    yield* files.closeAll();
+    yield* reserve.close();
     yield* wait<void>(unlock);
   }
 

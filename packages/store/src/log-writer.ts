@@ -3,13 +3,15 @@
  * wait after it, form the next group, which is one append and one flush. A batch is in the index, and can be read, before
  * it is on disk.
  */
-import { assert, type Batch, type StorageError } from "@kvorum/core";
+import { assert, rankOf, stricter, type Batch, type StorageError, type WriteRank } from "@kvorum/core";
 import { BatchWriter, type BatchWriterOptions, type Counts } from "./batch-writer.js";
 import type { DiskFile } from "./disk.js";
 import type { Predecessor } from "./format/predecessor.js";
 import { Group, type Settle } from "./group.js";
-import type { Segment } from "./segment.js";
+import { ATTEMPTS_MAX } from "./reserve-file.js";
+import { Segment } from "./segment.js";
 import { Slab } from "./slab.js";
+import type { SpaceBudget } from "./space-budget.js";
 import { UndoLog } from "./undo-log.js";
 
 export interface WriterOptions extends BatchWriterOptions {
@@ -17,8 +19,9 @@ export interface WriterOptions extends BatchWriterOptions {
   readonly defer: (run: () => void, lastBatches: number) => void;
   /** Called after each batch, with the number of batches in its group. */
   readonly onBatch: ((batches: number) => void) | undefined;
-  /** Asks whether a group of this size that writes values or tombstones may be written. The answer may wait for a merge to free space. */
-  readonly hasRoom: (bytes: number, hasValues: boolean, done: (hasRoom: boolean) => void) => void;
+  /** Calls `go` when a group of this size may be written. It may have to wait for a merge. */
+  readonly throttle: (bytes: number, rank: WriteRank, go: () => void) => void;
+  readonly budget: Pick<SpaceBudget, "makeRoom" | "wroteValues">;
   /** Called after each group, so that the compactor can look for work. */
   readonly onSettled: () => void;
   /** Returns the segment for the next group: the current one, or a new one when it is full. */
@@ -45,7 +48,8 @@ function newBuffers(): Buffers {
 export class LogWriter {
   readonly #options: WriterOptions;
   readonly #batches: BatchWriter;
-  #active: Segment;
+  /** Until {@link begin}, a segment without a file. */
+  #active = new Segment(0, 0, undefined, 0);
   #finished: Finished | undefined;
   #pending: Group | undefined;
   #flushing: Group | undefined;
@@ -58,10 +62,14 @@ export class LogWriter {
   #doubtful: readonly UndoLog[] | undefined;
   flushes = 0;
 
-  constructor(options: WriterOptions, active: Segment, before: Predecessor | undefined, counts: Counts) {
+  constructor(options: WriterOptions, before: Predecessor | undefined, counts: Counts) {
     this.#options = options;
-    this.#active = active;
     this.#batches = new BatchWriter(options, before, counts);
+  }
+
+  /** Gives the log its first segment. On a full disk, that may be long after the store was opened. */
+  begin(active: Segment): void {
+    this.#active = active;
   }
 
   get active(): Segment {
@@ -81,6 +89,10 @@ export class LogWriter {
     return this.#batches.counts;
   }
 
+  get unflushedBytes(): number {
+    return (this.#pending?.slab.used ?? 0) + (this.#flushing?.slab.used ?? 0);
+  }
+
   /** Returns the bytes of a record that is not on disk yet. */
   unflushed(segment: Segment, offset: number, length: number): Uint8Array | undefined {
     return this.#flushing?.bytesAt(segment, offset, length) ?? this.#pending?.bytesAt(segment, offset, length);
@@ -94,7 +106,9 @@ export class LogWriter {
   apply(batch: Batch, done: Settle): void {
     if (this.#doubtful !== undefined) return done("failed");
     const group = this.#groupFor();
+    const { used } = group.slab;
     this.#batches.write(group, batch);
+    if (group.rank !== "value" && group.slab.used > used) group.rank = stricter(group.rank, rankOf(batch));
     group.settles.push(done);
     this.#options.onBatch?.(group.settles.length);
     this.#schedule();
@@ -156,16 +170,14 @@ export class LogWriter {
     // All groups of the previous segment have settled, so it can be closed.
     if (this.#finished !== undefined) this.#finishSegment();
     if (group.slab.used === 0) return this.#settled(group);
-    if (!group.hasValues && !group.hasTombstones) return this.#write(group, file);
-    this.#options.hasRoom(group.slab.used, group.hasValues, (hasRoom) =>
-      hasRoom ? this.#write(group, file) : this.#undo("full"),
-    );
+    this.#options.throttle(group.slab.used, group.rank, () => this.#write(group, file, ATTEMPTS_MAX));
   }
 
-  #write(group: Group, file: DiskFile): void {
+  #write(group: Group, file: DiskFile, attemptsLeft: number): void {
     file.commit(group.slab.written, (error) => {
-      if (error === "full") return this.#full();
+      if (error === "full") return this.#full(group, file, attemptsLeft);
       if (error === "failed") return this.#fail();
+      if (group.rank === "value") this.#options.budget.wroteValues();
       this.#settled(group);
     });
   }
@@ -180,15 +192,19 @@ export class LogWriter {
   }
 
   /**
-   * The disk is full: undo this group and the next one, whose batches may have been computed from what this one wrote. The partly written group is
-   * cut off, and the cut flushed, before any callback runs.
+   * The disk is full. The partly written group is cut off, and the cut flushed, before any callback runs. Unless the reserve file makes room, this
+   * group is undone with the next one, whose batches may have been computed from what this one wrote.
    */
-  #full(): void {
-    const group = this.#flushing as Group;
-    const file = group.segment.file as NonNullable<Segment["file"]>;
+  #full(group: Group, file: DiskFile, attemptsLeft: number): void {
+    const goOn = (hasRoom: boolean): void =>
+      hasRoom ? this.#write(group, file, attemptsLeft - 1) : this.#undo("full");
     file.truncate(group.base, (error) => {
       if (error !== undefined) return this.#fail();
-      file.flush((flushError) => (flushError === undefined ? this.#undo("full") : this.#fail()));
+      file.flush((flushError) => {
+        if (flushError !== undefined) this.#fail();
+        else if (attemptsLeft === 0) goOn(false);
+        else this.#options.budget.makeRoom(group.rank, group.slab.used, goOn);
+      });
     });
   }
 
@@ -209,6 +225,8 @@ export class LogWriter {
     }
     const first = groups[0];
     if (first !== undefined) this.#batches.goBackTo(first.before);
+    // The index file of the finished segment must not count the batches that were undone: a start would miss them in the order.
+    if (this.#finished !== undefined) this.#finished = { segment: this.#finished.segment, counts: this.counts };
     this.#options.cache.clear();
     this.#flushing = undefined;
     this.#pending = undefined;

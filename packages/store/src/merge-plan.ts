@@ -67,7 +67,7 @@ const GAIN_MIN = 0.2;
  * The fixed cost of a segment: its header, its sealing record and the rest of its index file. Without it, a small segment would be merged again and
  * again.
  */
-const SEGMENT_COSTS = 256;
+export const SEGMENT_COSTS = 256;
 
 /**
  * When removal records exceed this share of the live data, the oldest segments are merged although they gain little: only when nothing older is left

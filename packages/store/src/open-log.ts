@@ -1,10 +1,8 @@
 /** Opens a store: locks the folder, recovers the index, completes what the last process left unfinished, and starts a new segment. */
-import { wait, type Batch, type EntryChanges, type Primitives, type Storage, type Task } from "@kvorum/core";
+import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskError, Unlock } from "./disk.js";
-import { decodeEntryChanges } from "./format/entry-changes.js";
 import { fingerprintOf } from "./format/fingerprint.js";
-import { joined, seededHash } from "./format/hash.js";
-import { decodeHead, keyOf, kinds, valueOf, type Head } from "./format/record.js";
+import { seededHash } from "./format/hash.js";
 import type { Predecessor } from "./format/predecessor.js";
 import { Compactor } from "./compactor.js";
 import { KeyIndex } from "./index/key-index.js";
@@ -15,10 +13,12 @@ import type { StoreMistake } from "./mistakes.js";
 import { Order } from "./order/order.js";
 import { RecordCache } from "./record-cache.js";
 import { RecordReader } from "./record-reader.js";
-import { recover, type ReadSegment, type Recovered, type RecoveryReport } from "./recovery/recover.js";
-import { LISTED_WORDS, listed, EntryList } from "./format/entry-list.js";
-import { SegmentSet, type Segment } from "./segment.js";
+import { Mending } from "./recovery/mending.js";
+import { recover, type Recovered, type RecoveryReport } from "./recovery/recover.js";
+import { ReserveFile } from "./reserve-file.js";
+import { SegmentSet } from "./segment.js";
 import { SegmentFiles } from "./segment-files.js";
+import { SpaceBudget } from "./space-budget.js";
 
 export interface LogOptions {
   readonly disk: Disk;
@@ -40,7 +40,10 @@ export interface LogOptions {
   readonly listsBytesMax?: number;
   /** A merge starts when all bytes exceed the live bytes by this factor. */
   readonly spaceTarget: number;
+  /** The least margin that the store keeps free above the space for merging. With 0 it keeps nothing free. */
   readonly reserveBytes: number;
+  /** If the disk has no room for the writes of a start, the store opens for reads, and takes writes as soon as there is room. */
+  readonly opensWhenFull?: boolean;
   readonly mistake?: StoreMistake | undefined;
 }
 
@@ -49,6 +52,7 @@ export type OpenLog = LogStorage | "locked" | DiskError;
 
 const NEW_REPORT: RecoveryReport = {
   ...{ segments: 0, scanned: 0, damagedIndexes: 0, tornBytes: 0, damagedRecords: 0, gaps: 0 },
+  missingSegments: 0,
   isAdopted: false,
 };
 
@@ -61,7 +65,9 @@ export function* openLog(options: LogOptions): Task<OpenLog> {
 }
 
 function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
-  const { disk, primitives } = options;
+  const { primitives } = options;
+  const reserve = new ReserveFile(options.disk);
+  const disk = reserve.guard();
   // A killed process may have left names that are only in the kernel's memory. Flush them, so that a power cut cannot take back what this start
   // relies on.
   const flushed = yield* wait<DiskError | undefined>((done) => disk.flushFolder(done));
@@ -71,21 +77,19 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
   const state = found === "new" ? emptyStore(options.salt()) : found;
   const pause = (go: () => void): void => options.pace(0, 1, go);
   const files = new SegmentFiles(disk, primitives, state.salt, state.segments, state.nextSegment, pause);
-  if (state.report.isAdopted || found === "new") {
-    const error = yield* files.clean();
-    if (error !== undefined) return error;
-  }
-  const active = state.empty ?? (yield* files.create());
-  if (typeof active === "string") return active;
   yield* files.clean();
-  const log = compose(options, state, files, active, unlock);
-  const error =
-    (yield* mend(options, state, files, log.writer)) ??
-    (yield* log.order.open(state.segments.all, state.losses.records));
-  if (error !== undefined) return error;
-  log.writer.numberAbove(log.order.sequence);
-  log.compactor.start(log.writer);
-  return log.storage;
+  if (options.reserveBytes > 0) yield* reserve.open();
+  const { storage, order, mending } = compose({ ...options, disk }, state, files, reserve, unlock);
+  const unmended = yield* mending.write();
+  const isReadOnly = unmended === "full" && options.opensWhenFull === true && found !== "new" && mending.isReadable;
+  const error = (isReadOnly ? undefined : unmended) ?? (yield* order.load(state.segments.all, state.losses.records));
+  if (error !== undefined) {
+    yield* files.closeAll();
+    yield* reserve.close();
+    return error;
+  }
+  if (!isReadOnly) yield* mending.finish();
+  return storage;
 }
 
 function emptyStore(salt: bigint): Recovered {
@@ -97,13 +101,18 @@ function emptyStore(salt: bigint): Recovered {
 }
 
 interface Log {
-  readonly storage: Storage & LogStorage;
-  readonly writer: LogWriter;
-  readonly compactor: Compactor;
+  readonly storage: LogStorage;
   readonly order: Order;
+  readonly mending: Mending;
 }
 
-function compose(options: LogOptions, state: Recovered, files: SegmentFiles, active: Segment, unlock: Unlock): Log {
+function compose(
+  options: LogOptions,
+  state: Recovered,
+  files: SegmentFiles,
+  reserve: ReserveFile,
+  unlock: Unlock,
+): Log {
   const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer, onBatch, mistake } = options;
   const { index, segments, salt } = state;
   const hash64 = seededHash(primitives, salt);
@@ -113,21 +122,23 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
     const room = new Uint8Array(name.length * 3);
     return room.subarray(0, primitives.text.encodeInto(name, room, 0));
   };
+  const budget: SpaceBudget = new SpaceBudget({ disk, reserve, reserveBytes, use: () => compactor.spaceUse() });
   const order: Order = new Order({
-    ...{ disk, hash64, mistake, pause: files.pause, reserveBytes: reserveBytes / 2 },
+    ...{ disk, hash64, mistake, pause: files.pause },
+    roomBytes: () => compactor.roomForRuns(),
     memoryBytes: options.orderBytes ?? segmentBytes / 2,
     logEnd: () => ({ segment: writer.active.id, offset: writer.active.end, sequence: writer.counts.sequence }),
     barrier: (done) => compactor.barrier(done),
   });
-  const compactor = new Compactor({
+  const compactor: Compactor = new Compactor({
     order,
-    ...{ disk, hash64, encodeName, index, cache, segments, files, segmentBytes, spaceTarget, reserveBytes, pace },
+    ...{ hash64, encodeName, index, cache, segments, files, segmentBytes, spaceTarget, budget, pace },
     segmentBytesMin: options.segmentBytesMin ?? segmentBytes,
   });
   const writer: LogWriter = new LogWriter(
     {
-      ...{ hash64, fingerprint, encodeName, index, cache, order, defer, onBatch },
-      hasRoom: (bytes, hasValues, done) => order.whenRoom(() => compactor.hasRoom(bytes, hasValues, done)),
+      ...{ hash64, fingerprint, encodeName, index, cache, order, budget, defer, onBatch },
+      throttle: (bytes, rank, go) => compactor.throttle(bytes, rank, go),
       onSettled: () => {
         compactor.look();
         order.look();
@@ -135,14 +146,22 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
       nextSegment: (current) => compactor.nextSegment(current),
       onSegmentFinished: (segment, counts) => compactor.segmentFinished(segment, counts),
     },
-    active,
     predecessorOf(state),
     { sequence: state.sequence, facts: state.facts },
   );
   const unflushed = writer.unflushed.bind(writer);
   const reader = new RecordReader({ hash64, index, segments, cache, unflushed });
   const { losses, report } = state;
+  function* begin(): Task<void> {
+    yield* order.begin();
+    writer.numberAbove(order.sequence);
+    compactor.start(writer);
+  }
+  const mending = new Mending({ state, files, writer, begin });
   const storage = new LogStorage({
+    budget,
+    reserve,
+    mending,
     index,
     writer,
     reader,
@@ -155,124 +174,11 @@ function compose(options: LogOptions, state: Recovered, files: SegmentFiles, act
     unlock,
     mistake,
   });
-  return { storage, writer, compactor, order };
+  return { storage, order, mending };
 }
 
 /** The last segment that was written but not closed. Its end is known now and is recorded in the new segment. */
 function predecessorOf({ read }: Recovered): Predecessor | undefined {
   const last = read.filter(({ verdict }) => !verdict.records.some(({ head }) => head.isMoved)).at(-1);
   return last === undefined ? undefined : { id: last.segment.id, end: last.verdict.proven };
-}
-
-/**
- * Completes recovery. Batches behind the last confirmed flush may exist only in the kernel's memory, or not even there after a failed flush, so they
- * are written again to the new segment. Then each scanned segment gets an index file and its torn end is cut off. If the process ends in between, the
- * next start finds the same data.
- */
-function* mend(
-  options: LogOptions,
-  state: Recovered,
-  files: SegmentFiles,
-  writer: LogWriter,
-): Task<DiskError | undefined> {
-  // Keyed by batch number, because an earlier start that was interrupted here may have written some of them twice.
-  const all = new Map<number, Batch>();
-  for (const segment of state.read) {
-    const batches = yield* unprovenBatches(options, state.salt, segment);
-    if (batches === undefined) return "failed";
-    for (const [sequence, batch] of batches) all.set(sequence, batch);
-  }
-  // All in one group, together with the record that names the end of their old segment: either both are on disk or neither.
-  for (const sequence of [...all.keys()].toSorted((a, b) => a - b)) writer.replay(all.get(sequence) as Batch, sequence);
-  const error = yield* wait<DiskError | undefined>((done) => writer.apply({}, done));
-  if (error !== undefined) return error;
-  for (const { segment, verdict, file } of state.read) {
-    const entries = provenOnly(file.entries, verdict.proven);
-    const length = verdict.proven;
-    const failed = yield* files.alone(() => files.writeIndex({ ...file, entries, length }));
-    if (failed !== undefined) return failed;
-    segment.isClosed = true;
-    segment.end = length;
-    if (segment.file !== undefined && verdict.tornBytes + verdict.end - length > 0) {
-      yield* wait<DiskError | undefined>((done) => segment.file?.truncate(length, done));
-    }
-  }
-  return undefined;
-}
-
-function provenOnly(entries: EntryList, proven: number): EntryList {
-  const { words, length, facts } = entries;
-  let kept = 0;
-  while (kept < length && (words[kept * LISTED_WORDS + listed.offset] as number) * 16 < proven) kept++;
-  const list = new EntryList(words, kept);
-  list.facts.push(...facts.filter(({ offset }) => offset * 16 < proven));
-  return list;
-}
-
-/** Reads the complete batches behind the flushed part of a segment, by batch number. */
-function* unprovenBatches(
-  { primitives }: LogOptions,
-  salt: bigint,
-  { segment, verdict, unproven }: ReadSegment,
-): Task<ReadonlyMap<number, Batch> | undefined> {
-  const { proven, end } = verdict;
-  if (unproven.length === 0 || segment.file === undefined) return new Map();
-  const bytes = yield* wait<Uint8Array | undefined>((done) => segment.read(proven, end - proven, done));
-  if (bytes === undefined) return undefined;
-  const hash64 = seededHash(primitives, salt);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const batches = new Map<number, Batch>();
-  let parts: BatchParts = newParts();
-  for (const { offset } of unproven) {
-    const at = offset - proven;
-    const head = decodeHead(hash64, bytes, view, at, { segment: segment.id, offset });
-    const value = head === undefined ? undefined : valueOf(hash64, bytes, view, at, head);
-    // The scan has just read it intact, so the disk fails now.
-    if (head === undefined || value === undefined) return undefined;
-    addTo(parts, primitives, head, keyOf(bytes, at, head), value);
-    if (!head.isLast) continue;
-    if (head.kind !== kinds.opened) batches.set(head.sequence, parts);
-    parts = newParts();
-  }
-  return batches;
-}
-
-type BatchParts = { [Part in "drops" | "records" | "meta"]: NonNullable<Batch[Part]>[number][] } & {
-  heard?: true;
-  entries?: EntryChanges;
-};
-
-function newParts(): BatchParts {
-  return { drops: [], records: [], meta: [] };
-}
-
-function addTo(parts: BatchParts, primitives: Primitives, head: Head, key: Uint8Array, value: Uint8Array): void {
-  const { partition, mark, tag } = head;
-  const name = (): string => primitives.text.decode(key, 0, key.length);
-  const record = { partition, hash: joined(head.hashHigh, head.hashLow), key };
-  switch (head.kind) {
-    case kinds.put:
-      parts.records.push({ ...record, value, digest: joined(head.digestHigh, head.digestLow), mark, tag });
-      break;
-    case kinds.remove:
-      parts.records.push({ ...record, value: undefined });
-      break;
-    case kinds.drop:
-      parts.drops.push(partition);
-      break;
-    case kinds.putFact:
-      parts.meta.push({ name: name(), value });
-      break;
-    case kinds.removeFact:
-      parts.meta.push({ name: name(), value: undefined });
-      break;
-    case kinds.entries:
-      parts.entries = decodeEntryChanges(value);
-      break;
-    case kinds.heard:
-      parts.heard = true;
-      break;
-    default:
-    // The opening record belongs to the segment, not to a batch.
-  }
 }

@@ -31,6 +31,8 @@ const TEMPORARY = /\.tmp$/;
 
 export class SegmentFiles {
   readonly #queue = new TaskQueue();
+  /** Segments that have left the store, but that the manifest on disk may still name. */
+  readonly #leaving: Segment[] = [];
 
   constructor(
     readonly disk: Disk,
@@ -123,12 +125,14 @@ export class SegmentFiles {
 
   /**
    * Removes segments without live records from the manifest, then deletes their files. A damaged segment is renamed to `.bad` and kept for
-   * examination.
+   * examination, unless its space is needed. After an error, the next call deletes these files too.
    */
-  *discard(segments: readonly Segment[]): Task<DiskError | undefined> {
-    for (const segment of segments) this.segments.remove(segment);
+  *discard(discarded: readonly Segment[], isSpaceShort: boolean): Task<DiskError | undefined> {
+    for (const segment of discarded) this.segments.remove(segment);
+    this.#leaving.push(...discarded);
     const error = yield* this.writeManifest();
     if (error !== undefined) return error;
+    const segments = this.#leaving.splice(0);
     for (const segment of segments) {
       yield* wait<void>((done) => segment.release(done));
       const name = segmentFile(segment.id);
@@ -137,15 +141,25 @@ export class SegmentFiles {
       yield* wait((done) => this.disk.remove(indexFile(segment.id), done));
       this.segments.gone(segment);
     }
-    if (segments.some(({ isDamaged }) => isDamaged)) yield* this.#thinOut();
+    if (segments.some(({ isDamaged }) => isDamaged))
+      yield* this.thinOut(isSpaceShort ? 0 : limits.quarantinedSegmentsMax);
     return undefined;
   }
 
-  /** Deletes the oldest `.bad` files above the limit. */
-  *#thinOut(): Task<void> {
+  /** Whether a {@link discard} has failed, and must be repeated. */
+  get hasLeaving(): boolean {
+    return this.#leaving.length > 0;
+  }
+
+  *closeAll(): Task<void> {
+    for (const segment of [...this.segments.all, ...this.#leaving]) yield* wait<void>((done) => segment.release(done));
+  }
+
+  /** Deletes the oldest `.bad` files above this number. */
+  *thinOut(most: number): Task<void> {
     const names = (yield* wait<readonly string[] | undefined>((done) => this.disk.list(done))) ?? [];
     const aside = names.filter((name) => name.endsWith(QUARANTINED)).toSorted();
-    const gone = aside.slice(0, Math.max(0, aside.length - limits.quarantinedSegmentsMax));
+    const gone = aside.slice(0, Math.max(0, aside.length - most));
     for (const name of gone) yield* wait((done) => this.disk.remove(name, done));
   }
 
@@ -169,6 +183,7 @@ export function* replaceFile(disk: Disk, name: string, bytes: Uint8Array): Task<
   let error = yield* wait<DiskError | undefined>((done) => file.append(bytes, done));
   error ??= yield* wait<DiskError | undefined>((done) => file.flush(done));
   yield* wait<void>((done) => file.close(done));
+  if (error === "full") yield* wait((done) => disk.remove(temporary, done));
   error ??= yield* wait<DiskError | undefined>((done) => disk.rename(temporary, name, done));
   error ??= yield* wait<DiskError | undefined>((done) => disk.flushFolder(done));
   return error;

@@ -3,6 +3,7 @@ import { assert } from "@kvorum/core";
 import type { DiskFile } from "./disk.js";
 import { EntryList, LISTED_BYTES } from "./format/entry-list.js";
 import { UNIT_BYTES } from "./format/record.js";
+import { SIZE_MAX } from "./index/entry-table.js";
 import { SharedFile } from "./shared-file.js";
 
 export class Segment extends SharedFile {
@@ -22,6 +23,10 @@ export class Segment extends SharedFile {
   indexBytes = 0;
   /** The list for its index file; dropped once that is written. */
   entries: EntryList | undefined;
+  /** The size of its largest record, live or not. */
+  largestUnits = 0;
+  /** By offset, the sizes that do not fit into an entry of the index. */
+  #largeUnits: Map<number, number> | undefined;
 
   constructor(
     readonly id: number,
@@ -45,6 +50,17 @@ export class Segment extends SharedFile {
 
   get pinnedBytes(): number {
     return this.pinnedUnits * UNIT_BYTES + this.pinnedRecords * LISTED_BYTES;
+  }
+
+  /** Call this for each record, before the index gets its entry. Both numbers are in units. */
+  noteRecord(offset: number, units: number): void {
+    if (units > this.largestUnits) this.largestUnits = units;
+    if (units >= SIZE_MAX) (this.#largeUnits ??= new Map()).set(offset, units);
+  }
+
+  /** The whole size of the record at `offset`, given the size in its entry. */
+  unitsAt(offset: number, indexedUnits: number): number {
+    return indexedUnits < SIZE_MAX ? indexedUnits : (this.#largeUnits?.get(offset) ?? indexedUnits);
   }
 
   gain(units: number): void {

@@ -168,7 +168,11 @@ export class SimulatedDisk implements Disk {
   }
 
   freeBytes(done: (bytes: number | undefined) => void): void {
-    this.#answer(() => done(Math.max(0, this.capacity - this.usedBytes)));
+    this.#answer(() => done(this.freeBytesNow()));
+  }
+
+  freeBytesNow(): number {
+    return Math.max(0, this.capacity - this.usedBytes);
   }
 
   lock(done: (unlock: Unlock | undefined) => void): void {

@@ -122,6 +122,7 @@ export function diskContract(name: string, make: () => Promise<DiskPlace>): void
 
     it("tells how many bytes are free", async () => {
       expect(await called<number | undefined>((done) => disk.freeBytes(done))).toBeGreaterThan(1_000);
+      expect(disk.freeBytesNow()).toBeGreaterThan(1_000);
     });
 
     it("is locked once, until it is unlocked", async () => {

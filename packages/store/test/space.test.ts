@@ -112,7 +112,7 @@ describe("space", () => {
     for (let i = 0; i < held * 0.7; i++) expect(await applied(storage, remove(i))).toBe(undefined);
     await rest(storage);
     expect(await applied(storage, put(1))).toBe(undefined);
-    expect(disk.usedBytes).toBeLessThan(disk.capacity * 0.6);
+    expect(storage.stats().diskBytes).toBeLessThan(disk.capacity * 0.6);
   });
 
   const RESERVE_BYTES = 4 * SMALL.segmentBytes;
@@ -138,14 +138,14 @@ describe("space", () => {
     }
   });
 
-  it("that is kept for merging takes tombstones up to a quarter, and then still what counts as a fact", async () => {
+  it("that is kept for merging takes tombstones only in part, and then still what counts as a fact", async () => {
     await fill();
     const write = (i: number, reserve: "tombstone" | "fact") =>
       applied(storage, { records: [{ ...keyOf(1_000 + i), value: new Uint8Array(8), reserve }] });
     let taken = 0;
     while ((await write(taken, "tombstone")) === undefined) taken++;
     expect(taken).toBeGreaterThan(10);
-    expect(disk.capacity - disk.usedBytes).toBeGreaterThan(RESERVE_BYTES * 0.7);
+    expect(disk.capacity - storage.stats().diskBytes).toBeGreaterThan(SMALL.segmentBytes + RESERVE_BYTES / 3);
     expect(await write(taken, "fact")).toBe(undefined);
     expect(await applied(storage, put(0))).toBe("full");
   });

@@ -119,3 +119,6 @@ export function abridged(text: string, charsMax = 4096): string {
 
 /** Ends a read or a list whose connection has closed. No client ever receives it. */
 export const CLIENT_GONE = /* @__PURE__ */ fail("stopping", "the client is gone");
+
+/** What an operator can do about a full disk. The log, the risk report and refused writes all say it. */
+export const WAYS_OUT = "enlarge the disk, remove other files from it, or delete keys, a bucket or a table";

@@ -184,7 +184,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     parts.jobs.stop();
     // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
     yield* wait((done) => storage.apply({}, done));
-    yield* wait((done) => storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())] }, done));
+    yield* wait((done) =>
+      storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())], reserve: "start" }, done),
+    );
     // Requests that a failed store has left behind still need their deadlines.
     if (this.#intake.count === 0) clock.timers.stop();
   }

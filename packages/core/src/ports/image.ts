@@ -88,6 +88,7 @@ export function ownedBatch(batch: Batch): Batch {
     drops: batch.drops ?? [],
     records,
     entries: batch.entries,
+    reserve: batch.reserve,
     meta: (batch.meta ?? []).map(({ name, value }) => ({ name, value: value?.slice() })),
   };
 }

@@ -30,16 +30,22 @@ export interface IndexEntry extends IndexMarks {
   readonly hash: bigint;
 }
 
+/**
+ * Why a write may use the space that an engine keeps free on a full disk. A filling disk refuses them in this order:
+ * - `tombstone`: it deletes data, but may be larger than what it replaces, and there can be any number of them.
+ * - `fact`: the node needs it to follow its cluster, and such writes are few. Metadata has this rank.
+ * - `removal`: it adds nothing to the live data. Writes without a value have this rank.
+ * - `start`: the record of a start or a stop.
+ */
+export type Reserve = "tombstone" | "fact" | "removal" | "start";
+
 /** `value: undefined` removes. */
 export interface RecordWrite extends RecordKey, Partial<IndexMarks> {
   readonly value: Uint8Array | undefined;
   /** The record will hardly be read, so the storage need not hold it in memory. */
   readonly isCold?: true;
-  /**
-   * Lets the value into the space that an engine keeps free on a full disk, so that data can still be deleted. A
-   * `tombstone` may use a part of it. A `fact` may use all of it, as metadata and removals do.
-   */
-  readonly reserve?: "tombstone" | "fact" | undefined;
+  /** Lets the value into the space that an engine keeps free on a full disk. */
+  readonly reserve?: Reserve | undefined;
 }
 
 /** Metadata of this node (identity, gossip, counters) by name, written in the same batches as records. */
@@ -71,11 +77,14 @@ export interface Batch {
    */
   readonly heard?: true;
   readonly meta?: readonly MetaWrite[];
+  /** The rank of the whole batch on a full disk, in place of the one that follows from its parts. */
+  readonly reserve?: Reserve | undefined;
 }
 
 /**
  * `full`: the disk is full. Nothing of the batch was written, and reads still work. All batches that were applied while it
- * was visible fail with it, because they may have been computed from it.
+ * was visible fail with it, because they may have been computed from it. A batch that is refused before `apply` returns was
+ * never visible, and fails alone.
  *
  * `failed`: a flush failed. The batch
  * may or may not be on disk, the store accepts no more writes, and only a restart can tell what is durable.
@@ -163,6 +172,8 @@ export interface Storage {
   readonly orderLosses: number;
   /** The storage copies the bytes that it needs before this returns, so that the caller may reuse them. */
   apply(batch: Batch, done: (error: StorageError | undefined) => void): void;
+  /** Whether the disk would take a value of this size now. Undefined if only a write can tell. */
+  hasRoom?(bytes: number): boolean | undefined;
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void;
   /** Visits the metadata entries whose name starts with `prefix`, ordered by name. */
   scanMeta(prefix: string, visit: (name: string, value: Uint8Array) => void, done: () => void): void;

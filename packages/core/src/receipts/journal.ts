@@ -42,6 +42,8 @@ export class Journal {
   readonly records: JournalRecords;
   /** The machine's, until the node has the cluster's. */
   clock: JournalOptions["clock"];
+  /** Whether {@link load} has found damaged records. */
+  wasDamaged = false;
   readonly #options: JournalOptions;
 
   constructor(options: JournalOptions) {
@@ -94,6 +96,7 @@ export class Journal {
       injectedBugs.has("journal-lost-at-restart") ? undefined : this[record.kind].load(record);
     this.records.load(take, (damaged) => {
       for (const volume of this.volumes) volume.endLoad();
+      this.wasDamaged = damaged !== undefined;
       const isDamaged = (past.hasLosses || damaged !== undefined) && !injectedBugs.has("damage-leaves-horizon");
       const isForgotten = !past.isFirstStart && (!this.isOnDisk || injectedBugs.has("start-raises-horizon"));
       if (isDamaged || isForgotten) for (const volume of this.volumes) volume.lose();

@@ -79,6 +79,9 @@ export class HintQueue {
     return this.#byTarget.get(instance)?.hints.size ?? 0;
   }
 
+  /** The partitions whose tombstones and expired values have waited for hints. Handoff takes a partition out when it has none left. */
+  readonly awaited = new Set<number>();
+
   /** Whether the partition has a hint of this in-flight epoch or an earlier one. Its tombstones wait for these. */
   hasHintUpTo(partition: number, epoch: number): boolean {
     const [oldest] = this.#byPartition.get(partition)?.keys() ?? [];

@@ -4,7 +4,7 @@
  */
 import { shownNames } from "../base/names.js";
 import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/duration-text.js";
-import type { Fault } from "../base/failure.js";
+import { WAYS_OUT, type Fault } from "../base/failure.js";
 import { buildLine } from "./build-risk.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
 import type { LinkFindings } from "./link-risk.js";
@@ -389,7 +389,7 @@ function faultText({ kind, count, agoMs, id, isLasting, on }: Fault & { readonly
   switch (kind) {
     case "disk-full":
       return isLasting
-        ? `the disk of ${on} is full, and it stores nothing new: make room on it`
+        ? `the disk of ${on} is full, and it stores nothing new: ${WAYS_OUT}`
         : `the disk of ${on} was full until ${durationText(agoMs)} ago; other members bring what it missed`;
     case "request-failed":
       return `${counted(count, "request", "requests")} to ${on} failed by a fault of the node or its disk, ${last}`;

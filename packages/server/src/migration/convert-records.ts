@@ -74,9 +74,11 @@ async function written(
   { storage, stats }: OpenedStorage,
   records: readonly RecordWrite[],
 ): Promise<StorageError | undefined> {
+  // These records replace others, so they may use the reserve as deletes do.
+  const batch = { records, reserve: "tombstone" } as const;
   let diskBytes = stats?.().diskBytes;
   for (let attempts = 1; ; attempts++) {
-    const error = await new Promise<StorageError | undefined>((done) => storage.apply({ records }, done));
+    const error = await new Promise<StorageError | undefined>((done) => storage.apply(batch, done));
     if (error !== "full" || stats === undefined || attempts === FULL_ATTEMPTS) return error;
     await sleep(FULL_PAUSE_MS);
     const now = stats().diskBytes;

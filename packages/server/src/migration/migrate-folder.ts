@@ -26,13 +26,13 @@ export async function openMigrated(
   if (!needsConversion(format)) {
     // Before anything is written, because the earlier release would take states of a new format for damage.
     if (format < FORMAT) await markMigrated(path);
-    return await openStorage(storagePath, primitives);
+    return await openStorage(storagePath, primitives, log);
   }
   log("info", "migrating the data folder", { folder: path, from: format, to: FORMAT });
   await markMigrating(path, format);
   // The earlier release takes its lock and then reads FORMAT. So it has the lock by now, or it will refuse the folder.
   await refuseFormat2Holder(path);
-  const opened = await openStorage(storagePath, primitives);
+  const opened = await openStorage(storagePath, primitives, log);
   try {
     await migrate(folder, opened, primitives, log);
     return opened;

@@ -118,10 +118,12 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
         probing,
         await readMeta(config.engine, folder.storagePath, primitives).catch(asStorageError),
       );
-    const { storage, stats, snapshot, truncations } = await openMigrated(folder, openStorage, primitives, log).catch(
-      asStorageError,
-    );
+    const truncations = (): number => store.truncations?.() ?? 0;
+    // Before the store, because the snapshots of an earlier process may hold space that the store needs.
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path, truncations) : undefined;
+    const store = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
+    const { storage, stats, snapshot } = store;
+    if (snapshots !== undefined) snapshots.ofLog = snapshot;
     const parts = { storage, stats, snapshot, snapshots, certificates, memory, availableBytes: available.bytes };
     return await startOn(config, folder, primitives, parts, log);
   } catch (error) {

@@ -101,6 +101,15 @@ export class NodeDisk implements Disk {
     fs.statfs(this.folder, (error, stats) => done(error ? undefined : stats.bavail * stats.bsize));
   }
 
+  freeBytesNow(): number | undefined {
+    try {
+      const { bavail, bsize } = fs.statfsSync(this.folder);
+      return bavail * bsize;
+    } catch {
+      return undefined;
+    }
+  }
+
   lock(done: (unlock: Unlock | undefined) => void): void {
     // The lock of the log itself. A node's data folder has a lock already, but tools and tests open a log without a
     // data folder.

@@ -12,11 +12,15 @@ import { NodeDisk } from "./node-disk.js";
 /** On small disks, segments are smaller than usual, so that at least this many fit and merging has enough space. */
 const SEGMENTS_ON_A_DISK = 32;
 const SEGMENT_BYTES_MIN = 256 * 1024;
+/** A part of the reserve must hold the small files of a merge, each of which takes a whole block. */
+const RESERVE_BYTES_MIN = 512 * 1024;
 
 export interface LogStorageOptions {
   /** The folder for the log's files. It is created if it does not exist. */
   readonly path: string;
   readonly primitives: Primitives;
+  /** See {@link LogOptions.opensWhenFull}. */
+  readonly opensWhenFull?: boolean;
   /** The shares of a node's memory, and smaller sizes for tests. */
   readonly sizes?: Partial<
     Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
@@ -26,13 +30,15 @@ export interface LogStorageOptions {
 }
 
 /** Rejects with an error that says what an operator can do. */
-export async function openLogStorage({ path, primitives, sizes, onTruncated }: LogStorageOptions): Promise<LogStorage> {
+export async function openLogStorage(given: LogStorageOptions): Promise<LogStorage> {
+  const { path, primitives, sizes, onTruncated, opensWhenFull = false } = given;
   await makePrivateFolder(path);
   await syncFolder(dirname(path));
   const { blocks, bsize } = await statfs(path);
   const segmentBytes = clamp((blocks * bsize) / SEGMENTS_ON_A_DISK, SEGMENT_BYTES_MIN, limits.segmentBytes);
   const options: LogOptions = {
-    ...{ disk: new NodeDisk(path, onTruncated), primitives, segmentBytes, reserveBytes: segmentBytes, pace },
+    ...{ disk: new NodeDisk(path, onTruncated), primitives, segmentBytes, pace, opensWhenFull },
+    reserveBytes: Math.max(segmentBytes, RESERVE_BYTES_MIN),
     ...{ cacheBytes: ampleMemory.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),

@@ -1,9 +1,10 @@
 /** Opens the storage engine of a data folder: the log or LMDB. */
-import { ampleMemory, type Primitives, type Storage } from "@kvorum/core";
+import { ampleMemory, type Log, type Primitives, type Storage } from "@kvorum/core";
 import { readFacts, run, type LogSnapshot, type LogStats } from "@kvorum/store";
 import { ConfigError } from "../config/config-error.js";
 import type { Engine } from "../config/engine.js";
 import { loadLmdb, openLmdb } from "./lmdb-storage.js";
+import { logStartDamage } from "./log-start-damage.js";
 import { NodeDisk } from "./node-disk.js";
 import { openLogStorage } from "./open-log-storage.js";
 
@@ -16,7 +17,7 @@ export interface OpenedStorage {
   readonly truncations?: (() => number) | undefined;
 }
 
-export type OpenStorage = (path: string, primitives: Primitives) => Promise<OpenedStorage>;
+export type OpenStorage = (path: string, primitives: Primitives, log?: Log) => Promise<OpenedStorage>;
 
 /**
  * Loads an engine, and returns how to open a storage with it. Call this before a data folder is opened: it rejects with {@link ConfigError} if the engine's
@@ -25,10 +26,12 @@ export type OpenStorage = (path: string, primitives: Primitives) => Promise<Open
 export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<OpenStorage> {
   switch (engine) {
     case "log":
-      return async (path, primitives) => {
+      return async (path, primitives, log) => {
         const sizes = { cacheBytes: memory.storeCacheBytes, orderBytes: memory.orderBytes };
         let truncations = 0;
-        const storage = await openLogStorage({ path, primitives, sizes, onTruncated: () => truncations++ });
+        const onTruncated = (): void => void truncations++;
+        const storage = await openLogStorage({ path, primitives, sizes, onTruncated, opensWhenFull: true });
+        if (log !== undefined) logStartDamage(storage, log);
         return {
           storage,
           stats: () => storage.stats(),

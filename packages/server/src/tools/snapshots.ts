@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { open, readdir, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { Readable } from "node:stream";
+import type { LogSnapshot } from "@kvorum/store";
 import { DataFolderError } from "../data-folder/errors.js";
 import { keepOwner } from "../data-folder/owner.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
@@ -32,6 +33,8 @@ const SNAPSHOT_FOLDER = "backup.tmp";
 const KEPT_MS = 60_000;
 /** The same if the reader had stopped reading: it may be uploading one file over a slow line. */
 const KEPT_FOR_SLOW_MS = 3_600_000;
+/** The id of a snapshot that belongs to no cut of the cluster. */
+const OWN_CUT = 0;
 
 interface Taken {
   readonly name: string | undefined;
@@ -44,6 +47,8 @@ interface Taken {
 
 export class FolderSnapshots implements Snapshots {
   readonly cuts: CutSnapshots;
+  /** Takes a snapshot of the running log. */
+  ofLog: (() => LogSnapshot) | undefined;
   readonly #pieces = new HeldPieces();
   #taken: Taken | undefined;
   #isTaking = false;
@@ -79,11 +84,8 @@ export class FolderSnapshots implements Snapshots {
       const truncations = this.truncations();
       // Reading the identity rebuilds the index of all keys. That is too much for a backup that sends only new bytes.
       const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
-      if (cut === undefined) {
-        await backupFolder(this.data, folder);
-        keepOwner(folder);
-      }
-      const lengths = cut === undefined ? undefined : await this.cuts.move(cut, folder, { checksIdentity });
+      const id = cut ?? (await this.#copyOrCut(folder));
+      const lengths = id === undefined ? undefined : await this.cuts.move(id, folder, { checksIdentity });
       const files = await filesOf(folder, lengths);
       let plan = await this.#plan(files, held, truncations);
       // What was remembered about the pieces may have become wrong meanwhile.
@@ -96,6 +98,20 @@ export class FolderSnapshots implements Snapshots {
       throw error;
     } finally {
       this.#isTaking = false;
+    }
+  }
+
+  /** A full disk has no room for a copy of the open segments. Then this gives the id of a snapshot that consists of links. */
+  async #copyOrCut(folder: string): Promise<number | undefined> {
+    try {
+      await backupFolder(this.data, folder);
+      keepOwner(folder);
+      return undefined;
+    } catch (error) {
+      const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
+      if (code !== "ENOSPC" || this.ofLog === undefined) throw error;
+      this.cuts.keep(OWN_CUT, this.ofLog());
+      return OWN_CUT;
     }
   }
 

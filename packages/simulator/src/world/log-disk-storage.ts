@@ -81,6 +81,11 @@ export class LogDiskStorage implements Storage {
     return this.#log?.orderLosses ?? 0;
   }
 
+  hasRoom(bytes: number): boolean | undefined {
+    this.disk.aim("");
+    return this.process.alive ? this.#log?.hasRoom(bytes) : undefined;
+  }
+
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void {
     this.#when((log) => log.getMeta(name, done));
   }

@@ -23,8 +23,8 @@ const SIZES = {
   cacheBytes: 0,
   orderBytes: 8 * 1024,
   spaceTarget: 1.5,
-  reserveBytes: 0,
 } as const;
+const RESERVE_BYTES = 4 * 1024;
 const KEPT_VALUE_BYTES = 1;
 const ORDER_MANIFEST = "ORDER";
 
@@ -60,7 +60,17 @@ export class LogDisk extends Disk {
   }
 
   logOptions(disk: SimulatedDisk, turns: Pick<LogOptions, "defer" | "pace">): LogOptions {
-    return { ...SIZES, ...this.options, ...turns, disk, primitives: this.primitives, salt: () => this.#salt };
+    // With a reserve, a full disk refuses a value at once. Without one, it undoes the value's group.
+    const reserveBytes = this.#salt % 2n === 0n ? 0 : RESERVE_BYTES;
+    return {
+      ...SIZES,
+      reserveBytes,
+      ...this.options,
+      ...turns,
+      disk,
+      primitives: this.primitives,
+      salt: () => this.#salt,
+    };
   }
 
   /** The log has been opened. What it has found is durable from now on. */
@@ -212,7 +222,7 @@ export class LogDisk extends Disk {
     const files = this.#files.copy(this.#atOnce());
     // Opening needs some free space, even on a full disk.
     files.capacity = Number.POSITIVE_INFINITY;
-    run(openLog({ ...this.logOptions(files, turns), mistake: undefined }), (opened) => {
+    run(openLog({ ...this.logOptions(files, turns), mistake: undefined, reserveBytes: 0 }), (opened) => {
       if (typeof opened === "string") throw new Error(`a copy of the log does not open: ${opened}`);
       log = opened;
     });

@@ -29,6 +29,8 @@ export class KeyIndex {
   isLoading = false;
   /** While a store is opened: what the index files list, by partition. */
   readonly expected = new Map<number, GroupCounts>();
+  /** The size of all facts. */
+  factUnits = 0;
   /** Is told the hash of each entry that is replaced, moved, removed or marked as damaged. */
   onChange: (high: number, low: number) => void = () => {};
 
@@ -198,6 +200,7 @@ export class KeyIndex {
     const before = this.#facts.get(name);
     if (before !== undefined) this.segments.at(before.slot).lose(before.units);
     if (fact !== undefined) this.segments.at(fact.slot).gain(fact.units);
+    this.factUnits += (fact?.units ?? 0) - (before?.units ?? 0);
     if (fact === undefined) this.#facts.delete(name);
     else this.#facts.set(name, fact);
     return before;
@@ -231,13 +234,15 @@ export class KeyIndex {
 
   #gain(words: Uint32Array, at: number): void {
     const slotAndSize = words[at + word.slotAndSize] as number;
-    this.segments.at(slotAndSize >>> 16).gain(slotAndSize & SIZE_MAX);
+    const segment = this.segments.at(slotAndSize >>> 16);
+    segment.gain(segment.unitsAt(words[at + word.offset] as number, slotAndSize & SIZE_MAX));
   }
 
   #lose(words: Uint32Array, at: number): void {
     this.onChange(words[at + word.hashHigh] as number, words[at + word.hashLow] as number);
     const slotAndSize = words[at + word.slotAndSize] as number;
-    this.segments.at(slotAndSize >>> 16).lose(slotAndSize & SIZE_MAX);
+    const segment = this.segments.at(slotAndSize >>> 16);
+    segment.lose(segment.unitsAt(words[at + word.offset] as number, slotAndSize & SIZE_MAX));
   }
 }
 

@@ -1,6 +1,7 @@
 /** The changes of the order that no run contains yet. */
 import { SortedSet, wait, type EntryChanges } from "@kvorum/core";
 import { emptyBlock, type Block } from "../format/run-block.js";
+import { entryBytes } from "../space-budget.js";
 import type { Source } from "./cursor.js";
 
 const ENTRIES_AT_ONCE = { min: 16, max: 512 };
@@ -10,6 +11,9 @@ export class Memtable {
   readonly #added = new SortedSet();
   readonly #removed = new SortedSet();
 
+  /** The size of all changes that were applied. Their run is not larger. */
+  changedBytes = 0;
+
   get memoryBytes(): number {
     return this.#added.memoryBytes + this.#removed.memoryBytes;
   }
@@ -17,6 +21,7 @@ export class Memtable {
   /** Returns the function that undoes the changes. Later ones must be undone first. */
   apply({ removed, added }: EntryChanges): () => void {
     const origins: (SortedSet | undefined)[] = [];
+    this.changedBytes += entryBytes(removed) + entryBytes(added);
     for (const entry of removed) origins.push(move(entry, this.#added, this.#removed));
     for (const entry of added) origins.push(move(entry, this.#removed, this.#added));
     return () => {

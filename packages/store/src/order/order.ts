@@ -8,6 +8,7 @@ import type { Hash64 } from "../format/hash.js";
 import type { Watermark } from "../format/order-manifest.js";
 import type { StoreMistake } from "../mistakes.js";
 import type { Segment } from "../segment.js";
+import { entryBytes } from "../space-budget.js";
 import { TaskQueue } from "../task-queue.js";
 import { BlockCache } from "./block-cache.js";
 import { Cursor, WHOLE_ORDER } from "./cursor.js";
@@ -24,8 +25,8 @@ export interface OrderOptions {
   readonly hash64: Hash64;
   /** For memtables and cached blocks together. */
   readonly memoryBytes: number;
-  /** Merges of runs leave this much of the disk free. */
-  readonly reserveBytes: number;
+  /** How much a merge of runs may write now. */
+  readonly roomBytes: () => number;
   /** Calls `go` after other events of the process had their turn. */
   readonly pause: (go: () => void) => void;
   /** The position behind the last batch that was applied. */
@@ -69,9 +70,16 @@ export class Order {
   #isWritingMemtable = false;
   #merges = 0;
   #isOpen = false;
+  /** Before {@link begin}, only recovery writes. It repeats batches, and the replay decides about those. */
+  #hasBegun = false;
+  /** The size of the entries that were removed since all runs were last merged. */
+  #removedBytes = 0;
+  #isShrinking = false;
   /** Each is called when a checkpoint or a merge ends. */
   #waiting: (() => void)[] = [];
   losses = 0;
+  /** Why the start has emptied the order, if it had one. */
+  lossAtStart: "damaged" | "behind-log" | undefined;
 
   constructor(options: OrderOptions) {
     this.#options = options;
@@ -81,27 +89,68 @@ export class Order {
     this.#cache = new BlockCache(options.memoryBytes - 2 * this.#memtableBytes);
   }
 
-  /** `hasLosses`: the log has lost records. Older ones may be current again, whose entries were removed. */
-  *open(segments: readonly Segment[], hasLosses: boolean): Task<DiskError | undefined> {
+  /** Makes the order readable, and needs no space. `hasLosses`: the log has lost records. Older ones may be current again, whose entries were removed. */
+  *load(segments: readonly Segment[], hasLosses: boolean): Task<DiskError | undefined> {
     const { hash64, logEnd } = this.#options;
     const found = yield* this.#files.load();
-    yield* this.#files.clean();
+    const hasStrayRuns = yield* this.#files.clean();
     const { watermark } = this.#files;
-    // Without what recovery has written again: the replay decides about that.
-    this.#memtable = new Memtable();
     const log = { hash64, segments, sequence: logEnd().sequence };
     if (hasLosses || !watermark || !(yield* replay(log, watermark, (changes) => this.#memtable.apply(changes)))) {
       if (found !== "absent") this.losses++;
+      if (found !== "absent" || hasStrayRuns) this.lossAtStart = found === "whole" ? "behind-log" : "damaged";
       this.#empty();
       // Before the log grows: then the old manifest might seem to fit it again.
-      const error = yield* this.#files.save();
-      if (error !== undefined) return error;
+      return yield* this.#files.save();
+    }
+    this.#removedBytes = this.#memtable.changedBytes + this.diskBytes * removalsShareOf(this.#files.runs);
+    return undefined;
+  }
+
+  /** Call this when the log takes writes. */
+  *begin(): Task<void> {
+    const { logEnd } = this.#options;
+    if (this.#files.watermark === undefined) {
       this.#files.watermark = logEnd();
       this.#checkpointSegment = logEnd().segment;
       yield* this.#files.save();
     }
-    this.#isOpen = true;
-    return undefined;
+    this.#isOpen = this.#hasBegun = true;
+  }
+
+  get diskBytes(): number {
+    return bytesOf(this.#files.runs);
+  }
+
+  /** The most that the next run takes. */
+  get unwrittenBytes(): number {
+    return this.#frozen.reduce((sum, { changedBytes }) => sum + changedBytes, this.#memtable.changedBytes);
+  }
+
+  get isMerging(): boolean {
+    return this.#merges > 0;
+  }
+
+  /**
+   * For a full disk. A removal enlarges the order until it meets its entry in a merge. So if entries of more than this size
+   * were removed, this merges everything, and then calls `done`. Returns whether it does.
+   */
+  shrink(removedBytesMax: number, done: () => void): boolean {
+    if (!this.#isOpen || this.#isShrinking || this.#removedBytes <= removedBytesMax) return false;
+    this.#isShrinking = true;
+    run(this.#shrink(), () => {
+      this.#isShrinking = false;
+      done();
+    });
+    return true;
+  }
+
+  *#shrink(): Task<void> {
+    this.#removedBytes = 0;
+    yield* wait<void>((done) => this.#checkpoint(done));
+    while (this.#merges > 0) yield* this.#nextEnd();
+    if (this.#isOpen && removalsShareOf(this.#files.runs) > 0) this.#startMerge(this.#files.runs);
+    while (this.#merges > 0) yield* this.#nextEnd();
   }
 
   /** The number of the last batch that the runs contain. The log forgets it if a merge deletes that batch. */
@@ -111,7 +160,9 @@ export class Order {
 
   /** Returns the function that undoes the changes. */
   apply(changes: EntryChanges): () => void {
+    if (!this.#hasBegun) return () => {};
     const undo = this.#memtable.apply(changes);
+    this.#removedBytes += entryBytes(changes.removed);
     this.#empties.added(changes.added);
     return () => {
       undo();
@@ -159,7 +210,7 @@ export class Order {
   /** Gives up running merges, and leaves the next start nothing to replay. */
   *close(): Task<void> {
     this.#isOpen = false;
-    yield* wait<void>((done) => this.#checkpoint(done));
+    if (this.#hasBegun) yield* wait<void>((done) => this.#checkpoint(done));
     while (this.#merges > 0) yield* this.#nextEnd();
     yield* this.#files.close();
   }
@@ -236,7 +287,10 @@ export class Order {
   /** Several merges may run at once, so that small runs do not pile up behind a long one. */
   #mergeIfDue(): void {
     const inputs = this.#isOpen ? planRunMerge(this.#files.runs) : [];
-    if (inputs.length === 0) return;
+    if (inputs.length > 0) this.#startMerge(inputs);
+  }
+
+  #startMerge(inputs: readonly Run[]): void {
     this.#merges++;
     for (const input of inputs) input.isMerging = true;
     run(this.#merge(inputs), (isMerged) => {
@@ -248,18 +302,17 @@ export class Order {
   }
 
   *#merge(inputs: readonly Run[]): Task<boolean> {
-    const { disk, reserveBytes, mistake } = this.#options;
+    const { roomBytes, mistake } = this.#options;
     const [files, losses] = [this.#files, this.losses];
     const holds = inputs.map((input) => input.hold());
     const keepsRemovals = inputs.at(-1) !== files.runs.at(-1) && mistake !== "removal-dropped-early";
     const neededBytes = bytesOf(inputs) * (keepsRemovals ? 1 : 1 - 2 * removalsShareOf(inputs));
-    const freeBytes = (yield* wait<number | undefined>((done) => disk.freeBytes(done))) ?? Infinity;
     const cursor = new Cursor(
       inputs.map((input) => input.streamedSource()),
       WHOLE_ORDER,
     );
     const job = { cursor, keepsRemovals, isWanted: () => this.#isOpen && losses === this.losses };
-    const written = freeBytes - neededBytes < reserveBytes ? "full" : yield* files.write(job, this.#blockBytes);
+    const written = neededBytes > roomBytes() ? "full" : yield* files.write(job, this.#blockBytes);
     for (const end of holds) end();
     if (written === "damaged") this.#lose(losses);
     if (typeof written === "string" && written !== "empty") return false;

@@ -55,13 +55,15 @@ export class RunFiles {
     return "whole";
   }
 
-  /** Deletes the runs that a process has left which ended between two steps. Call this before any is written. */
-  *clean(): Task<void> {
+  /** Deletes the runs that a process has left which ended between two steps. Call this before any is written. Gives whether there were some. */
+  *clean(): Task<boolean> {
     const names = (yield* wait<readonly string[] | undefined>((done) => this.disk.list(done))) ?? [];
     const known = this.runs.map(({ info }) => info.id);
     const found = names.map(runIdOf).filter((id) => id !== undefined);
     this.#nextId = Math.max(0, ...known, ...found) + 1;
-    for (const id of found) if (!known.includes(id)) yield* wait((done) => this.disk.remove(runFile(id), done));
+    const stray = found.filter((id) => !known.includes(id));
+    for (const id of stray) yield* wait((done) => this.disk.remove(runFile(id), done));
+    return stray.length > 0;
   }
 
   /** Writes and flushes a run. It is part of the order only after {@link replace}. */

@@ -27,6 +27,7 @@ export function loadEntries(index: KeyIndex, segment: Segment, entries: EntryLis
     const partition = partitionAndKind >>> 16;
     const units = words[at + listed.size] as number;
     words[at + listed.slotAndSize] = (segment.slot << 16) | Math.min(units, SIZE_MAX);
+    segment.noteRecord(words[at + listed.offset] as number, units);
     switch (partitionAndKind & 0xffff) {
       case kinds.damaged:
         words[at + listed.marks] = (words[at + listed.marks] as number) | FLAG_DAMAGED;

@@ -31,6 +31,8 @@ export interface RecoveryReport {
   scanned: number;
   /** Index files that exist but are damaged. */
   damagedIndexes: number;
+  /** Segments that the manifest names, and whose file is gone. */
+  missingSegments: number;
   /** Bytes behind the last complete batch. */
   tornBytes: number;
   /** Damaged records whose key is known by its hash. */
@@ -138,6 +140,7 @@ function* recoverFrom(
   index.isLoading = true;
   const report: RecoveryReport = {
     ...{ segments: manifest.segments.length, scanned: 0, damagedIndexes: 0, tornBytes: 0, damagedRecords: 0, gaps: 0 },
+    missingSegments: 0,
     isAdopted,
   };
   const opened: Opened[] = [];
@@ -208,6 +211,7 @@ function* openSegment(
   const bytes = hasIndex ? yield* readWhole(disk, indexFile(id)) : undefined;
   const index = bytes === undefined ? undefined : decodeIndexFile(primitives, salt, id, bytes);
   if (hasIndex && index === undefined) report.damagedIndexes++;
+  if (file === "absent") report.missingSegments++;
   const there = file === "absent" ? undefined : file;
   const isScanned = index === undefined && there !== undefined;
   const keepsValue = ({ kind }: Head): boolean => kind !== kinds.put && kind !== kinds.entries;

@@ -107,7 +107,7 @@ describe("the index of a partition with the items of ordered keys (I401)", () =>
 
   it("gives any range in order and in small parts, also after tables were emptied", () => {
     const rng = new Rng(2);
-    const index = new KeyIndex({ at: () => ({ gain() {}, lose() {} }) } as unknown as SegmentSet);
+    const index = new KeyIndex({ at: () => ({ gain() {}, lose() {}, unitsAt() {} }) } as unknown as SegmentSet);
     const keys = itemsOf(rng, 20_000);
     for (const each of keys) index.put(0, entryOf(each, 1));
     const isGone = ({ high }: Key): boolean => high < 0x4220_0000 || (high >= 0x4278_0000 && high < 0x42c0_0000);

@@ -20,13 +20,18 @@ export class RoomWatch {
 
   /** Whether this member's disk is full, while enough others have room for a quorum of writes. */
   get shouldStepAside(): boolean {
-    return this.options.storage.isFull && !this.#isShortEverywhere;
+    const { storage } = this.options;
+    // Such a member reaches no other, so it has no quorum even for reads.
+    if (storage.isStartUnrecorded && allNames(this.options).length > 1) return true;
+    return storage.isFull && !this.#isShortEverywhere;
   }
 
   *run(): Task {
     const { environment, storage } = this.options;
     const refused = new Signal();
     storage.onFull = () => refused.wake();
+    storage.onRoom = () => environment.log("info", "the disk has space again");
+    storage.look();
     for (;;) {
       if (!storage.isFull) yield* refused.wait("a write that this member's disk has no room for");
       // The store is still inside the call that reports the refused write.
@@ -34,6 +39,7 @@ export class RoomWatch {
       while (storage.isFull) {
         this.#isShortEverywhere = !(yield* this.#haveOthersRoom());
         yield* sleep(environment.clock, LOOK_MS, "room on this member's disk");
+        storage.look();
       }
       this.#isShortEverywhere = false;
     }

@@ -139,10 +139,13 @@ export class Boot {
     this.#isContradicting = true;
     this.#number = Math.max(this.#number, claimed + 1);
     environment.log("warn", "another member gossiped in this one's name; contradicting it", { claimed });
-    storage.apply({ meta: [encodeBoot(environment.primitives, this.shutdownRecord(false))] }, (error) => {
-      this.#isContradicting = false;
-      if (error === undefined) facts.gossip.reincarnate(this.#number, facts.options.proof.entry(this.#number));
-    });
+    storage.apply(
+      { meta: [encodeBoot(environment.primitives, this.shutdownRecord(false))], reserve: "start" },
+      (error) => {
+        this.#isContradicting = false;
+        if (error === undefined) facts.gossip.reincarnate(this.#number, facts.options.proof.entry(this.#number));
+      },
+    );
   }
 
   /**
@@ -153,13 +156,16 @@ export class Boot {
     const { environment, storage, hasEnded, onDisowned } = this.#options;
     this.#isImitated = true;
     if (hasEnded()) return;
-    storage.apply({ meta: [encodeDisowned(environment.primitives, reason)] }, () => {});
+    storage.apply({ meta: [encodeDisowned(environment.primitives, reason)], reserve: "start" }, () => {});
     onDisowned(reason);
   }
 
   #writeRecord(): void {
     const { environment, storage } = this.#options;
-    storage.apply({ meta: [encodeBoot(environment.primitives, this.shutdownRecord(false))] }, () => {});
+    storage.apply(
+      { meta: [encodeBoot(environment.primitives, this.shutdownRecord(false))], reserve: "start" },
+      () => {},
+    );
   }
 
   *#ask(name: string): Task<StartAnswer> {

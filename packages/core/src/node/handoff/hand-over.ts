@@ -14,23 +14,31 @@ export interface HandOverParts {
   readonly journalCopies: JournalCopies;
 }
 
+/** `kept`: the owner has the state on its disk. `full`: it has no room for the state, or has not taken the receipts. */
+export type HandedOver = "kept" | "full" | "failed";
+
 /** Gives true if the owner has the state on its disk. */
-export function* sendToOwner(
+export function* sendToOwner(parts: HandOverParts, to: string, key: KeyId, body: Uint8Array): Task<boolean> {
+  return (yield* handOver(parts, to, key, body)) === "kept";
+}
+
+export function* handOver(
   { peers, placements, journalCopies }: HandOverParts,
   to: string,
   key: KeyId,
   body: Uint8Array,
-): Task<boolean> {
+): Task<HandedOver> {
   const { epoch, phase } = placements.of(key.partition);
   if (!placements.isOwner(key.partition)) {
     const what = `${to} to store the deduplication records`;
-    if (!(yield* waitFor<boolean>(what, (done) => journalCopies.send(to, key.partition, done)))) return false;
+    if (!(yield* waitFor<boolean>(what, (done) => journalCopies.send(to, key.partition, done)))) return "full";
   }
   const message: Message = { kind: "store", id: key.id, body, complete: false, epoch, phase };
   const reply = yield* ask(peers, to, message, limits.handoffTimeoutMs);
   // If the partition has begun to change owners in the meantime, the new owners may not get this state.
-  if (placements.of(key.partition).epoch !== epoch) return false;
+  if (placements.of(key.partition).epoch !== epoch) return "failed";
   // An owner answers so when it has stored a stray (requests/stray-fence.ts).
   const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
-  return isStray || (reply.kind === "stored" && reply.status === "durable");
+  const status = reply.kind === "stored" ? reply.status : undefined;
+  return isStray || status === "durable" ? "kept" : status === "full" ? "full" : "failed";
 }

@@ -19,7 +19,7 @@ import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
 import { spend } from "../rpc/waits.js";
-import { sendToOwner, type HandOverParts } from "./hand-over.js";
+import { handOver, type HandedOver, type HandOverParts } from "./hand-over.js";
 import type { Hints } from "./hints.js";
 import type { OutageLog } from "./outage-log.js";
 
@@ -48,6 +48,8 @@ export class Handoff {
   /** The instances of the members for which a pass is running. */
   readonly #passes = new Set<number>();
   readonly #backoff: Backoff;
+  /** The instances of the members whose last pass ended at a full disk. */
+  readonly #full = new Set<number>();
   /** The number of hints that an owner has confirmed. */
   #replayed = 0;
   /** The number of hints whose state was damaged on this node before it could be delivered. */
@@ -101,53 +103,73 @@ export class Handoff {
   #startPasses(): void {
     const { environment, hints, scope } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    for (const target of hints.queue.targets)
-      if (!this.#passes.has(target.instance) && this.#backoff.isDue(target.instance, nowMs))
-        scope.start(this.#pass(target));
+    const { awaited } = hints.queue;
+    for (const partition of awaited) if (!hints.queue.hasHintUpTo(partition, Infinity)) awaited.delete(partition);
+    for (const target of hints.queue.targets) {
+      const { instance } = target;
+      const isDue = this.#backoff.isDue(instance, nowMs) || (awaited.size > 0 && this.#full.has(instance));
+      if (isDue && !this.#passes.has(instance)) scope.start(this.#pass(target));
+    }
   }
 
-  /** Delivers one member's hints, oldest first and several at a time. After a failure, the rest waits for a later pass. */
+  /**
+   * Hints keep the expired values of their partition from being removed. A full member needs that space before it can take
+   * the hints. So the other owners get these, and anti-entropy brings them to that member later (I946).
+   */
   *#pass({ instance }: HintTarget): Task {
-    const { environment, hints, scope } = this.#options;
-    const { clock } = environment;
-    const ended = new Signal();
-    let [running, skipped, hasFailed] = [0, 0, false];
-    const onEnd = (isSettled: boolean): void => {
-      running--;
-      hasFailed ||= !isSettled;
-      ended.wake();
-    };
+    const { environment, hints } = this.#options;
     this.#passes.add(instance);
+    this.#full.delete(instance);
     try {
-      for (const hint of hints.queue.for(instance)) {
-        const to = this.#destination(hint);
-        if (to !== undefined) {
-          running++;
-          scope.start(this.#deliver(hint, to), onEnd);
-        } else if (++skipped % SKIPPED_AT_ONCE === 0) yield* sleep(clock, 1, "the next step of its pass");
-        yield* ended.until("its deliveries", () => running < limits.handoffsAtOnce);
-        if (hasFailed) break;
-      }
-      yield* ended.until("its deliveries", () => running === 0);
-      this.#backoff.ended(instance, !hasFailed, clock.monotonicMs());
+      const outcome = yield* this.#deliverAll(instance, (hint) => this.#destination(hint));
+      this.#backoff.ended(instance, outcome === "kept", environment.clock.monotonicMs());
+      if (outcome !== "full") return;
+      this.#full.add(instance);
+      const { awaited } = hints.queue;
+      if (awaited.size === 0) return;
+      yield* this.#deliverAll(instance, (hint) => (awaited.has(hint.partition) ? this.#otherOwner(hint) : undefined));
     } finally {
       this.#passes.delete(instance);
     }
   }
 
-  /** Gives false if the owner or this node's disk has failed, so that the pass should end. */
-  *#deliver(hint: QueuedHint, to: string): Task<boolean> {
+  /** Delivers one member's hints, oldest first and several at a time. After a failure, the rest waits for a later pass. */
+  *#deliverAll(instance: number, destinationOf: (hint: QueuedHint) => string | undefined): Task<HandedOver> {
+    const { environment, hints, scope } = this.#options;
+    const ended = new Signal();
+    let [running, skipped] = [0, 0];
+    let outcome = "kept" as HandedOver;
+    const onEnd = (delivered: HandedOver): void => {
+      running--;
+      if (outcome === "kept") outcome = delivered;
+      ended.wake();
+    };
+    for (const hint of hints.queue.for(instance)) {
+      const to = destinationOf(hint);
+      if (to !== undefined) {
+        running++;
+        scope.start(this.#deliver(hint, to), onEnd);
+      } else if (++skipped % SKIPPED_AT_ONCE === 0) yield* sleep(environment.clock, 1, "the next step of its pass");
+      yield* ended.until("its deliveries", () => running < limits.handoffsAtOnce);
+      if (outcome !== "kept") break;
+    }
+    yield* ended.until("its deliveries", () => running === 0);
+    return outcome;
+  }
+
+  /** Gives `kept` unless the owner or this node's disk has failed, so that the pass should end. */
+  *#deliver(hint: QueuedHint, to: string): Task<HandedOver> {
     const { environment, placements, replica, budget, hints } = this.#options;
     const key = placements.keyOf(hint.id);
     yield* spend(budget, "hints", hint.bytes);
-    if (!hints.queue.isCurrent(hint)) return true;
+    if (!hints.queue.isCurrent(hint)) return "kept";
     const record = recordOf(yield* wait<Held>((done) => replica.read(key, done)));
     if (record === undefined) return yield* this.#removeHint(key, hint, (held) => this.#withoutState(key, hint, held));
     // If this node is the destination, it is an owner, and its own copy is the one that the hint needs.
-    const isKept = to === environment.self || (yield* sendToOwner(this.#options, to, key, record.body));
-    if (!isKept && !environment.injectedBugs.has("hint-dropped-early")) {
+    const outcome = to === environment.self ? "kept" : yield* handOver(this.#options, to, key, record.body);
+    if (outcome !== "kept" && !environment.injectedBugs.has("hint-dropped-early")) {
       yield* noteFailure(`${to} has not confirmed that it stored a hinted write`);
-      return false;
+      return outcome;
     }
     const count = (): void => {
       this.#replayed++;
@@ -179,6 +201,16 @@ export class Handoff {
     return preferred ?? (hints.mayBeCounted(hint) ? undefined : alive[0]);
   }
 
+  /** An owner that is up, other than the member that the hint is for. This node comes first, since its copy needs no space. */
+  #otherOwner(hint: QueuedHint): string | undefined {
+    const { environment, membership, placements, hints } = this.#options;
+    const { reads, phase } = placements.of(hint.partition);
+    if (phase !== 3 || hints.mayBeCounted(hint)) return undefined;
+    if (reads.includes(environment.self)) return this.isUrgent ? undefined : environment.self;
+    const name = membership.memberTable.nameOf(hint.target.instance);
+    return reads.find((owner) => owner !== name && membership.seemsAlive(owner));
+  }
+
   /**
    * Whether the hint has waited so long that any owner may receive it. This is also true for a hint from the future: it
    * was stored while the clock was wrong, so its age is unknown.
@@ -191,9 +223,14 @@ export class Handoff {
 
   /**
    * Removes the hint from the disk, in one write with what `decide` makes of the key's record. `decide` drops it from the
-   * queue, or keeps it by giving undefined. A hint that a later write has renewed stays. Gives false if the write fails.
+   * queue, or keeps it by giving undefined. A hint that a later write has renewed stays. Gives `failed` if the write does.
    */
-  *#removeHint(key: KeyId, hint: QueuedHint, decide: (held: Held) => Decided, onRemoved?: () => void): Task<boolean> {
+  *#removeHint(
+    key: KeyId,
+    hint: QueuedHint,
+    decide: (held: Held) => Decided,
+    onRemoved?: () => void,
+  ): Task<HandedOver> {
     const { replica, hints } = this.#options;
     const { queue } = hints;
     const isSettled = yield* wait<boolean>((done) => {
@@ -212,7 +249,7 @@ export class Handoff {
       });
     });
     if (!isSettled) yield* noteFailure("the disk has refused the removal of a hint");
-    return isSettled;
+    return isSettled ? "kept" : "failed";
   }
 
   /** An owner has the state on its disk. The record stays, and the sweeper hears of it once the hint has left the queue. */

@@ -41,7 +41,7 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const { environment, jobs, linkLosses } = parts;
   const [scope, feedScope] = [jobs.scope("links"), jobs.scope("feeds for links")];
   let hasStarted = false;
-  const canServe = (): boolean => hasStarted && node.canCoordinate();
+  const canServe = (): boolean => hasStarted && !parts.storage.isStartUnrecorded && node.canCoordinate();
   const linked = new LinkedBuckets(environment, parts.buckets, parts.linkFacts);
   const arrivalRules = new ArrivalRules(environment.primitives.text, environment.settings.siblingsMax);
   const shared = { ...parts, ...ofNode, linked, arrivalRules };

@@ -19,7 +19,7 @@ export interface MemberCallsOptions {
   readonly membership: Membership;
   readonly feedService: FeedService;
   readonly copyService: CopyService;
-  readonly storage: { readonly isBacklogged: boolean };
+  readonly storage: { readonly isBacklogged: boolean; readonly isStartUnrecorded: boolean };
 }
 
 export class MemberCalls {

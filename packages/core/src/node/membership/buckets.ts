@@ -1,5 +1,5 @@
 /** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Outcome, WAYS_OUT } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { BucketNames, isConsistentKind, isItem, isOrderedKind, isRegister, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -303,5 +303,6 @@ const TOO_MANY = fail(
 function notKept(error: StorageError, effect: "none" | "unknown"): Outcome<never> {
   const detail = "this node could not write the change of the bucket to its disk; try another node";
   // A flush that has failed may have stored the change, which then applies after the restart.
-  return error === "full" ? fail("storage-full", detail, effect) : fail("storage-failed", detail, "unknown");
+  if (error === "failed") return fail("storage-failed", detail, "unknown");
+  return fail("storage-full", `${detail}, or ${WAYS_OUT}`, effect);
 }

@@ -50,7 +50,7 @@ interface Change {
 
 /** How often the definitions are compared with the indexes. */
 const LOOK_MS = 1_000;
-/** A step that finds no room takes the deletes of its flush with it, so the pauses between such steps grow to this. */
+/** The pauses between steps that find no room grow to this. */
 const REFUSED_PAUSE_MAX_MS = 10_000;
 const REMOVALS_AT_ONCE = 2_048;
 const RECHECKS_AT_ONCE = 256;
@@ -64,7 +64,7 @@ export class Builder {
 
   *run(): Task {
     for (let turn = 0, refusals = 0; ; turn++) {
-      const change = yield* this.#prepare(turn);
+      const change = yield* this.#prepare(turn, refusals);
       if (change === undefined) {
         yield* this.#rest(LOOK_MS, "something to build");
         continue;
@@ -84,13 +84,14 @@ export class Builder {
   }
 
   /** Reads what the next step needs. Gives undefined if there is nothing to write. */
-  *#prepare(turn: number): Task<Change | undefined> {
+  *#prepare(turn: number, refusals: number): Task<Change | undefined> {
     const all = this.#options.builds.all();
     const open = all.filter(({ isBuilt }) => !isBuilt);
     // The builds take turns, so that a small table's index does not wait for a large one's.
     const build = open[turn % open.length];
     if (build === undefined) return yield* this.#recheck(all);
-    if (build.retired !== "no") return yield* this.#remove(build);
+    if (build.retired !== "no")
+      return yield* this.#remove(build, Math.ceil(REMOVALS_AT_ONCE / 4 ** Math.min(refusals, 5)));
     return yield* this.#advance(
       open.filter(({ retired, nextHash }) => retired === "no" && nextHash === build.nextHash),
     );
@@ -123,14 +124,14 @@ export class Builder {
     return undefined;
   }
 
-  /** Removes a retired index. Its marks go last, so that a start continues the removal. */
-  *#remove(build: Build): Task<Change | undefined> {
+  /** Removes a retired index. Its marks go last, so that a start continues the removal. `most`: fewer entries while the disk refuses. */
+  *#remove(build: Build, most: number): Task<Change | undefined> {
     const { storage, builds } = this.#options;
     const rollbacks = this.#rollbacks;
     const retired = build.mark("retired");
     if (build.retired === "unsaved") return { rollbacks, marks: [[build, retired]] };
     const removed = yield* wait<readonly Uint8Array[] | undefined>((done) =>
-      storage.range(spanUnder(build.head), REMOVALS_AT_ONCE, done),
+      storage.range(spanUnder(build.head), most, done),
     );
     if (removed === undefined) {
       yield* noteFailure("the entries of a dropped index could not be read");

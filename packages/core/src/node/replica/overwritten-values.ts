@@ -64,6 +64,7 @@ export class OverwrittenValues {
   readonly #partition: number;
   /** False before {@link start} has read which values are on disk, after a stop, and if none are kept. */
   #isOpen = false;
+  readonly #refused: RecordWrite[] = [];
   readonly #scope: Scope;
   readonly #pacing: Pacing;
   /** The searches for discarded candidates that run elsewhere, with the reads that wait for them. */
@@ -205,6 +206,8 @@ export class OverwrittenValues {
   }
 
   #write({ hash: keyHash, id }: KeyId, record: Uint8Array, kind: PastKind = "overwritten"): readonly RecordWrite[] {
+    // These values take at most half of the free space. They must not make a full disk refuse a delete, or refill what it frees.
+    if (this.#options.storage.hasRoom?.(record.length + (this.#list.kiB * KIB) / 2) === false) return NOTHING;
     const hash = storedHash(keyHash);
     const partition = this.#partition;
     const nowMs = this.#options.environment.clock.wallMs();
@@ -265,9 +268,12 @@ export class OverwrittenValues {
       (stored) => this.#isDeleted(stored) && found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 }),
     );
     while (yield* walk.next());
-    const gone = found.filter(({ hash, slot }) => this.#list.drop(hash, slot, lastAt));
-    const records = gone.map(({ hash, slot }) => this.#removal(hash, slot));
-    return (yield* wait((done) => storage.apply({ records }, done))) === undefined;
+    while (found.length > 0) {
+      const some = found.splice(0, REMOVE_AT_ONCE).filter(({ hash, slot }) => this.#list.drop(hash, slot, lastAt));
+      const records = some.map(({ hash, slot }) => this.#removal(hash, slot));
+      if ((yield* wait((done) => storage.apply({ records }, done))) !== undefined) return false;
+    }
+    return true;
   }
 
   #isDeleted({ hash, value }: StoredRecord): boolean {
@@ -292,13 +298,21 @@ export class OverwrittenValues {
 
   /** Returns how many values it has removed. */
   #removeOld(): number {
-    const { environment, storage } = this.#options;
-    const { clock, settings } = environment;
-    const records: RecordWrite[] = [];
+    const { clock, settings } = this.#options.environment;
+    const records = this.#refused
+      .splice(0, REMOVE_AT_ONCE)
+      .filter(({ hash, key }) => this.#list.drop(hash, key[0] ?? 0, 0));
     const untilMs = clock.wallMs() - settings.lwwHistoryMs;
-    this.#list.removeBefore(untilMs, REMOVE_AT_ONCE, (hash, slot) => records.push(this.#removal(hash, slot)));
-    if (records.length > 0) storage.apply({ records }, () => {});
+    this.#list.removeBefore(untilMs, REMOVE_AT_ONCE - records.length, (hash, slot) =>
+      records.push(this.#removal(hash, slot)),
+    );
+    if (records.length > 0) this.#removeForgotten(records);
     return records.length;
+  }
+
+  /** The list has forgotten these values. If a full disk refuses their removal, it is repeated, unless a slot has a new value by then. */
+  #removeForgotten(records: readonly RecordWrite[]): void {
+    this.#options.storage.apply({ records }, (error) => error === "full" && this.#refused.push(...records));
   }
 }
 

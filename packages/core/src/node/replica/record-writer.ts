@@ -6,7 +6,7 @@ import { idOf, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
 import { isRegisterBody, isSameDelete, isTombstone } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
-import type { EntryChanges, MetaWrite, Storage, RecordWrite, StorageError } from "../../ports/storage.js";
+import type { EntryChanges, MetaWrite, Storage, RecordWrite, Reserve, StorageError } from "../../ports/storage.js";
 import type { Journal } from "../../receipts/journal.js";
 import type { Addition } from "../../receipts/volume.js";
 import {
@@ -26,7 +26,7 @@ import type { BucketTags } from "./bucket-tags.js";
 import type { FeedNumbers } from "./feed-numbers.js";
 import { LeavingReceipts, NO_ADDITIONS } from "./leaving-receipts.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
-import type { PartitionStats } from "./partition-stats.js";
+import type { PartitionStats, StateSummary } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Held, type Removal } from "./held.js";
 import type { RecentStates } from "./recent-states.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
@@ -116,8 +116,8 @@ export class RecordWriter {
     const receipts = bodyBefore === undefined ? NO_ADDITIONS : this.#leaving.ofPlain(key, bodyBefore, body);
     trees.changed(key.partition, key.hash, old?.digest ?? NO_DIGEST, digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
-    this.#apply(key, record, markOf(summary), entries, kept, receipts, meta, stored);
     if (summary !== summaryBefore) stats.changed(key, summaryBefore, summary);
+    this.#apply(key, record, summary, entries, kept, receipts, meta, stored);
   }
 
   /** Writes a register's state as this node's vote, in place of what `Replica.glance` has just shown. */
@@ -142,7 +142,7 @@ export class RecordWriter {
     this.#apply(
       key,
       { body, digest, incomplete: false, lifetime: undefined, voted: true, unlisted },
-      markOf(summary),
+      summary,
       entries,
       NO_RECORDS,
       receipts,
@@ -166,7 +166,9 @@ export class RecordWriter {
       : this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
     if (sameBody && isSameBeside(before, change) && number === before.number) {
       // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
-      storage.apply({ records: receipts.map(({ write }) => write), meta }, (error) => {
+      // There can be a hint for each key, so hints must leave the room of facts.
+      const reserve = meta.some(({ value }) => value !== undefined) ? "tombstone" : undefined;
+      storage.apply({ records: receipts.map(({ write }) => write), meta, reserve }, (error) => {
         for (const { settle } of receipts) settle(error);
         done(error ?? "durable");
       });
@@ -188,8 +190,10 @@ export class RecordWriter {
     if (change.displacements !== undefined) kept = overwritten.keepDiscarded(key, change.displacements);
     const entries = this.#options.entries.changes(key, before, record);
     const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
-    this.#apply(key, record, markOf(summary), entries, kept, receipts, meta, stored);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
+    // The reaper's mark adds nothing, and an expired value goes only after it (I940).
+    const isMark = sameBody && reaped === true && meta.length === 0;
+    this.#apply(key, record, summary, entries, kept, receipts, meta, stored, isMark ? "removal" : undefined);
   }
 
   remove(key: KeyId, held: Held, { meta = [] }: Removal, done: (status: StoredStatus) => void): void {
@@ -200,11 +204,11 @@ export class RecordWriter {
     if (before?.number !== undefined && before.reaped !== true) this.#options.feedNumbers.gaveUp();
     const { partition, hash, id } = key;
     const entries = this.#options.entries.changes(key, before, undefined);
+    stats.changed(key, before && states.outline(before.body), undefined);
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }], entries, meta }, (error) => {
       this.#applied(key, error);
       done(error ?? "durable");
     });
-    stats.changed(key, before && states.outline(before.body), undefined);
   }
 
   /** A state that stays keeps its number. Otherwise two sites would send it back and forth. */
@@ -217,12 +221,13 @@ export class RecordWriter {
   #apply(
     key: KeyId,
     record: LocalRecord,
-    mark: number,
+    summary: StateSummary,
     entries: EntryChanges | undefined,
     kept: readonly RecordWrite[],
     receipts: readonly Addition[],
     meta: readonly MetaWrite[],
     done: (status: StoredStatus) => void,
+    ofBatch?: Reserve,
   ): void {
     const { storage, tags } = this.#options;
     const { partition, hash, id } = key;
@@ -233,16 +238,20 @@ export class RecordWriter {
     const fact = tags.factFor(tag);
     const value = this.#encoder.encode(hash, record);
     // A full disk must still take deletes: a state without a value, and the register that DeleteTable changes (I488).
-    const reserve = mark === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
+    const mark = markOf(summary);
+    const reserve = summary.valued === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
     const write: RecordWrite = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag, reserve };
     const records = kept.length === 0 ? [write] : [write, ...kept];
     for (const added of receipts) records.push(reserve === "fact" ? { ...added.write, reserve } : added.write);
-    storage.apply({ records, entries, meta: fact === undefined ? meta : [...meta, fact] }, (error) => {
-      for (const { settle } of receipts) settle(error);
-      if (error === undefined && fact !== undefined) tags.proven(tag);
-      this.#applied(key, error);
-      if (!isEarly) done(error ?? "durable");
-    });
+    storage.apply(
+      { records, entries, meta: fact === undefined ? meta : [...meta, fact], reserve: ofBatch },
+      (error) => {
+        for (const { settle } of receipts) settle(error);
+        if (error === undefined && fact !== undefined) tags.proven(tag);
+        this.#applied(key, error);
+        if (!isEarly) done(error ?? "durable");
+      },
+    );
     if (isEarly) done("durable");
   }
 

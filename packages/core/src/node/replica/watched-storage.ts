@@ -3,12 +3,13 @@
  * heartbeats, so gossip tells the others of the disk as well (I78). After a failed flush the node ends, also if the write came from background work (I30).
  */
 import { assert } from "../../base/assert.js";
-import { fail } from "../../base/failure.js";
+import { fail, WAYS_OUT } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { ampleMemory } from "../../base/memory-shares.js";
 import type { Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
+import { isEmptyBatch, rankOf } from "../../ports/reserve.js";
 import type {
   Batch,
   IndexEntry,
@@ -43,12 +44,17 @@ export class WatchedStorage implements Storage {
   #pendingBytes = 0;
   /** When a batch last became durable. If none has since, when the first of the pending ones was applied. */
   #progressMs = 0;
+  /** See {@link recordStartLater}. */
+  #startRecord: Batch | undefined;
+  #isRecordingStart = false;
   #hasFailed = false;
   #closed = false;
   /** Called once when a flush has failed, before the callback of its batch. */
   onFailed: () => void = () => {};
   /** Called each time the disk becomes full. */
   onFull: () => void = () => {};
+  /** Called each time it takes values again. */
+  onRoom: () => void = () => {};
 
   constructor(
     inner: Storage,
@@ -74,6 +80,19 @@ export class WatchedStorage implements Storage {
     return this.#isFull;
   }
 
+  /**
+   * The disk had no room for the record of this start. The next start would get the same number, so nothing else may be
+   * stored, and no other member or site may hear of this one: they would take the folder for an old copy (I945).
+   */
+  get isStartUnrecorded(): boolean {
+    return this.#startRecord !== undefined;
+  }
+
+  /** The batch is tried again at each {@link look}, and at each write. */
+  recordStartLater(batch: Batch): void {
+    this.#startRecord = batch;
+  }
+
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
@@ -84,24 +103,46 @@ export class WatchedStorage implements Storage {
   }
 
   apply(batch: Batch, done: (error: StorageError | undefined) => void): void {
+    if (this.#startRecord !== undefined && batch !== this.#startRecord && !isEmptyBatch(batch)) {
+      this.#recordStart();
+      this.#refused();
+      return done("full");
+    }
     if (this.#pending++ === 0) this.#progressMs = this.#clock.monotonicMs();
     let isSettled = false;
+    let hasReturned = false;
     // Asked now, so that the callback does not keep the batch in memory until it is flushed.
     const bytes = bytesOfValues(batch);
-    const isOrdinary = hasOrdinaryValue(batch);
+    const isOrdinary = rankOf(batch) === "value";
     this.#pendingBytes += bytes;
     this.#inner.apply(batch, (error) => {
       assert(!isSettled, "a batch becomes durable, or fails, once");
       isSettled = true;
       this.#pending--;
       this.#pendingBytes -= bytes;
-      this.#progressMs = this.#clock.monotonicMs();
+      // A refusal at once says nothing about the disk.
+      if (error !== "full" || hasReturned) this.#progressMs = this.#clock.monotonicMs();
       if (isOrdinary) this.#refusesValues = error === "full";
       if (error === "failed") this.#failed();
       else if (error === "full") this.#refused();
-      else if (this.#isFull && (bytes > 0 || isOrdinary) && !this.#refusesValues) this.#setFull(false);
+      else if (this.#isFull && (bytes > 0 || isOrdinary) && !this.#refusesValues && this.hasRoom(0) !== false)
+        this.#relieved();
       done(error);
     });
+    hasReturned = true;
+  }
+
+  hasRoom(bytes: number): boolean | undefined {
+    return this.#startRecord === undefined && this.#inner.hasRoom?.(bytes);
+  }
+
+  /** Asks the engine, so that a full disk, and its end, are known without a write. */
+  look(): void {
+    this.#recordStart();
+    const hasRoom = this.hasRoom(0);
+    if (hasRoom !== undefined) this.#refusesValues = !hasRoom;
+    if (hasRoom === false && !this.#isFull) this.#refused();
+    if (hasRoom === true && this.#isFull) this.#relieved();
   }
 
   get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached?: boolean): void {
@@ -158,12 +199,32 @@ export class WatchedStorage implements Storage {
     this.#inner.close(done);
   }
 
-  /** One line in the log when it begins, and one when it ends: a busy node refuses thousands of writes in between. */
+  /** It is flushed twice, for the reason that start/folder-boot.ts gives. */
+  #recordStart(): void {
+    const batch = this.#startRecord;
+    if (batch === undefined || this.#isRecordingStart || this.#closed) return;
+    this.#isRecordingStart = true;
+    const end = (error: StorageError | undefined): void => {
+      this.#isRecordingStart = false;
+      if (error === undefined) this.#startRecord = undefined;
+    };
+    this.apply(batch, (error) => (error === undefined ? this.apply(batch, end) : end(error)));
+  }
+
+  /** Only the first refusal gets a line in the log: a busy node refuses thousands of writes. */
   #refused(): void {
     if (this.#isFull) return void this.#faults.count("disk-full");
-    this.#faults.report("disk-full", "the disk is full: this member stores nothing new until there is space");
+    this.#faults.report(
+      "disk-full",
+      `the disk is full: this member stores nothing new until there is space; ${WAYS_OUT}`,
+    );
     this.#setFull(true);
     this.onFull();
+  }
+
+  #relieved(): void {
+    this.#setFull(false);
+    this.onRoom();
   }
 
   #setFull(isFull: boolean): void {
@@ -176,13 +237,6 @@ export class WatchedStorage implements Storage {
     this.#hasFailed = true;
     this.onFailed();
   }
-}
-
-/** Whether it has a value, or the entries of a build, that may not use the reserve of a full disk. */
-function hasOrdinaryValue({ records = [], entries }: Batch): boolean {
-  if (entries?.isBulk === true) return true;
-  for (const { value, reserve } of records) if (value !== undefined && reserve === undefined) return true;
-  return false;
 }
 
 function bytesOfValues({ records = [] }: Batch): number {

@@ -2,7 +2,7 @@
  * The first step of every request, from HTTP, the peer protocol or an embedding program. Refuses requests while this
  * node can't serve them, limits how many run at once (in-flight.ts), and delays them until the node knows the time.
  */
-import { fail, type Failure, type Outcome, ok } from "../../base/failure.js";
+import { fail, type Failure, type Outcome, ok, WAYS_OUT } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { isWrite, valueBytesOf } from "../../base/transaction.js";
 import type { Faults } from "../../ports/faults.js";
@@ -270,7 +270,8 @@ export class Intake {
     const { operation, door, key } = request;
     const about = { operation, door, partition: key.partition, code, why: detail };
     const id = this.#options.faults.report("request-failed", "a request failed", about);
-    return { ok: false, failure: { ...outcome.failure, detail: `${detail} (${id} in the log)` } };
+    const advice = code === "storage-full" ? `; ${WAYS_OUT}, then try again` : "";
+    return { ok: false, failure: { ...outcome.failure, detail: `${detail}${advice} (${id} in the log)` } };
   }
 
   /**

@@ -399,7 +399,7 @@ export class PutDriver<T> implements StoreListener {
     const effect: Effect = this.#started ? "unknown" : "none";
     const full = this.#accumulator.count("full");
     if (full > this.#owners.length - needed) {
-      const detail = `${full} of the key's ${this.#owners.length} replicas have no space; make room on them, then try again`;
+      const detail = `${full} of the key's ${this.#owners.length} replicas have no space`;
       this.#answer(fail("storage-full", detail, effect, { needed, received }));
       return;
     }

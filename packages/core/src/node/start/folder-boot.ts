@@ -28,6 +28,7 @@ import {
 } from "../replica/actors.js";
 import { loadMarks } from "../order/build-marks.js";
 import { BucketTags } from "../replica/bucket-tags.js";
+import type { WatchedStorage } from "../replica/watched-storage.js";
 import { loadNotes } from "../tombstones/note-blocks.js";
 import { checkpointRemovals, readMeta, write } from "./folder.js";
 import { diskFailed, StartFailure, unusable } from "./start-failure.js";
@@ -35,8 +36,9 @@ import type { StartOptions } from "./start-options.js";
 
 export interface FolderBootOptions extends Pick<
   StartOptions,
-  "primitives" | "storage" | "clock" | "rng" | "entropy" | "log" | "settings" | "injectedBugs"
+  "primitives" | "clock" | "rng" | "entropy" | "log" | "settings" | "injectedBugs"
 > {
+  readonly storage: WatchedStorage;
   readonly faults: Faults;
   readonly identity: Identity;
   /** Identifies this process, also among earlier starts of the same node. */
@@ -70,7 +72,7 @@ export function* bootFolder(
 }
 
 function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrite[]): Task<Counted | StartFailure> {
-  const { primitives, rng, entropy, identity, hasLosses } = options;
+  const { primitives, rng, entropy, log, identity, hasLosses } = options;
   const journal = newJournal(options);
   const last = yield* readMeta(options, bootMetaName, decodeBoot);
   if (last === "damaged") return unusable("how often it was started", "its boot record");
@@ -82,6 +84,8 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
 
   // The journal must note the losses before the store forgets them.
   yield* wait<void>((done) => journal.load({ hasLosses, isFirstStart: last === undefined }, done));
+  if (journal.wasDamaged)
+    log("warn", "deduplication records are damaged; the retry of an earlier write may fail with outcome-unknown", {});
   if (hasLosses) {
     // Records that transfers have brought may be lost too. So no partition counts as complete, and this node proves no
     // key absent, until it has merged them all again (I63).
@@ -95,7 +99,15 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
   const error =
     (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ??
     (yield* write(options, { meta: [record] }));
-  return error === undefined ? { boot, start, journal } : diskFailed(error);
+  if (error === undefined) return { boot, start, journal };
+  if (error !== "full" || meta.length > 1) return diskFailed(error);
+  options.storage.recordStartLater({ meta, reserve: "start" });
+  log(
+    "warn",
+    "the disk has no room to record this start: until it has, this member serves reads from its own copy only",
+    {},
+  );
+  return { boot, start, journal };
 }
 
 /** It reads the machine's clock until the node gives it the cluster's. */

@@ -17,9 +17,9 @@ export function readMeta<T>(
   return wait((done) => storage.getMeta(name, (outcome) => done(decode(primitives, outcome))));
 }
 
-/** Waits until the batch is durable, or has failed. */
+/** Waits until the batch is durable, or has failed. It may use the last bytes of a full disk. */
 export function write({ storage }: Folder, batch: Batch): Task<StorageError | undefined> {
-  return wait((done) => storage.apply(batch, done));
+  return wait((done) => storage.apply({ ...batch, reserve: "start" }, done));
 }
 
 /** The writes that make all unfinished transfers begin again. */

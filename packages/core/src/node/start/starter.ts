@@ -5,6 +5,7 @@
 import { Scope } from "../../base/scope.js";
 import { wait, type Task } from "../../base/task.js";
 import { Faults } from "../../ports/faults.js";
+import { heldBack } from "../../ports/no-network.js";
 import type { Address, Link, NetworkHandler } from "../../ports/network.js";
 import type { Losses } from "../../ports/storage.js";
 import { NO_CLUSTER, PROTOCOL_VERSION } from "../../wire/frame.js";
@@ -33,6 +34,8 @@ import { Joining } from "./joining.js";
 import { OwnCredentials } from "./own-credentials.js";
 import { diskFailed, StartFailure, unusable } from "./start-failure.js";
 import type { StartOptions } from "./start-options.js";
+
+const STILL_STARTING = "this node is still starting";
 
 /** The network's handler for the life of the process: first for joining, then for the node. */
 export class Starter implements NetworkHandler {
@@ -103,13 +106,14 @@ export class Starter implements NetworkHandler {
   // ── NetworkHandler ──
 
   admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
+    if (hello.role !== "client" && this.#options.storage.isStartUnrecorded) return STILL_STARTING;
     if (this.#node !== undefined)
       return (
         this.#node.oldMemberRefusal(hello) ?? this.#access?.refusalOf(hello, certified, own) ?? this.#node.admit(hello)
       );
     // This node is waiting for its seeds. Another waiting node may connect, so that they can elect a founder.
     const isWaiting = this.#joining?.answer !== undefined && hello.role === "joiner";
-    return isWaiting ? undefined : "this node is still starting";
+    return isWaiting ? undefined : STILL_STARTING;
   }
 
   doubt(hello: Hello, own?: Hello): string | undefined {
@@ -223,7 +227,7 @@ export class Starter implements NetworkHandler {
       ...known,
       environment,
       storage,
-      network,
+      network: storage.isStartUnrecorded ? heldBack(network, () => storage.isStartUnrecorded) : network,
       indexesOf: this.#options.indexesOf,
       functions: this.#options.functions ?? [],
       recorderOf: this.#options.recorderOf,

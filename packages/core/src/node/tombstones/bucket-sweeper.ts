@@ -32,6 +32,8 @@ const PACE = { records: 512, bytes: Infinity };
 const READS_AT_ONCE = 16;
 /** After a disk has refused a removal. */
 const RETRY_MS = 5_000;
+/** The same within a pass. The log gives the space of earlier removals back as it merges, so the pass waits, and goes on where it is. */
+const REFUSED_PAUSES_MS = [20, 100, 500, 1_000, 2_000];
 
 export class BucketSweeper {
   readonly #options: BucketSweeperOptions;
@@ -105,7 +107,7 @@ export class BucketSweeper {
   }
 
   *#sweep(bucket: string, kind: KeyKind): Task {
-    const take = (ids: readonly Uint8Array[]): Task => this.#remove(bucket, ids);
+    const take = (ids: readonly Uint8Array[]): Task => this.#removePatiently(bucket, ids);
     if (yield* walkKeys(this.#options, { pacing: this.#pacing, bucket, kind, take })) this.#hasDoubts = true;
   }
 
@@ -126,20 +128,38 @@ export class BucketSweeper {
     return [{ kind: "put", id: key.id, value: undefined, contentType: "", context, ...manner }];
   }
 
-  /** The next removal begins as soon as a record has been read, so that the writes of all share a flush. */
-  *#remove(bucket: string, ids: readonly Uint8Array[]): Task {
+  /** Repeats refused removals as long as some succeed. The others wait for the next pass. */
+  *#removePatiently(bucket: string, ids: readonly Uint8Array[]): Task {
+    let refused = yield* this.#remove(bucket, ids);
+    for (let at = 0; refused.length > 0 && at < REFUSED_PAUSES_MS.length && !this.#hasFailed;) {
+      yield* this.#pacing.rest(REFUSED_PAUSES_MS[at] as number, "space on the disk");
+      const { length } = refused;
+      refused = yield* this.#remove(bucket, refused);
+      at = refused.length < length ? 0 : at + 1;
+    }
+    this.#hasFailed ||= refused.length > 0;
+  }
+
+  /** The next removal begins as soon as a record has been read, so that the writes of all share a flush. Gives the ids that the disk has refused. */
+  *#remove(bucket: string, ids: readonly Uint8Array[]): Task<readonly Uint8Array[]> {
     const ended = new Signal();
+    const refused: Uint8Array[] = [];
     let open = ids.length;
-    const end = (): void => void (--open === 0 && ended.wake());
     const reads = ids.map((id) =>
-      waitFor(undefined, (onRead, owner) => owner.start(this.#removeOne(bucket, id, onRead), end)),
+      waitFor(undefined, (onRead, owner) =>
+        owner.start(this.#removeOne(bucket, id, onRead), (isStored) => {
+          if (!isStored) refused.push(id);
+          if (--open === 0) ended.wake();
+        }),
+      ),
     );
     yield* all(reads, READS_AT_ONCE);
     yield* ended.until("the disk", () => open === 0);
+    return refused;
   }
 
   /** The replica shows a record without its deleted versions, so storing what it shows removes them. */
-  *#removeOne(bucket: string, id: Uint8Array, onRead: () => void): Task {
+  *#removeOne(bucket: string, id: Uint8Array, onRead: () => void): Task<boolean> {
     const { environment, replica } = this.#options;
     const key = keyIdOfBytes(environment.primitives, environment.identity.partitions, id);
     let deletes: PutCommand[] = [];
@@ -156,8 +176,8 @@ export class BucketSweeper {
       replica.modify(key, decide, done);
     });
     if (status === "left") this.#hasDoubts = true;
-    else if (status !== "durable") this.#hasFailed = true;
     for (const each of deletes) yield* waitFor("the delete of a key", (done) => this.deleteVersions(each, done));
+    return status === "durable" || status === "left";
   }
 
   #releaseTag(bucket: string): void {

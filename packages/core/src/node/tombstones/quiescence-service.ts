@@ -16,7 +16,7 @@ export interface QuiescenceServiceOptions {
   readonly storage: Storage;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
-  readonly hints: Pick<HintQueue, "hasHintUpTo">;
+  readonly hints: Pick<HintQueue, "hasHintUpTo" | "awaited">;
   readonly notes: Notes;
   /** The number of this start. */
   readonly boot: number;
@@ -91,7 +91,9 @@ export class QuiescenceService {
     const held = new Set<number>();
     const foreign: number[] = [];
     for (const { partition, epoch } of partitions) {
-      if (hints.hasHintUpTo(partition, upTo) || epochs.holds(partition, upTo)) held.add(partition);
+      const hasHints = hints.hasHintUpTo(partition, upTo);
+      if (hasHints) hints.awaited.add(partition);
+      if (hasHints || epochs.holds(partition, upTo)) held.add(partition);
       else if (!placements.isOwner(partition)) foreign.push(partition);
       else if (placements.of(partition).epoch !== epoch) held.add(partition);
     }

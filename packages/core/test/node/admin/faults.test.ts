@@ -15,6 +15,18 @@ function linesOf(cluster: TestCluster, name: string): readonly string[] {
   return outcome.value.lines;
 }
 
+it("I947: a start warns of a damaged record of the journal", () => {
+  const cluster = TestCluster.of(1);
+  const { storage } = cluster.member("n1");
+  const partition = cluster.node("n1").ring.partitions + 1;
+  const damaged = { partition, hash: 1n << 40n, key: Uint8Array.of(0), value: Uint8Array.of(1, 2, 3) };
+  cluster.wait((done) => storage.apply({ records: [damaged] }, done));
+  cluster.kill("n1");
+  cluster.restart("n1");
+  cluster.timeline.run(1_000);
+  expect(cluster.log.filter((line) => line.includes("warn deduplication records are damaged"))).toHaveLength(1);
+});
+
 describe("a full disk", () => {
   it("makes its member not ready and is in the risk report, until there is space again", () => {
     const cluster = TestCluster.of(3, 1, { antiEntropyIntervalMs: 1_000, handoffIntervalMs: 500 });
@@ -24,12 +36,35 @@ describe("a full disk", () => {
     cluster.timeline.run(100);
     expect(cluster.node("n2").ready()).toBe(false);
     expect(cluster.node("n1").ready()).toBe(true);
-    expect(linesOf(cluster, "n1")).toContain("the disk of n2 is full, and it stores nothing new: make room on it");
+    expect(linesOf(cluster, "n1")).toContain(
+      "the disk of n2 is full, and it stores nothing new: enlarge the disk, remove other files from it, or delete keys, a bucket or a table",
+    );
     expect(cluster.node("n2").stats().faults["disk-full"]).toBeGreaterThanOrEqual(10);
     expect(cluster.log.filter((line) => line.includes("the disk is full"))).toHaveLength(1);
     storage.full = false;
     cluster.timeline.until(() => cluster.node("n2").ready(), 10_000, "hints or anti-entropy bring what it missed");
     expect(linesOf(cluster, "n3").join("\n")).toMatch(/the disk of n2 was full until/);
+  });
+
+  it("I945: lets a member start, which no other hears of until the start is on disk", () => {
+    const cluster = TestCluster.of(3);
+    expect(cluster.put("n1", "k", "v").ok).toBe(true);
+    cluster.timeline.run(100);
+    cluster.member("n2").storage.full = true;
+    // Each of these starts has the same number. If the others heard of two, they would take the folder for a copy.
+    for (let starts = 0; starts < 2; starts++) {
+      cluster.kill("n2");
+      cluster.restart("n2");
+      cluster.timeline.run(10_000);
+      expect([cluster.member("n2").fatal, cluster.node("n2").ready()]).toEqual([undefined, false]);
+      expect(cluster.values("n2", "k", { local: true })).toEqual(["v"]);
+    }
+    cluster.member("n2").storage.full = false;
+    cluster.timeline.until(() => cluster.put("n2", "other", "v").ok, 30_000, "it takes a write", 500);
+    cluster.kill("n2");
+    cluster.restart("n2");
+    cluster.timeline.run(10_000);
+    expect([cluster.member("n2").fatal, cluster.node("n2").ready()]).toEqual([undefined, true]);
   });
 
   it("leaves its member ready for reads while too few others have room for a write", () => {

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Explanation } from "../../../src/node/api/api.js";
+import { rankOf } from "../../../src/ports/reserve.js";
 import { hintPrefix } from "../../../src/replication/hint.js";
 import { live } from "../../../src/versions/key-state.js";
 import { TestCluster } from "../cluster.js";
@@ -249,6 +250,24 @@ describe("a hint", () => {
     drained(cluster);
     expect(cluster.node("n5").membership.status(dead as string)).toBe("down");
     for (const other of others) expect(local(cluster, other, key)).toEqual([]);
+  });
+
+  it.each([3, 5])("I946: does not keep a full one of %i members from removing expired values", (size) => {
+    const cluster = TestCluster.of(size, 1, { ...QUICK, reapIntervalMs: 2_000, messageLifeMs: 500 });
+    const keys = Array.from({ length: 400 }, (_, i) => `k${i}`);
+    const { partition } = cluster.place("k0");
+    const neighbour = keys.findLast((key) => cluster.place(key).partition === partition) as string;
+    const [first, , full] = cluster.owners("k0") as [string, string, string];
+    cluster.put(first, "k0", "expires", { ttlSeconds: 1 });
+    cluster.timeline.run(100);
+    // As the log does, it refuses values, and takes the writes that free space.
+    const { storage } = cluster.member(full);
+    const apply = storage.apply.bind(storage);
+    storage.apply = (batch, done) => (rankOf(batch) === "value" ? done("full") : apply(batch, done));
+    cluster.put(first, neighbour, "stays");
+    cluster.timeline.until(() => hints(cluster) > 0, 5_000, "a hint is kept", 10);
+    cluster.timeline.until(() => storage.peek(cluster.place("k0")) === "absent", 120_000, "the value is removed", 500);
+    expect(cluster.values(first, neighbour)).toEqual(["stays"]);
   });
 
   it("goes to the new instance if its target was replaced, once that has reached another owner", () => {
