@@ -12,6 +12,7 @@ import { isLong } from "../packages/core/test/counts.js";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
+import { until } from "./support/until.js";
 
 const cluster = useCluster({ count: 4, flags: ["--partitions", "64"] });
 const KEYS = 60;
@@ -93,13 +94,11 @@ it("a partial backup exits with 6, and its rehearsal counts every key", async ()
   expect(await readdir(path("tmp"))).toEqual([]);
 });
 
-it.runIf(isLong)("a rehearsal leaves nothing after Ctrl-C, and removes what a killed one left", async () => {
-  for (const signal of ["SIGKILL", "SIGINT"] as const) {
-    const child = spawnKvorum(["restore", "--from", path("place"), "--rehearse"], { env: { TMPDIR: path("tmp") } });
-    child.stderr.on("data", (said: Buffer) => said.includes("checking n1") && child.kill(signal));
-    await once(child, "close");
-    expect(await readdir(path("tmp"))).toHaveLength(signal === "SIGKILL" ? 1 : 0);
-  }
+it.runIf(isLong).each(["SIGKILL", "SIGINT"] as const)("a rehearsal leaves nothing after %s", async (signal) => {
+  const child = spawnKvorum(["restore", "--from", path("place"), "--rehearse"], { env: { TMPDIR: path("tmp") } });
+  child.stderr.on("data", (said: Buffer) => said.includes("checking n1") && child.kill(signal));
+  await once(child, "close");
+  await until("the temporary folder is gone", async () => (await readdir(path("tmp"))).length === 0);
 });
 
 it("a fragment is restored only by its name", async () => {

@@ -181,6 +181,13 @@ it("a rehearsal says what a backup contains, and refuses another key", async () 
   expect([refused.code, refused.stderr]).toEqual([5, expect.stringContaining("encrypted for other keys")]);
 });
 
+it("one bucket comes back from there into the running cluster", async () => {
+  const { http } = cluster().node(0);
+  const flags = ["--from", PLACE, "--key", keyFile, "--url", http.url, "--bucket", "b", "--as", "copy"];
+  expect(await json("restore", ...flags)).toMatchObject({ added: third(0).length + third(1).length });
+  expect((await http.get(kv("copy", "k1"))).body.toString()).toBe("two");
+});
+
 it("goes on at intervals, keeps the newest backups, and ends with SIGTERM", async () => {
   const place = join(cluster().folder, "hourly");
   const url = `http://127.0.0.1:${cluster().node(0).options.httpPort}`;

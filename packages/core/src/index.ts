@@ -38,6 +38,7 @@ export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";
 export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
+export { defaultBucketSettings } from "./node/api/bucket-change.js";
 export type * from "./node/api/cuts.js";
 export type * from "./node/api/functions.js";
 export * from "./node/requests/functions/write-siblings.js";

@@ -11,6 +11,8 @@ export interface Clock {
    * cluster agrees on instead (node/membership/cluster-clock.ts).
    */
   wallMs(): number;
+  /** Whether the wall clock was stopped on purpose. A node then uses it without comparing it with other members' clocks. */
+  readonly isStopped?: boolean;
   /** Calls `run` once after `delayMs`. Returns a function that cancels the call. */
   after(delayMs: number, run: () => void): () => void;
 }

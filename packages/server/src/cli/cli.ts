@@ -6,9 +6,8 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import type { BenchOptions, BenchOutput } from "./bench/run-bench.js";
 import { formatAddress, isWildcard, parseAddress } from "../config/address.js";
 import { formatDuration } from "../config/duration.js";
-import type { NodeConfig } from "../config/node-config.js";
 import { typedPath } from "../config/typed-text.js";
-import type { RunningNode } from "../runtime/running-node.js";
+import type { RunConfig, RunningNode } from "../runtime/running-node.js";
 import { version } from "../version.js";
 import { KvorumApi } from "./api.js";
 import { exitCodes, type ExitCode } from "./exit.js";
@@ -27,7 +26,7 @@ export interface Services {
   readonly startCommand: readonly [string, ...string[]];
   /** Waits until the nodes of `dev` serve as one cluster. Returns false if this takes longer than `patienceMs`. */
   untilServing(urls: readonly string[], patienceMs: number, token?: string, env?: Io["env"]): Promise<boolean>;
-  runNode(config: NodeConfig, log: Log): Promise<RunningNode>;
+  runNode(config: RunConfig, log: Log): Promise<RunningNode>;
   runBench(options: BenchOptions, output: BenchOutput): Promise<number>;
 }
 

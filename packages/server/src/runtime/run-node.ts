@@ -36,6 +36,7 @@ import { markLeft } from "../data-folder/left.js";
 import { Expirer } from "../doors/dynamodb/items/expirer.js";
 import { BulkItems } from "../doors/dynamodb/bulk-items.js";
 import { createDynamoDoor, servedOf } from "../doors/dynamodb/door.js";
+import { RestoredTable } from "../doors/dynamodb/restored-table.js";
 import { createRestDoor, type RestDoor } from "../doors/rest/door.js";
 import type { Tables } from "../doors/rest/exchange.js";
 import { httpLimits } from "../http/limits.js";
@@ -113,7 +114,7 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   const folder = { ...opened, release };
   if (folder.warning !== undefined) log("warn", folder.warning);
   try {
-    if (folder.format < FORMAT)
+    if (folder.format < FORMAT && config.scratch === undefined)
       await refuseOldMembers(
         probing,
         await readMeta(config.engine, folder.storagePath, primitives).catch(asStorageError),
@@ -150,6 +151,7 @@ async function startOn(
   { storage, stats, snapshot, snapshots, certificates, memory, availableBytes }: Opened,
   plainLog: Log,
 ): Promise<NodeInProcess> {
+  const { scratch } = config;
   const slowRequests = new SlowRequests(systemClock);
   const log = slowRequests.watching(plainLog);
   const faults = new Faults(log, systemClock, `${config.name}-${randomInt(2 ** 32).toString(36)}`);
@@ -173,6 +175,7 @@ async function startOn(
     clusterId: () => starter.clusterId(),
     httpAddress: () => httpAddress,
     ...{ log, faults },
+    mayDial: scratch && ((address) => scratch.peers.has(address)),
     limits: {
       ...transportMemory(memory.limits),
       // A value comes with its change record, its key and its context.
@@ -220,7 +223,8 @@ async function startOn(
     return () => stay.abort();
   };
   const starter = new Starter({
-    ...{ primitives, storage, network, log, faults, clock: systemClock, name: config.name },
+    ...{ primitives, storage, network, log, faults, name: config.name },
+    clock: scratch === undefined ? systemClock : { ...systemClock, wallMs: () => scratch.atMs, isStopped: true },
     ...tableHooks(catalogue),
     isFromRelease02: folder.format <= FORMAT_OF_RELEASE_02,
     rng: new Rng(randomInt(2 ** 32)),
@@ -239,7 +243,7 @@ async function startOn(
     },
     onNode: (node, begin) => {
       catalogue.follow(node.tableBuckets, log);
-      linkTransport.serve(node.links);
+      if (scratch === undefined) linkTransport.serve(node.links);
       // Without HTTP, no backup could fetch the snapshot.
       if (snapshot && snapshots && config.http) node.cuts.onSnapshot = (id) => snapshots.cuts.keep(id, snapshot());
       composed.send({ node, begin });
@@ -321,7 +325,11 @@ async function startOn(
     const registry = new Registry(ofTables);
     const served = servedOf({ ...doors, catalogue, registry, provided }, systemClock, config.dynamodbAccount);
     const stated = { provided, account: config.dynamodb && served.account };
-    const tables: Tables = { catalogue, stated, open: (...asked) => new BulkItems(served, ...asked) };
+    const tables: Tables = {
+      ...{ catalogue, stated },
+      open: (...asked) => new BulkItems(served, ...asked),
+      restored: (...asked) => new RestoredTable(served, ...asked),
+    };
     const memoryNow = (): MemoryReport =>
       memoryReport(memory, availableBytes, [
         first.node.memoryUse(),
@@ -344,10 +352,11 @@ async function startOn(
       http: addressText(config.httpAdvertise ?? (http && reachable(http))),
     };
     httpAddress = whereabouts.http;
+    scratch?.peers.add(whereabouts.address);
     if (isExposed(config)) log("warn", "other machines can use this node without a token, or read what it sends");
     first.begin({ ...whereabouts, isExposed: isExposed(config), version });
     const expirer = new Expirer(ofTables);
-    expirer.start();
+    if (scratch === undefined) expirer.start();
     watches.push(() => expirer.stop(), activateIndexes({ ...ofTables, registry }));
     const { built, end } = watchBuild(node, systemClock, log);
     watches.push(end);

@@ -8,6 +8,18 @@ import type { NodeConfig } from "../config/node-config.js";
 export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
   readonly http: Address | undefined;
   readonly listen: Address | undefined;
+  readonly scratch?: Scratch | undefined;
+}
+
+/**
+ * For a member of a backup that runs only to be read (I970). Its data names the addresses of the live cluster and of
+ * linked sites, but it calls only `peers`. It deletes no expired items of tables.
+ */
+export interface Scratch {
+  /** Its wall clock always shows this time, so no value expires while it is read. */
+  readonly atMs: number;
+  /** The peer addresses of the scratch cluster. Each member adds its own. */
+  readonly peers: Set<string>;
 }
 
 /** A node that accepts requests. */

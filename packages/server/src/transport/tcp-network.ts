@@ -134,7 +134,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   }
 
   send(to: Address, envelope: Envelope): SendResult {
-    if (this.#whenClosed !== undefined) return "closed";
+    if (this.#whenClosed !== undefined || this.#options.mayDial?.(to) === false) return "closed";
     const clusterId = this.clusterId();
     const overtakes = envelope.message.kind === "gossip" && this.#peers.get(to)?.isCrowded() === true;
     // It also takes the usual way, so nothing depends on the second connection. Gossip may arrive twice.

@@ -41,6 +41,8 @@ export interface TcpNetworkOptions {
   /** Undefined for connections without TLS. */
   readonly tls?: PeerTls | undefined;
   readonly text: TextCodec;
+  /** If it returns false, the address counts as unreachable, and no connection is opened. */
+  readonly mayDial?: ((address: Address) => boolean) | undefined;
   /** Called for each new connection, which begins with this greeting. */
   readonly hello: (to?: Address | Hello) => Hello;
   /** NO_CLUSTER until the node has joined a cluster. When it changes, connections with the old id are replaced. */

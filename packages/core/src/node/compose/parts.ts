@@ -126,7 +126,7 @@ export class NodeParts {
     const { storage, facts, assignments, tags, promises, journal } = options;
     const { self, identity, settings, primitives, injectedBugs } = options.environment;
     // All parts get this clock, and none the machine's.
-    const believesMachine = injectedBugs.has("machine-clock-believed");
+    const believesMachine = options.environment.clock.isStopped === true || injectedBugs.has("machine-clock-believed");
     const clock = new ClusterClock(options.environment.clock, () => reactions.timeWentBack(this), believesMachine);
     const environment = { ...options.environment, clock };
     this.environment = environment;

@@ -84,19 +84,24 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
   return { restored, backup: name, state, missing, paused: backup.paused };
 }
 
+type Target = Pick<RestoreBackupOptions, "data" | "member" | "newCluster">;
+
+/** Says which backup it is, and restores its data. */
+export async function fetched(cli: Cli, choice: Choice, target: Target): Promise<readonly Restored[]> {
+  const { found } = choice;
+  const { at, cluster } = found.backup;
+  cli.say(`restoring the backup of ${new Date(at).toISOString()}, of cluster ${printable(cluster)}`);
+  if (found.state !== "whole") cli.say(printable(`it is ${verdictOf(found)}`));
+  return await fetchedMembers(cli, choice, target);
+}
+
 /** Restores the data of a backup, and shows how far that is. @throws ConfigError if the key is missing */
-export async function fetched(
-  cli: Cli,
-  choice: Choice,
-  target: Pick<RestoreBackupOptions, "data" | "member" | "newCluster">,
-): Promise<readonly Restored[]> {
+export async function fetchedMembers(cli: Cli, choice: Choice, target: Target): Promise<readonly Restored[]> {
   const { found, identities } = choice;
-  const { recipients, at, cluster, members } = found.backup;
+  const { recipients, members } = found.backup;
   if (recipients.length > 0 && identities.length === 0) {
     throw new ConfigError(`the backup is encrypted for ${recipients.join(", ")}: give --key with its secret key`);
   }
-  cli.say(`restoring the backup of ${new Date(at).toISOString()}, of cluster ${printable(cluster)}`);
-  if (found.state !== "whole") cli.say(printable(`it is ${verdictOf(found)}`));
   const wanted = members.filter(({ name }) => found.members.includes(name) && name === (target.member ?? name));
   const bar = progressBar(cli.io.stderr, bytesOf({ ...found.backup, members: wanted }));
   let current: string | undefined;

@@ -1,40 +1,93 @@
 /** A temporary folder for restored data. The data is not encrypted there, so the folder must not outlive the command. */
-import { rmSync } from "node:fs";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { spawn } from "node:child_process";
+import { existsSync, rmSync } from "node:fs";
+import { mkdtemp, readdir, rename, rm, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DataFolderError } from "../../data-folder/errors.js";
+import { lockFile } from "../../data-folder/kernel-lock.js";
 import type { Cli } from "../cli.js";
 import { exitCodes } from "../exit.js";
+import { formatBytes } from "../output.js";
 
 const PREFIX = "kvorum-rehearsal-";
+/** The command locks this file while it runs. No member can have its name. */
+const LOCK = ".in use";
+/** The system closes this program's stdin when the command ends, also after `kill -9`. */
+const JANITOR = `process.stdin.resume().on("close", () =>
+  require("node:fs").rmSync(process.argv[1], { recursive: true, force: true, maxRetries: 5 }))`;
 
-export async function inScratch<T>(cli: Cli, work: (folder: string) => Promise<T>): Promise<T> {
+export interface ScratchOptions {
+  /** The space that the work needs at least. */
+  readonly bytes?: number;
+  /** Called after a signal, just before the process ends. */
+  readonly onStop?: () => void;
+}
+
+export async function inScratch<T>(
+  cli: Cli,
+  work: (folder: string) => Promise<T>,
+  { bytes = 0, onStop }: ScratchOptions = {},
+): Promise<T> {
   await removeLeftovers();
-  const folder = await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`));
+  const folder = await newFolder(bytes);
+  // It has a process group of its own, so that it survives a signal to the command's group.
+  const janitor = spawn(process.execPath, ["-e", JANITOR, folder], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+    env: {},
+  }).on("error", () => undefined);
   // Synchronous, so that `work` writes nothing more.
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   process.once("exit", remove);
   const forget = cli.io.onSignal(() => {
     remove();
     cli.say("stopped; the temporary folder is deleted");
+    onStop?.();
     cli.io.exitNow(exitCodes.failed);
   });
   try {
-    return await work(folder);
+    // The file gets its name only when it is locked, or another command could take the folder for a leftover.
+    const unlock = await lockFile(join(folder, `${LOCK} soon`), true);
+    await rename(join(folder, `${LOCK} soon`), join(folder, LOCK));
+    return await work(folder).finally(unlock);
   } finally {
     remove();
+    janitor.kill("SIGKILL");
     forget();
     process.off("exit", remove);
   }
 }
 
-/** Removes the folders of processes that were killed. Those of other users can't be removed, and stay. */
+async function newFolder(bytes: number): Promise<string> {
+  const advice = "set TMPDIR to another directory";
+  const refuse = (error: Error): never => {
+    throw new DataFolderError(`no temporary folder can be made (${error.message}): ${advice}`, { cause: error });
+  };
+  const { bavail, bsize } = await statfs(tmpdir()).catch(refuse);
+  if (bavail * bsize < bytes) {
+    const free = formatBytes(bavail * bsize);
+    throw new DataFolderError(`the backup needs ${formatBytes(bytes)} in ${tmpdir()}, which has ${free}: ${advice}`);
+  }
+  return await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`)).catch(refuse);
+}
+
+/** Removes the folders of commands that died with their janitors, as in a power cut. Those of other users can't be removed, and stay. */
 async function removeLeftovers(): Promise<void> {
   for (const name of await readdir(tmpdir()).catch(() => [])) {
     const [, pid] = new RegExp(`^${PREFIX}(\\d+)-\\w{6}$`).exec(name) ?? [];
-    if (pid === undefined || isRunning(Number(pid))) continue;
-    await rm(join(tmpdir(), name), { recursive: true, force: true }).catch(() => undefined);
+    const folder = join(tmpdir(), name);
+    if (pid === undefined || (await isInUse(folder, Number(pid)).catch(() => true))) continue;
+    await rm(folder, { recursive: true, force: true }).catch(() => undefined);
   }
+}
+
+/** The lock is better evidence than the process id, which another process may have after a reboot or in a new container. */
+async function isInUse(folder: string, pid: number): Promise<boolean> {
+  if (!existsSync(join(folder, LOCK))) return isRunning(pid);
+  const unlock = await lockFile(join(folder, LOCK));
+  await unlock?.();
+  return unlock === undefined;
 }
 
 function isRunning(pid: number): boolean {

@@ -33,9 +33,21 @@ export class HttpStore implements BulkStore {
 
   gather(): undefined {}
 
-  write(entry: ImportEntry, blind: boolean): Promise<void> {
+  async write(entry: ImportEntry, blind: boolean): Promise<void> {
+    const { name, existing, isConsistent } = this.bucket;
+    if (existing !== undefined && !isConsistent && entry.later === undefined) {
+      const { envelope } = await this.#persist(() => this.api.envelope(name, entry, { r: "quorum" }));
+      if (existing === "replace" || envelope.siblings.length === 0) await this.#put(entry, envelope.context ?? undefined);
+      return;
+    }
+    if (existing === "keep" && !isConsistent && (await this.#persist(() => this.api.exists(name, entry)))) return;
     const each = (): Promise<void> => this.#putEach(entry, blind);
-    return entry.later === undefined ? each() : this.#oneByOne.unless(() => this.#putSiblings(entry, blind), each);
+    await (entry.later === undefined ? each() : this.#oneByOne.unless(() => this.#putSiblings(entry, blind), each));
+  }
+
+  async delete(key: ItemKey): Promise<void> {
+    const idempotencyKey = randomUUID();
+    await this.#persist((attempt) => this.api.delete(this.bucket.name, key, { idempotencyKey, attempt }));
   }
 
   async #putSiblings(entry: ImportEntry, blind: boolean): Promise<void> {
@@ -70,13 +82,16 @@ export class HttpStore implements BulkStore {
     const idempotencyKey = randomUUID();
     const { contentType, expires } = entry;
     const ending = expires === null ? { ttl: "none" } : { expires };
-    const kept = { context, contentType, ...ending, idempotencyKey, isUnrelated: true };
+    const ifAbsent = this.bucket.isConsistent && this.bucket.existing === "keep";
+    const kept = { context, contentType, ...ending, idempotencyKey, isUnrelated: true, ifAbsent };
     const stored = await this.#persist((attempt) =>
       // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
       // asks before it sends the body.
       this.api.put(this.bucket.name, entry, body, { ...kept, attempt, offer: attempt > 1 }),
-    );
-    return stored.context ?? undefined;
+    ).catch((error: unknown) => {
+      if (!(ifAbsent && error instanceof CliError && error.problem.status === 412)) throw error;
+    });
+    return stored?.context ?? undefined;
   }
 
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {

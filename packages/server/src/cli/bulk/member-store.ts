@@ -7,6 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   keyedHash,
+  KvorumError,
   listValues,
   nodeText,
   PutBatches,
@@ -116,9 +117,15 @@ export class MemberStore implements BulkStore {
   }
 
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
+    const { name, isConsistent, existing } = this.bucket;
     // A write of a register replaces its value without a read.
-    if (this.bucket.isConsistent) return this.#put(entry, undefined);
+    if (isConsistent) return this.#put(entry, undefined, existing === "keep" || undefined).catch(unlessPresent);
     const key = this.#keyOf(entry);
+    if (existing !== undefined) {
+      if (entry.later !== undefined) return this.http.write(entry, blind);
+      const { context, siblings } = await this.transport.get(name, key, { trace: this.#counts, r: "quorum" });
+      return existing === "keep" && siblings.length > 0 ? undefined : this.#put(entry, context);
+    }
     const mayExist = this.#known.add(this.raw.keyOf(this.bucket.name, key).hash) || !this.#isListed;
     if (mayExist) await this.#batches?.ended(key);
     if (++this.#written === FEW_KEYS && !blind) void this.#list();
@@ -126,12 +133,18 @@ export class MemberStore implements BulkStore {
     await this.#put(entry, blind || !mayExist ? undefined : await this.#contextOf(key));
   }
 
-  async #put(entry: ImportEntry, context: Uint8Array | undefined): Promise<void> {
+  async delete(key: ItemKey): Promise<void> {
+    const { name, isConsistent: consistent } = this.bucket;
+    await this.transport.delete(name, this.#keyOf(key), { consistent, trace: this.#counts });
+  }
+
+  async #put(entry: ImportEntry, context: Uint8Array | undefined, ifAbsent?: true): Promise<void> {
     const { contentType, expires } = entry;
     const value = await bytesOf(entry);
     await this.transport.put(this.bucket.name, this.#keyOf(entry), value, {
       consistent: this.bucket.isConsistent,
       context,
+      ifAbsent,
       // An imported value is no edit of the one that it replaces.
       changes: context && NO_CHANGES,
       contentType,
@@ -224,6 +237,10 @@ export class MemberStore implements BulkStore {
       // The import itself tells what is wrong with the cluster.
     }
   }
+}
+
+function unlessPresent(error: unknown): void {
+  if (!(error instanceof KvorumError && (error.code === "exists" || error.code === "condition-failed"))) throw error;
 }
 
 function storedValue({ received, contentType, expires }: RawSibling): StoredValue {

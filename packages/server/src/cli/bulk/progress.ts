@@ -12,6 +12,7 @@ export interface ProgressBar {
 }
 
 const REDRAW_MS = 100;
+const LINE_MS = 5_000;
 const CELLS = 24;
 const ERASE_LINE = "\r\u001b[K";
 const silent: ProgressBar = { advance: () => undefined, clear: () => undefined };
@@ -32,6 +33,33 @@ export function progressBar(stream: OutputStream, total: number, wanted = true):
     },
     clear: () => void stream.write(ERASE_LINE),
   };
+}
+
+/** The progress of one step: a bar at a terminal, and otherwise a line every few seconds, which suits a log. */
+export class Progress {
+  readonly #bar: ProgressBar;
+  readonly #lines: NodeJS.Timeout | undefined;
+  #done = 0;
+
+  constructor(
+    stream: OutputStream,
+    total: number,
+    readonly text: (done: number) => string,
+  ) {
+    this.#bar = progressBar(stream, total);
+    this.advance(0);
+    if (stream.isTTY !== true) this.#lines = setInterval(() => stream.write(`${text(this.#done)}\n`), LINE_MS).unref();
+  }
+
+  advance(by: number): void {
+    this.#done += by;
+    this.#bar.advance(by, () => this.text(this.#done));
+  }
+
+  end(): void {
+    clearInterval(this.#lines);
+    this.#bar.clear();
+  }
 }
 
 export function barOf(share: number): string {

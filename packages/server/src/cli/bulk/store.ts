@@ -8,6 +8,11 @@ export interface BulkBucket {
   readonly name: string;
   readonly isConsistent: boolean;
   readonly isOrdered: boolean;
+  /**
+   * For a restore beside running clients: whether a write replaces a key's value, or leaves the key alone. Each key is then read first,
+   * also a deleted one. So the write follows the key's tombstone, and merges with those of clients that read the key earlier.
+   */
+  readonly existing?: "replace" | "keep" | undefined;
 }
 
 export interface Gathering {
@@ -41,6 +46,8 @@ export interface BulkStore {
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
   /** Stores one key, with all of its versions or none. `blind`: existing values remain as siblings; else it replaces those that a quorum has. */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
+  /** Deletes the versions that a quorum has now. */
+  delete(key: ItemKey): Promise<void>;
   /** All keys with this prefix, or all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;
   /** All siblings of a key, the oldest first. */

@@ -28,7 +28,14 @@ interface BackupOptions extends ClientOptions, Retention {
   readonly verify?: boolean;
 }
 
-interface RestoreOptions {
+interface RestoreOptions extends ClientOptions {
+  readonly bucket?: string;
+  readonly table?: string;
+  readonly as?: string;
+  readonly replace?: boolean;
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+  readonly allowIncomplete?: boolean;
   readonly data?: string;
   readonly from?: string;
   readonly member?: string;
@@ -37,7 +44,6 @@ interface RestoreOptions {
   readonly key?: string;
   readonly newCluster?: string;
   readonly rehearse?: boolean;
-  readonly json?: boolean;
 }
 
 const PLACE = "a folder, or s3://BUCKET/FOLDER";
@@ -82,9 +88,16 @@ export function addBackupCommands(program: Command, cli: Cli): void {
       await cli.print(`${await makeKey(path)}\n`);
     });
 
-  addCommand(program, "restore", "data folders from a backup")
+  addClientCommand(program, "restore", "bring back a bucket, a table, or data folders from a backup")
     .argument("[folder]", "the --to of a backup: restores the member that was at its --url or --data")
     .option("--from <place>", `where kvorum backup keeps its backups: ${PLACE}`)
+    .option("--bucket <name>", "restore this bucket with its settings into the running cluster")
+    .option("--table <name>", "restore this table with its definition into the running cluster")
+    .option("--as <name>", "give the restored bucket or table another name")
+    .option("--replace", "make a bucket or table that has keys equal to the backup, which deletes newer keys")
+    .option("--yes", "with --replace: do not ask")
+    .option("--dry-run", "count what would change in the bucket or table, and change nothing")
+    .option("--allow-incomplete", "restore the bucket or table also from a backup that is damaged, torn or a fragment")
     .option(
       "--data <dir>",
       "the data folder to make; with --from and without --member, a folder for those of all members",
@@ -101,7 +114,6 @@ export function addBackupCommands(program: Command, cli: Cli): void {
       "--rehearse",
       "with --from: restore and start everything in a temporary folder, say what is in it, and delete it",
     )
-    .option("--json", "one JSON document on stdout")
     .addHelpText("after", restoreHelp)
     .action((folder: string | undefined, options: RestoreOptions) => restore(cli, folder, options));
 }
@@ -119,6 +131,10 @@ s3:// takes the variables, profiles and roles of the AWS command line, and
 AWS_ENDPOINT_URL for other servers than Amazon's.`;
 
 const restoreHelp = `
+--bucket and --table need space in TMPDIR for the backup of all members. They
+write only the keys that differ, and clients can go on working. If the command is
+interrupted, run it again.
+
 --from takes the newest backup that is whole or partial. A torn one or a fragment
 is restored only if --at gives its name, and the exit code is then 6.
 
@@ -189,6 +205,10 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
       "restore takes a backup's folder, or --from with the place of a cluster's backups: one of the two",
     );
   }
+  if ((options.bucket ?? options.table) !== undefined) return await restoreOne(cli, from ?? folder ?? "", options);
+  const stray = flagAmong(options, ["as", "replace", "yes", "dryRun", "allowIncomplete", "url", "token", "tls"]);
+  if (stray !== undefined)
+    throw usageError(`${stray} is for a restore into a running cluster: give --bucket or --table with it`);
   if (folder !== undefined) {
     const { isPlace, memberAtUrl } = await import("../backups/one-member.js");
     if (isPlace(folder)) {
@@ -202,7 +222,7 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
     return await rehearsed(cli, { from, at, cluster, key, json });
   }
   if (data === undefined || rehearse === true)
-    throw usageError("restore takes either --data, or --from with --rehearse");
+    throw usageError("restore takes either --data, or --from with --rehearse, --bucket or --table");
   let restored: readonly Restored[];
   let source = {};
   if (from !== undefined) {
@@ -221,6 +241,23 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
   }
   for (const each of restored) cli.say(restoredText(each));
   if (from !== undefined && member === undefined) cli.say("start all of them, at their old addresses or with --seeds");
+}
+
+async function restoreOne(cli: Cli, from: string, options: RestoreOptions): Promise<void> {
+  const { bucket, table, at, key } = options;
+  if (bucket !== undefined && table !== undefined) throw usageError("give --bucket or --table, one of the two");
+  const stray = flagAmong(options, ["data", "member", "newCluster", "rehearse"]);
+  if (stray !== undefined)
+    throw usageError(`--bucket and --table restore into a running cluster, and don't go with ${stray}`);
+  const { restoreLive } = await import("../backups/live/restore-live.js");
+  const noun = bucket === undefined ? "table" : "bucket";
+  await restoreLive(cli, { ...options, from, at, key, noun, name: bucket ?? (table as string) });
+}
+
+/** The first of these options that was given, as it is typed. */
+function flagAmong(options: RestoreOptions, names: readonly (keyof RestoreOptions)[]): string | undefined {
+  const given = names.find((name) => options[name] !== undefined);
+  return given && `--${given.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
 function restoredText({ name, cluster, data, mode }: Restored): string {

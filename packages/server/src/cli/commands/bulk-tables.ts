@@ -6,14 +6,10 @@ import { InputError } from "../bulk/input/input-error.js";
 import { progressBar } from "../bulk/progress.js";
 import { dataFilesIn, writeExport } from "../bulk/tables/export-folder.js";
 import { readItems, type InputItem } from "../bulk/tables/read-items.js";
-import type { TableStore } from "../bulk/tables/table-store.js";
+import { batchesOf, type TableStore } from "../bulk/tables/table-store.js";
 import type { Cli } from "../cli.js";
 import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { keyLine, plural, printable } from "../output.js";
-
-/** Of one request. With one more item of any size, it is still below the limit for a batch. */
-const BATCH_ITEMS = 500;
-const BATCH_CHARS = 1024 * 1024;
 
 /** `input`: a file, the folder of an export, or `-`. */
 export async function importTable(cli: Cli, store: TableStore, input: string, json: boolean): Promise<ExitCode> {
@@ -69,17 +65,6 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
   );
   if (json) await cli.printJson({ table, seconds, stored, failed, retries });
   return failed.length === 0 ? exitCodes.done : exitCodes.failed;
-}
-
-function* batchesOf(items: readonly InputItem[]): Generator<readonly InputItem[]> {
-  let [batch, chars] = [[] as InputItem[], 0];
-  for (const item of items) {
-    chars += item.json.length;
-    if (batch.push(item) < BATCH_ITEMS && chars < BATCH_CHARS) continue;
-    yield batch;
-    [batch, chars] = [[], 0];
-  }
-  if (batch.length > 0) yield batch;
 }
 
 /** Without a folder, the lines go to stdout. */

@@ -22,6 +22,7 @@ import type { Catalogue } from "../../tables/catalogue.js";
 import type { Stated } from "../../tables/unprovided.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
+import type { TableDefinition } from "../../dynamodb/tables/definition.js";
 import { withWeakTagNamed } from "./keys/conditions.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
@@ -30,6 +31,16 @@ export interface Tables {
   readonly stated: Stated;
   /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
   open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
+  restored(exchange: Exchange, name: string): RestoredTable;
+}
+
+/** The steps of `kvorum restore --table`. Each checks the caller's rights. */
+export interface RestoredTable {
+  describe(): Promise<object>;
+  define(definition: TableDefinition): Promise<object>;
+  drop(): Promise<object>;
+  put(versions: readonly { item: unknown; history?: string | undefined }[], ifAbsent: boolean): Promise<object>;
+  delete(key: unknown): Promise<object>;
 }
 
 export interface TableItems {

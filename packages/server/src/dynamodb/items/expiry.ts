@@ -27,6 +27,12 @@ export interface Expired {
   readonly condition: Condition;
 }
 
+/** The same rule as {@link expiredAt}, for an item at hand. */
+export function hasExpired(attribute: string, item: Item, nowMs: number): boolean {
+  const age = Math.floor(nowMs / 1000) - Number(attributeOf(item, attribute)?.N);
+  return age >= 0 && age <= IGNORED_AFTER_SECONDS;
+}
+
 export function expiredAt(attribute: string, nowMs: number): Expired {
   const now = Math.floor(nowMs / 1000);
   const [from, to] = [{ N: String(now - IGNORED_AFTER_SECONDS) }, { N: String(now) }];

@@ -109,7 +109,10 @@ export function checkIndexes({ localIndexes, globalIndexes }: Table): void {
 }
 
 /** The attributes that some key uses, sorted by name. */
-export function keyAttributesOf({ key, localIndexes, globalIndexes }: Table): KeyAttribute[] {
+export function keyAttributesOf(
+  table: Pick<Table, "key" | "localIndexes"> & { readonly globalIndexes: readonly Index[] },
+): KeyAttribute[] {
+  const { key, localIndexes, globalIndexes } = table;
   const keys = [key, ...[...localIndexes, ...globalIndexes].map((index) => index.key)];
   const byName = new Map(keys.flatMap(({ hash, range }) => [...hash, ...range]).map((each) => [each.name, each]));
   return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -13,6 +13,10 @@ export interface Refused {
   readonly reason: string;
 }
 
+/** Of one request. With one more item of any size, it is still below the limit for a batch. */
+const BATCH_ITEMS = 500;
+const BATCH_CHARS = 1024 * 1024;
+
 export class TableStore {
   retries = 0;
   readonly #path: string;
@@ -23,7 +27,7 @@ export class TableStore {
     readonly api: KvorumApi,
     readonly name: string,
   ) {
-    this.#path = `/v1/tables/${segment(name)}/items`;
+    this.#path = `/v1/tables/${segment(name)}`;
   }
 
   /** What has the name. An import needs no right to list, so a bucket beside the table counts only if the token sees it. */
@@ -38,7 +42,12 @@ export class TableStore {
 
   /** `items` are JSON texts. */
   put(items: readonly string[]): Promise<readonly Refused[]> {
-    return this.#persist(() => this.#post(items));
+    return this.#persist(() => this.#post("items", `{"items":[${items.join()}]}`));
+  }
+
+  /** `writes` are the JSON texts of those in a `TableWrites`. */
+  restore(writes: readonly string[], ifAbsent: boolean): Promise<readonly Refused[]> {
+    return this.#persist(() => this.#post("restore", `{"writes":[${writes.join()}],"ifAbsent":${ifAbsent}}`));
   }
 
   async *pages(): AsyncGenerator<readonly object[]> {
@@ -57,14 +66,14 @@ export class TableStore {
     await refuseOtherCluster(this.api, await this.#cluster);
   }
 
-  async #post(items: readonly string[]): Promise<readonly Refused[]> {
-    const [headers, body] = [{ "content-type": "application/json" }, Buffer.from(`{"items":[${items.join()}]}`)];
-    const reply = await this.api.http.send({ method: "POST", path: this.#path, headers, body });
+  async #post(route: string, json: string): Promise<readonly Refused[]> {
+    const [headers, body] = [{ "content-type": "application/json" }, Buffer.from(json)];
+    const reply = await this.api.http.send({ method: "POST", path: `${this.#path}/${route}`, headers, body });
     return jsonOf(expect(reply, 200))["refused"] as Refused[];
   }
 
   async #page(cursor: string | undefined): Promise<{ items: object[]; cursor: string | null }> {
-    const reply = await this.api.http.send({ method: "GET", path: this.#path + query({ cursor }) });
+    const reply = await this.api.http.send({ method: "GET", path: `${this.#path}/items${query({ cursor })}` });
     return jsonOf(expect(reply, 200)) as { items: object[]; cursor: string | null };
   }
 
@@ -78,4 +87,15 @@ export class TableStore {
       if (error instanceof ConnectionError) await this.refuseOtherCluster();
     });
   }
+}
+
+export function* batchesOf<Item extends { readonly json: string }>(items: readonly Item[]): Generator<readonly Item[]> {
+  let [batch, chars] = [[] as Item[], 0];
+  for (const item of items) {
+    chars += item.json.length;
+    if (batch.push(item) < BATCH_ITEMS && chars < BATCH_CHARS) continue;
+    yield batch;
+    [batch, chars] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
 }

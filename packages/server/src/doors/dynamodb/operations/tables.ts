@@ -43,15 +43,16 @@ export const createTable: Operation = async (json, context) => {
   if (name !== request.TableName) readRequest(OF_TABLE, { TableName: name });
   const { table: created } = await change(context, name, (before) => {
     if (before.table !== undefined) throw new DynamoError("ResourceInUseException", `Table already exists: ${name}`);
-    if (context.catalogue.size >= TABLES_MAX)
-      throw new DynamoError(
-        "LimitExceededException",
-        `Subscriber limit exceeded: There is a limit of ${TABLES_MAX} tables`,
-      );
+    refuseFurtherTable(context);
     return { table: named(table, name), tags };
   });
   return { TableDescription: description(created, context, { status: "CREATING" }) };
 };
+
+export function refuseFurtherTable({ catalogue }: Context): void {
+  if (catalogue.size < TABLES_MAX) return;
+  throw new DynamoError("LimitExceededException", `Subscriber limit exceeded: There is a limit of ${TABLES_MAX} tables`);
+}
 
 export const updateTable: Operation = async (json, context) => {
   const request = readRequest(UPDATE_TABLE, json);

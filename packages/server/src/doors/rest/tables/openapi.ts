@@ -1,4 +1,4 @@
-/** The items of tables, as OpenAPI describes them. */
+/** The definitions and items of tables, as OpenAPI describes them. */
 import { cursor, query, type Parameter } from "../openapi/parameters.js";
 import { json, jsonContent, problems, read, type OperationDescription } from "../openapi/responses.js";
 
@@ -40,6 +40,50 @@ export const tableOperations: readonly OperationDescription[] = [
     requestBody: { required: true, content: jsonContent("TableItems") },
     responses: {
       "200": json("TableItemsPut", "The items that PutItem would refuse"),
+      ...problems(...read, "not-found", "too-large", "storage-full"),
+    },
+  },
+  {
+    ...shared,
+    path: "/v1/tables/{name}/definition",
+    method: "get",
+    operationId: "getTableDefinition",
+    summary: "For kvorum restore: a table's definition and tags",
+    parameters: [name],
+    responses: { "200": json("TableDescribed", "The table exists"), ...problems(...read, "not-found") },
+  },
+  {
+    ...shared,
+    path: "/v1/tables/{name}/definition",
+    method: "put",
+    operationId: "putTableDefinition",
+    summary: "For kvorum restore: create a table, or change one that has the same key, local indexes and kind",
+    parameters: [name],
+    requestBody: { required: true, content: jsonContent("TableDefinition") },
+    responses: {
+      "200": json("TableDefined", "The table has this definition"),
+      ...problems(...read, "kind-fixed", "too-large", "storage-full"),
+    },
+  },
+  {
+    ...shared,
+    path: "/v1/tables/{name}",
+    method: "delete",
+    operationId: "deleteTable",
+    summary: "Delete a table, as DeleteTable does",
+    parameters: [name],
+    responses: { "200": json("TableDeleted", "It is deleted"), ...problems(...read, "not-found", "storage-full") },
+  },
+  {
+    ...shared,
+    path: "/v1/tables/{name}/restore",
+    method: "post",
+    operationId: "restoreTableItems",
+    summary: "For kvorum restore: delete items, and store items with their siblings, even if they do not fit an index",
+    parameters: [name],
+    requestBody: { required: true, content: jsonContent("TableWrites") },
+    responses: {
+      "200": json("TableItemsPut", "The writes that were refused"),
       ...problems(...read, "not-found", "too-large", "storage-full"),
     },
   },

@@ -1,6 +1,6 @@
 /**
- * The stored names of a table, and its items for `import` and `export`. These run DynamoDB's own Scan and PutItem, so the same rules hold. A
- * token is enough for them, and DynamoDB's door need not be open.
+ * The stored names of a table, its items for `import` and `export`, and its definition and items for `restore`. These run DynamoDB's own operations, so the
+ * same rules hold. A token is enough for them, and DynamoDB's door need not be open.
  */
 import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
@@ -11,7 +11,7 @@ import { paced, withPauses } from "../../../pacing.js";
 import { readBody } from "../../../http/body.js";
 import { eachOf } from "../../../inbox/at-once.js";
 import { NodeFailure } from "../../../node-failure.js";
-import type { Exchange, TableItems } from "../exchange.js";
+import type { Exchange, RestoredTable, TableItems } from "../exchange.js";
 import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
 import { Denial, ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
@@ -19,12 +19,17 @@ import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { tableDocuments } from "./schemas.js";
 
 const PATH = "/v1/tables/:name/items";
+const DEFINITION = "/v1/tables/:name/definition";
 
 // The rights are on the table's name, which may be longer than a bucket's.
 export const tableRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/tables/:name", needs: "credential", operation: undefined, handle: find },
   { method: "GET", path: PATH, needs: "credential", operation: "list", handle: listItems },
   { method: "POST", path: PATH, needs: "credential", operation: "batch", handle: putItems },
+  { method: "GET", path: DEFINITION, needs: "credential", operation: "get-bucket", handle: getDefinition },
+  { method: "PUT", path: DEFINITION, needs: "credential", operation: "set-bucket", handle: putDefinition },
+  { method: "DELETE", path: "/v1/tables/:name", needs: "credential", operation: "set-bucket", handle: drop },
+  { method: "POST", path: "/v1/tables/:name/restore", needs: "credential", operation: "batch", handle: restoreItems },
 ];
 
 /** A refusal is not audited: commands ask before they use any name as a bucket's. */
@@ -64,12 +69,58 @@ function putItems(exchange: Exchange, target: Target): void {
   const table = tableOf(exchange, target, "PutItem");
   readBody(exchange, batchBytesMax, (body) => {
     answer(exchange, async () => {
-      // An item that an import has let through is refused alone.
-      const document = await withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));
-      const { items } = checkDocument(tableDocuments.TableItems, document);
+      const { items } = checkDocument(tableDocuments.TableItems, await parsedItems(body));
       return { refused: await putAll(table, items, batchOperationsAtOnce) };
     });
   });
+}
+
+/** An item that is nested too deeply passes here, so that it is refused alone. */
+function parsedItems(body: Uint8Array): Promise<unknown> {
+  return withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));
+}
+
+function getDefinition(exchange: Exchange, target: Target): void {
+  const table = restoredOf(exchange, target);
+  answer(exchange, () => table.describe());
+}
+
+function putDefinition(exchange: Exchange, target: Target): void {
+  const table = restoredOf(exchange, target);
+  readBody(exchange, exchange.door.limits.batchBytesMax, (body) => {
+    answer(exchange, async () => table.define(checkDocument(tableDocuments.TableDefinition, await parsedItems(body))));
+  });
+}
+
+function drop(exchange: Exchange, target: Target): void {
+  const table = restoredOf(exchange, target);
+  answer(exchange, () => table.drop().then(() => ({ deleted: true })));
+}
+
+function restoreItems(exchange: Exchange, target: Target): void {
+  const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
+  // This checks the caller's rights before the body is read.
+  tableOf(exchange, target, "PutItem");
+  const table = restoredOf(exchange, target);
+  readBody(exchange, batchBytesMax, (body) => {
+    answer(exchange, async () => {
+      const { writes, ifAbsent = false } = checkDocument(tableDocuments.TableWrites, await parsedItems(body));
+      const put = (write: (typeof writes)[number]): Promise<object> =>
+        "versions" in write ? table.put(write.versions, ifAbsent) : table.delete(write.delete);
+      return { refused: await putAll({ put, identityOf: () => undefined }, writes, batchOperationsAtOnce) };
+    });
+  });
+}
+
+function restoredOf(exchange: Exchange, target: Target): RestoredTable {
+  parseQuery(target.query, []);
+  const { tables } = exchange.door;
+  if (tables === undefined) throw noTable(nameOf(target));
+  return tables.restored(exchange, nameOf(target));
+}
+
+interface Writer<Item> extends Pick<TableItems, "identityOf"> {
+  put(item: Item): Promise<unknown>;
 }
 
 interface Refused {
@@ -78,13 +129,13 @@ interface Refused {
 }
 
 /** The failure of one item stands for the request, so it says that nothing was written only if that holds for all. */
-async function putAll(table: TableItems, items: readonly unknown[], atOnce: number): Promise<Refused[]> {
+async function putAll<Item>(table: Writer<Item>, items: readonly Item[], atOnce: number): Promise<Refused[]> {
   const refused: Refused[] = [];
   let mayHaveStored = false;
   const putInOrder = async (indexes: readonly number[]): Promise<void> => {
     for (const index of indexes) {
       try {
-        await paced(() => table.put(items[index]));
+        await paced(() => table.put(items[index] as Item));
         mayHaveStored = true;
       } catch (error) {
         mayHaveStored ||= error instanceof NodeFailure && error.problem.effect === "unknown";
@@ -102,7 +153,7 @@ async function putAll(table: TableItems, items: readonly unknown[], atOnce: numb
 }
 
 /** Items with one key must be written in order: if the first had to wait, it could otherwise replace the last. */
-function indexesByKey(table: TableItems, items: readonly unknown[]): number[][] {
+function indexesByKey(table: Pick<TableItems, "identityOf">, items: readonly unknown[]): number[][] {
   const groups = new Map<string | number, number[]>();
   items.forEach((item, index) => {
     const identity = table.identityOf(item) ?? index;
@@ -166,9 +217,9 @@ function problemNameOf(error: unknown): FailureCode | undefined {
   if (!(error instanceof DynamoError)) return undefined;
   if (error.type === "AccessDeniedException") return "forbidden";
   if (error.type === "ResourceNotFoundException") return "not-found";
-  return error.type === "ValidationException" || error.type === "SerializationException"
-    ? "bad-parameter"
-    : "overloaded";
+  if (error.type === "ResourceInUseException") return "kind-fixed";
+  const isRefusal = ["ValidationException", "SerializationException", "LimitExceededException"].includes(error.type);
+  return isRefusal ? "bad-parameter" : "overloaded";
 }
 
 function asProblem(error: unknown): unknown {

@@ -1,0 +1,127 @@
+/**
+ * Runs the members of a backup in this process, as a cluster that is only read (I970). Reading through a cluster gives
+ * the same answers as the original gave: it merges the replicas, and finishes transactions that were under way.
+ */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterView } from "@kvorum/core";
+import { availableMemory, defaultMemory } from "../../config/memory.js";
+import { openConfigOf } from "../../config/open-options.js";
+import { ADMIN_TOKEN_FILE } from "../../data-folder/member-key.js";
+import type { RunningNode, Scratch } from "../../runtime/running-node.js";
+import type { Restored } from "../../tools/restore-folder.js";
+import type { KvorumApi } from "../api.js";
+import type { Cli } from "../cli.js";
+import { failedError, messageOf } from "../exit.js";
+import { plural, printable } from "../output.js";
+
+/** The start fails if the members get no further for so long. */
+const STUCK_MS = 2 * 60_000;
+/** A hint may wait for a member that the backup lacks, so a hint that stays does not fail the start. */
+const HINTS_STUCK_MS = 10_000;
+const TELL_MS = 5_000;
+const LOOK_MS = 100;
+const CONNECTIONS = 16;
+
+/** `atMs`: the time of the backup. `work` gets the API of one member. */
+export async function withScratchCluster<T>(
+  cli: Cli,
+  restored: readonly Restored[],
+  atMs: number,
+  work: (api: KvorumApi) => Promise<T>,
+): Promise<T> {
+  const nodes: RunningNode[] = [];
+  const apis: KvorumApi[] = [];
+  const scratch: Scratch = { atMs, peers: new Set() };
+  const start = async (member: Restored, seeds: readonly string[]): Promise<void> => {
+    const config = { ...configOf(member, seeds, restored.length), scratch };
+    // The cluster may have asked for tokens that we do not have. So this one always does, and gives us one.
+    nodes.push(await cli.services.runNode({ ...config, auth: true, newAdminToken: seeds.length === 0 }, () => {}));
+  };
+  try {
+    cli.say(`starting ${plural(restored.length, "member")} of the backup in a temporary folder`);
+    const [first, ...others] = restored as [Restored, ...Restored[]];
+    await start(first, []);
+    const seeds = [...scratch.peers];
+    for (const started of await Promise.allSettled(others.map((member) => start(member, seeds))))
+      if (started.status === "rejected") throw started.reason;
+    const token = (await readFile(join(first.data, ADMIN_TOKEN_FILE), "utf8")).trim();
+    // The user's certificates and token are those of the live cluster.
+    apis.push(...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token, tls: "" }, CONNECTIONS)));
+    const failure = await Promise.race([built(cli, nodes), ...nodes.map(({ failed }) => failed)]);
+    if (failure !== undefined) throw failure;
+    const names = restored.map(({ name }) => name);
+    await patiently(cli, async () => (await awaitedBy(apis, names)) ?? {});
+    await hintsDelivered(cli, apis);
+    return await work(apis[0] as KvorumApi);
+  } finally {
+    for (const { http } of apis) http.close();
+    await Promise.all(nodes.map((node) => node.stop()));
+  }
+}
+
+/** The members share this machine's memory. They also share one thread, so many of them gossip less often. */
+function configOf({ name, data }: Restored, seeds: readonly string[], members: number): ReturnType<typeof openConfigOf> {
+  return openConfigOf({
+    ...{ name, data, seeds, listen: "127.0.0.1:0", http: "127.0.0.1:0" },
+    memory: defaultMemory(availableMemory(), members),
+    gossipInterval: `${Math.max(100, 25 * members)}ms`,
+    handoffInterval: "200ms",
+  });
+}
+
+async function built(cli: Cli, nodes: readonly RunningNode[]): Promise<undefined> {
+  const telling = setInterval(() => cli.say("waiting: the members build their sorted index of keys"), TELL_MS).unref();
+  await Promise.all(nodes.map((node) => node.built)).finally(() => clearInterval(telling));
+}
+
+/** Repeats `attempt` while it fails or says what it waits for, and tells the user that. */
+export async function patiently<T extends object>(cli: Cli, attempt: () => Promise<T | string>): Promise<T> {
+  let last = "";
+  let changedMs = performance.now();
+  for (let toldMs = changedMs; ; await sleep(LOOK_MS)) {
+    const awaited = await attempt().catch(messageOf);
+    if (typeof awaited !== "string") return awaited;
+    const nowMs = performance.now();
+    if (awaited !== last) [last, changedMs] = [awaited, nowMs];
+    if (nowMs - changedMs > STUCK_MS) {
+      throw failedError("not-restored", "Not restored", `the restored members got no further: ${awaited}`);
+    }
+    if (nowMs - toldMs < TELL_MS) continue;
+    toldMs = nowMs;
+    cli.say(printable(`waiting: ${awaited}`));
+  }
+}
+
+/** What the cluster still waits for. It would wait for ever for members that the backup lacks, so those are removed. */
+async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): Promise<string | undefined> {
+  const views: ClusterView[] = await Promise.all(apis.map((api) => api.cluster()));
+  const members = views.flatMap((view) => view.members);
+  const unseen = members.find(({ name, status }) => names.includes(name) && ["down", "suspect"].includes(status));
+  if (unseen !== undefined) return `${unseen.name} is not reached yet`;
+  const absent = views[0]?.members.find(({ name }) => !names.includes(name));
+  if (absent !== undefined) {
+    await apis[0]?.remove(absent.name, { force: true, loseWrites: true });
+    return `${absent.name} is being removed`;
+  }
+  const transfers = views.flatMap((view) => view.transfers);
+  const keys = transfers.reduce((sum, { done }) => sum + done, 0);
+  if (transfers.length > 0)
+    return `${plural(transfers.length, "transfer")} between the members, at ${plural(keys, "key")}`;
+  return views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
+}
+
+/** A write that fallbacks took is on none of its owners until its hint is delivered, so a read would miss it. */
+async function hintsDelivered(cli: Cli, apis: readonly KvorumApi[]): Promise<void> {
+  let [fewest, changedMs] = [Infinity, 0];
+  await patiently(cli, async () => {
+    const views = await Promise.all(apis.map((api) => api.cluster()));
+    const count = views.reduce((sum, { hints }) => sum + hints.count, 0);
+    if (count < fewest) [fewest, changedMs] = [count, performance.now()];
+    if (count === 0) return {};
+    if (performance.now() - changedMs < HINTS_STUCK_MS) return `the members deliver ${plural(count, "hint")}`;
+    cli.say(`warning: ${plural(count, "hint")} can't be delivered, so writes that only fallbacks took may be missing`);
+    return {};
+  });
+}

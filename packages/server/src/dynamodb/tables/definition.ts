@@ -1,0 +1,120 @@
+/** What a restore copies of a table: its definition and tags, without the ids, names and times that belong to one table alone. */
+import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
+import { DynamoError, invalid } from "../errors.js";
+import { readRequest } from "../shapes.js";
+import { enabledStream, projectionTypes, streamViewTypes } from "../table.js";
+import type { GlobalIndex, Index, Stream, Table } from "../table.js";
+import { named, newTable } from "./create.js";
+import { describeKey } from "./describe.js";
+import { CREATE_TABLE, type Occasion } from "./members.js";
+import { RECOVERY_DAYS_MAX } from "./provisions.js";
+import { keyAttributesOf } from "./schema.js";
+import { streamsAfter } from "./stream-settings.js";
+import type { Tags } from "./tags.js";
+
+const attributes = z.array(z.strictObject({ name: z.string(), type: z.enum(["S", "N", "B"]) })).readonly();
+const key = z.strictObject({ hash: attributes, range: attributes });
+const projection = z.strictObject({ type: z.enum(projectionTypes), attributes: z.array(z.string()).readonly() });
+const units = z.strictObject({ read: z.number().optional(), write: z.number().optional() }).optional();
+const capacity = z.strictObject({ provisioned: units, onDemand: units, warm: units });
+const index = z.strictObject({ name: z.string(), key, projection });
+
+export const tableDefinition = z.strictObject({
+  key,
+  isAvailable: z.boolean().meta({ description: "As the tag kvorum:writes says" }),
+  localIndexes: z.array(index).readonly(),
+  globalIndexes: z.array(index.extend({ capacity })).readonly(),
+  ttlAttribute: z.string().min(1).max(255).optional(),
+  stream: z.enum(streamViewTypes).optional().meta({ description: "The view type of the enabled stream" }),
+  isProtected: z.boolean(),
+  encryptionKey: z.string().max(2048).optional(),
+  recoveryDays: z.int().min(1).max(RECOVERY_DAYS_MAX).optional(),
+  capacity,
+  tableClass: z.string().optional(),
+  tags: z.record(z.string(), z.string()),
+});
+
+export type TableDefinition = z.infer<typeof tableDefinition>;
+
+/** A table can't change these parts of its definition. */
+export const FIXED_PARTS = ["key", "isAvailable", "localIndexes"] as const;
+
+/** It does not compile if a table has a field that is neither copied nor left out here. */
+export function definitionOf(table: Table, tags: Tags): TableDefinition {
+  const { name: _name, id: _id, bucket: _bucket, revision: _revision, streams: _streams, ...rest } = table;
+  const { createdAtMs: _created, onDemandAtMs: _onDemand, classAtMs: _class, globalIndexes, ...copied } = rest;
+  return {
+    ...(copied satisfies Record<Exclude<keyof typeof copied, keyof TableDefinition>, never>),
+    globalIndexes: globalIndexes.map(({ id: _, status: _status, ...each }) => each),
+    stream: enabledStream(table)?.viewType,
+    tags: Object.fromEntries(tags),
+  };
+}
+
+/**
+ * The table with this definition. `before` keeps its items, and the global indexes and the stream that are as wanted.
+ * @throws DynamoError if CreateTable would refuse the definition, or if `before` can't change into it
+ */
+export function tableWith(
+  name: string,
+  before: Table | undefined,
+  definition: TableDefinition,
+  occasion: Occasion,
+): { readonly table: Table; readonly tags: Tags } {
+  const { table: created, tags } = newTable(creationOf(name, definition), occasion);
+  const { stream, tags: _, ...parts } = definition;
+  const odd = FIXED_PARTS.find((part) => !isDeepStrictEqual(created[part], parts[part]));
+  if (odd !== undefined) throw invalid(`The definition's ${odd} contradicts its other parts`);
+  const base = before ?? named(created, name);
+  const fixed = FIXED_PARTS.find((part) => !isDeepStrictEqual(base[part], created[part]));
+  if (fixed !== undefined)
+    throw new DynamoError("ResourceInUseException", `The table ${name} exists, and its ${fixed} can't change`);
+  const globalIndexes = created.globalIndexes.map((each, at): GlobalIndex => {
+    const standing = base.globalIndexes.find((other) => isSameIndex(each, other));
+    const { id, status } = standing ?? { id: `${occasion.unique.slice(-10)}${at}`, status: "CREATING" };
+    return { ...each, id, status, capacity: parts.globalIndexes[at]?.capacity ?? {} };
+  });
+  const unset = { ttlAttribute: undefined, encryptionKey: undefined, recoveryDays: undefined, tableClass: undefined };
+  const isOnDemand = parts.capacity.provisioned === undefined;
+  const onDemandAtMs = before?.onDemandAtMs ?? (isOnDemand ? occasion.nowMs : undefined);
+  const streams = streamsWith(base, stream, occasion.nowMs);
+  return { table: { ...base, ...unset, ...parts, globalIndexes, streams, onDemandAtMs }, tags };
+}
+
+function isSameIndex(a: Index, b: Index): boolean {
+  return isDeepStrictEqual([a.name, a.key, a.projection], [b.name, b.key, b.projection]);
+}
+
+function streamsWith(table: Table, viewType: Stream["viewType"] | undefined, nowMs: number): readonly Stream[] {
+  const enabled = enabledStream(table);
+  if (enabled?.viewType === viewType) return table.streams;
+  const streams = enabled === undefined ? table.streams : streamsAfter(table, { StreamEnabled: false }, nowMs);
+  if (viewType === undefined) return streams;
+  return streamsAfter({ ...table, streams }, { StreamEnabled: true, StreamViewType: viewType }, nowMs);
+}
+
+/** The parts that CreateTable checks. Capacities are left out: updates can lead to some that a new table can't have. */
+function creationOf(TableName: string, definition: TableDefinition): Parameters<typeof newTable>[0] {
+  const indexes = (all: readonly Index[]): object[] | undefined =>
+    all.length === 0 ? undefined : all.map(indexMembersOf);
+  const request = {
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    AttributeDefinitions: keyAttributesOf(definition).map(({ name, type }) => ({
+      AttributeName: name,
+      AttributeType: type,
+    })),
+    KeySchema: describeKey(definition.key),
+    LocalSecondaryIndexes: indexes(definition.localIndexes),
+    GlobalSecondaryIndexes: indexes(definition.globalIndexes),
+    TableClass: definition.tableClass,
+    Tags: Object.entries(definition.tags).map(([Key, Value]) => ({ Key, Value })),
+  };
+  return readRequest(CREATE_TABLE, request);
+}
+
+function indexMembersOf({ name, key: schema, projection: { type, attributes: named } }: Index): object {
+  const Projection = { ProjectionType: type, NonKeyAttributes: named.length === 0 ? undefined : named };
+  return { IndexName: name, KeySchema: describeKey(schema), Projection };
+}
