@@ -27,7 +27,11 @@ describe("into a cluster with TLS and tokens", () => {
   });
 
   it("an encrypted backup is restored without a call to the addresses of its cluster", async () => {
-    const lost = await started({ count: 3, prefix: "lost", flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`] });
+    const lost = await started({
+      count: 3,
+      prefix: "lost",
+      flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`],
+    });
     const { http } = lost.node(0);
     await configure(http, "seats", { consistency: "consistent" });
     for (const bucket of ["carts", "seats"]) for (const key of ["a", "b"]) await set(http, kv(bucket, key), key);
@@ -35,7 +39,9 @@ describe("into a cluster with TLS and tokens", () => {
     const saved = { carts: await contentOf(http, "carts"), seats: await contentOf(http, "seats") };
     const [key, place] = [join(lost.folder, "key"), join(lost.folder, "place")];
     const recipient = (await kvorum(["backup-key", key])).stdout.toString().trim();
-    expectDone(await run(["backup", "--url", http.url, "--token", `${http.token}`, "--to", place, "--encrypt-to", recipient]));
+    expectDone(
+      await run(["backup", "--url", http.url, "--token", `${http.token}`, "--to", place, "--encrypt-to", recipient]),
+    );
     const calls: string[] = [];
     for (const node of lost.nodes) {
       await node.kill();
@@ -48,7 +54,10 @@ describe("into a cluster with TLS and tokens", () => {
     }
 
     const from = ["restore", "--from", place];
-    expect(await run([...from, "--bucket", "carts"], env())).toMatchObject({ code: 2, detail: expect.stringContaining("--key") });
+    expect(await run([...from, "--bucket", "carts"], env())).toMatchObject({
+      code: 2,
+      detail: expect.stringContaining("--key"),
+    });
     // Without the right to observe, the command knows no peer addresses, and writes over HTTP.
     const rights = ["--right", "read,list,write,configure", "--bucket", "carts,seats"];
     const { token } = await run(["token", "create", "narrow", ...rights], env());
@@ -59,21 +68,51 @@ describe("into a cluster with TLS and tokens", () => {
       expect(await contentOf(target().node(0).http, bucket)).toEqual(saved[bucket]);
     }
     expect(calls).toEqual([]);
+
+    const schema = { hash: [{ name: "id", type: "S" }], range: [] };
+    const definition = {
+      key: schema,
+      isAvailable: false,
+      localIndexes: [],
+      globalIndexes: [],
+      isProtected: false,
+      capacity: {},
+      tags: {},
+    };
+    const send = async (method: string, path: string, body?: object, by = token) =>
+      (
+        await target()
+          .node(0)
+          .http.send(method, `/v1/tables/Other${path}`, { authorization: `Bearer ${by}` }, JSON.stringify(body))
+      ).status;
+    expect(await send("PUT", "/definition", definition, env().KVORUM_TOKEN)).toBe(200);
+    const refused = [
+      send("GET", "/definition"),
+      send("PUT", "/definition", definition),
+      send("DELETE", ""),
+      send("POST", "/restore", { writes: [] }),
+    ];
+    expect(await Promise.all(refused)).toEqual([403, 403, 403, 403]);
   });
 
   // The first commit of 0.1.0 had no backups of clusters. The short run takes the second, whose folders need the most conversion.
-  it.each(isLong ? releases.filter((release) => release !== "b8fd16d") : ["e6a9945"])("a bucket comes from a backup of release %s", async (release) => {
-    const { root, backups } = unpack(release);
-    const place = join(root, backups.places[0]?.place as string);
-    expectDone(await run(["restore", "--from", place, "--bucket", "carts", "--as", release], env()));
-    const { keys } = await contentOf(target().node(0).http, release);
-    const valuesOf = (siblings: readonly { value: string }[]) => siblings.map(({ value }) => value).sort();
-    const stored = Object.entries(backups.content.keys).filter(([name]) => name.startsWith("carts/"));
-    const lasting = stored.filter(([, { siblings }]) => siblings.length > 0 && siblings.every(({ expires }) => !expires));
-    expect(lasting.length).toBeGreaterThan(1);
-    for (const [name, { siblings }] of lasting)
-      expect(valuesOf(keys[`${decodeURIComponent(name.slice("carts/".length))}/`]), name).toEqual(valuesOf(siblings));
-  });
+  it.each(isLong ? releases.filter((release) => release !== "b8fd16d") : ["e6a9945"])(
+    "a bucket comes from a backup of release %s",
+    async (release) => {
+      const { root, backups } = unpack(release);
+      const place = join(root, backups.places[0]?.place as string);
+      expectDone(await run(["restore", "--from", place, "--bucket", "carts", "--as", release], env()));
+      const { keys } = await contentOf(target().node(0).http, release);
+      const valuesOf = (siblings: readonly { value: string }[]) => siblings.map(({ value }) => value).sort();
+      const stored = Object.entries(backups.content.keys).filter(([name]) => name.startsWith("carts/"));
+      const lasting = stored.filter(
+        ([, { siblings }]) => siblings.length > 0 && siblings.every(({ expires }) => !expires),
+      );
+      expect(lasting.length).toBeGreaterThan(1);
+      for (const [name, { siblings }] of lasting)
+        expect(valuesOf(keys[`${decodeURIComponent(name.slice("carts/".length))}/`]), name).toEqual(valuesOf(siblings));
+    },
+  );
 });
 
 it("at a terminal, the restore of a linked bucket warns and asks", async () => {
@@ -92,7 +131,9 @@ it("at a terminal, the restore of a linked bucket warns and asks", async () => {
   const wrapper = ["sh", "-c", 'exec script -qec "$*" /dev/null', "sh"];
   const args = ["restore", "--from", place, "--bucket", "stock", "--replace", "--url", http.url];
   const declined = await kvorum(args, { wrapper, stdin: "n\n", deadlineMs: 240_000 });
-  expect(declined.stdout.toString()).toMatch(/overwrite +1 key[^]*is linked with shop7[^]*\[y\/N\][^]*nothing was changed/);
+  expect(declined.stdout.toString()).toMatch(
+    /overwrite +1 key[^]*is linked with shop7[^]*\[y\/N\][^]*nothing was changed/,
+  );
   expect([declined.code, (await http.get(kv("stock", "pen"))).body.toString()]).toEqual([1, "2"]);
   expect(await kvorum(args, { wrapper, stdin: "y\n", deadlineMs: 240_000 })).toMatchObject({ code: 0 });
   await until("the shop has the restored value", shows("1"));

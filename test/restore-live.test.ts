@@ -24,7 +24,8 @@ const range = (count: number): number[] => Array.from({ length: count }, (_, at)
 const MANY = 2_500;
 
 const hash = (AttributeName: string) => ({ AttributeName, KeyType: "HASH" });
-const defined = (types: object) => Object.entries(types).map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType }));
+const defined = (types: object) =>
+  Object.entries(types).map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType }));
 const byState = { IndexName: "byState", KeySchema: [hash("state")], Projection: { ProjectionType: "ALL" } };
 const tableOf = (TableName: string, more: object = {}) => ({
   TableName,
@@ -35,7 +36,11 @@ const tableOf = (TableName: string, more: object = {}) => ({
   ...more,
 });
 const keyOf = (at: number) => ({ user: { S: "ada" }, at: { N: `${at}` } });
-const order = (at: number, more: object = {}) => ({ ...keyOf(at), state: { S: at % 2 === 0 ? "paid" : "open" }, ...more });
+const order = (at: number, more: object = {}) => ({
+  ...keyOf(at),
+  state: { S: at % 2 === 0 ? "paid" : "open" },
+  ...more,
+});
 
 async function tableContent(TableName: string): Promise<Answer> {
   const { Table } = await call("DescribeTable", { TableName });
@@ -72,7 +77,9 @@ async function race(bucket: string, key: string): Promise<void> {
 
 const merged = async (bucket: string, key: string) => jsonOf(await http().get(`${kv(bucket, key)}?siblings=document`));
 const dotsOf = async (bucket: string) =>
-  Object.fromEntries((await entriesOf(http(), bucket)).map(({ key, siblings }) => [key, siblings.map(({ dot }) => dot)]));
+  Object.fromEntries(
+    (await entriesOf(http(), bucket)).map(({ key, siblings }) => [key, siblings.map(({ dot }) => dot)]),
+  );
 
 /** Clients that write other buckets, with transactions too, until the returned function is called. */
 function startLoad(): () => Promise<number> {
@@ -81,7 +88,12 @@ function startLoad(): () => Promise<number> {
     const { http: own } = cluster().node(at);
     for (; !isStopped; await sleep(20)) {
       await set(own, kv("busy", `k${written++}`), 1);
-      const operations = ["a", "b"].map((key) => ({ op: "put", bucket: "ledger", key: `${key}${at}`, value: `${written}` }));
+      const operations = ["a", "b"].map((key) => ({
+        op: "put",
+        bucket: "ledger",
+        key: `${key}${at}`,
+        value: `${written}`,
+      }));
       const reply = await own.send("POST", "/v1/transactions", JSON_TYPE, JSON.stringify({ operations }));
       expect(reply.status, reply.body.toString()).toBe(200);
     }
@@ -121,7 +133,10 @@ beforeAll(async () => {
 
   const stream = { StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } };
   await call("CreateTable", tableOf("Orders", { ...stream, Tags: [{ Key: "team", Value: "shop" }] }));
-  await call("UpdateTimeToLive", { TableName: "Orders", TimeToLiveSpecification: { Enabled: true, AttributeName: "until" } });
+  await call("UpdateTimeToLive", {
+    TableName: "Orders",
+    TimeToLiveSpecification: { Enabled: true, AttributeName: "until" },
+  });
   const bare = { GlobalSecondaryIndexes: undefined, AttributeDefinitions: defined({ user: "S", at: "N" }) };
   await call("CreateTable", tableOf("Carts", { ...bare, Tags: [{ Key: "kvorum:writes", Value: "available" }] }));
   for (const TableName of ["Orders", "Carts"])
@@ -133,7 +148,9 @@ beforeAll(async () => {
   const versions = ["red", "blue"].map((S) => ({ item: order(7, { colour: { S } }) }));
   await http().send("POST", "/v1/tables/Carts/restore", JSON_TYPE, JSON.stringify({ writes: [{ versions }] }));
   for (const table of ["Orders", "Carts"])
-    saved[table] = await until("the index has the items", () => tableContent(table).then((all) => all["paid"] === 2 && all));
+    saved[table] = await until("the index has the items", () =>
+      tableContent(table).then((all) => all["paid"] === 2 && all),
+    );
   for (const bucket of Object.keys(settings)) saved[bucket] = await contentOf(http(), bucket);
 
   const stopLoad = startLoad();
@@ -142,6 +159,7 @@ beforeAll(async () => {
     expiresAtMs = Math.ceil((Date.now() + lifeMs) / 1_000) * 1_000;
     await set(http(), kv("carts", "short"), 1, { "kvorum-expires": `${expiresAtMs}` });
     await call("PutItem", { TableName: "Orders", Item: order(9, { until: { N: `${expiresAtMs / 1_000}` } }) });
+    await rm(path("place"), { recursive: true, force: true });
     const backup = await run(["backup", "--to", path("place")], env());
     expectDone(backup);
     backupName = backup["name"];
@@ -161,7 +179,10 @@ it("under load, a bucket that a script has spoiled and a deleted table equal the
   await sleep(Math.max(0, expiresAtMs - Date.now()));
 
   expect(await restore("--bucket", "carts")).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
-  expect(await restore("--bucket", "carts", "--replace")).toMatchObject({ code: 2, detail: expect.stringContaining("--yes") });
+  expect(await restore("--bucket", "carts", "--replace")).toMatchObject({
+    code: 2,
+    detail: expect.stringContaining("--yes"),
+  });
   const counts = { added: 1, deleted: 3, expired: 1 };
   const tried = await restore("--bucket", "carts", "--dry-run");
   expectDone(tried, counts);
@@ -192,8 +213,13 @@ it("a client that read before the restore adds its increment to the restored num
   const bucket = client.bucket("carts", { codec: json<Cart>(), resolve: resolvers.threeWay() });
   const documents = client.documents<Cart>("carts");
   const keys = ["k4", "k5", "k6", "k7", "raced", "k8"];
-  for (const key of keys) await documents.update(key, (cart) => ({ ...cart, n: 500, ...(cart?.name && { name: "script" }) }));
-  const [form, read, overHttp] = [await documents.get("k4"), await bucket.get("k5"), await http().envelope(kv("carts", "k6"))];
+  for (const key of keys)
+    await documents.update(key, (cart) => ({ ...cart, n: 500, ...(cart?.name && { name: "script" }) }));
+  const [form, read, overHttp] = [
+    await documents.get("k4"),
+    await bucket.get("k5"),
+    await http().envelope(kv("carts", "k6")),
+  ];
   const [ofRaced, ofDeleted] = [await documents.get("raced"), await documents.get("k8")];
   await documents.delete("k8");
   expectDone(await restore("--bucket", "carts", ...REPLACE), { added: 1, overwritten: 5 });
@@ -238,7 +264,12 @@ it("a changed table gets its index and TTL back, and its running stream tells th
   await call("UpdateTable", { TableName, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: "byState" } }] });
   await call("UpdateTimeToLive", { TableName, TimeToLiveSpecification: { Enabled: false, AttributeName: "until" } });
   await call("PutItem", { TableName, Item: order(0, { state: { S: "spoiled" } }) });
-  expectDone(await restore("--table", TableName, ...REPLACE), { overwritten: 1, deleted: 1, unchanged: 3, recreated: false });
+  expectDone(await restore("--table", TableName, ...REPLACE), {
+    overwritten: 1,
+    deleted: 1,
+    unchanged: 3,
+    recreated: false,
+  });
   expect(await tableContent(TableName)).toEqual(saved[TableName]);
   await until("the stream has the restore", async () => (await eventsOf(TableName)).length === 4);
   expect(await eventsOf(TableName)).toEqual(["INSERT 11", "MODIFY 0", "MODIFY 0", "REMOVE 11"]);
@@ -247,10 +278,17 @@ it("a changed table gets its index and TTL back, and its running stream tells th
 it("an available table that was made again with another key comes back with its siblings", async () => {
   const TableName = "Carts";
   await call("DeleteTable", { TableName });
-  const other = { AttributeDefinitions: defined({ id: "B" }), KeySchema: [hash("id")], GlobalSecondaryIndexes: undefined };
+  const other = {
+    AttributeDefinitions: defined({ id: "B" }),
+    KeySchema: [hash("id")],
+    GlobalSecondaryIndexes: undefined,
+  };
   await call("CreateTable", tableOf(TableName, { ...other, DeletionProtectionEnabled: true }));
   await call("PutItem", { TableName, Item: { id: { B: "AA==" } } });
-  expect(await restore("--table", TableName, ...REPLACE)).toMatchObject({ code: 1, detail: expect.stringContaining("protection") });
+  expect(await restore("--table", TableName, ...REPLACE)).toMatchObject({
+    code: 1,
+    detail: expect.stringContaining("protection"),
+  });
   await call("UpdateTable", { TableName, DeletionProtectionEnabled: false });
   expectDone(await restore("--table", TableName, ...REPLACE), { added: 6, deleted: 1, recreated: true });
   expect(await tableContent(TableName)).toEqual(saved[TableName]);
@@ -260,15 +298,20 @@ it("an available table that was made again with another key comes back with its 
 
 it("a name that the backup lacks is answered with those that it has", async () => {
   const said = await restore("--bucket", "Orders");
-  expect(said).toMatchObject({ code: 3, buckets: expect.arrayContaining(["carts", "seats"]), tables: ["Carts", "Orders"] });
+  expect(said).toMatchObject({
+    code: 3,
+    buckets: expect.arrayContaining(["carts", "seats"]),
+    tables: ["Carts", "Orders"],
+  });
   expect(said["detail"]).toContain("give --table Orders");
 });
 
 it.each(["missing", "damaged"])("a %s file of the backup is reported, and the target stays", async (fault) => {
   const place = path(fault);
   await cp(path("place"), place, { recursive: true });
-  const catalogue = JSON.parse(await readFile(join(place, "backups", `${backupName}.json`), "utf8"));
-  const stored = JSON.stringify(catalogue.members[1]).match(/files\/[^"]+/g)?.map((name) => join(place, name)) ?? [];
+  const folder = join(place, "files", backupName);
+  const ofMember = join(folder, (await readdir(folder)).find((name) => name.endsWith("n2")) as string);
+  const stored = (await readdir(ofMember)).map((name) => join(ofMember, name));
   const sizes = await Promise.all(stored.map(async (file) => (await stat(file)).size));
   const file = stored[sizes.indexOf(Math.max(...sizes))] as string;
   if (fault === "missing") await rm(file);
@@ -276,15 +319,25 @@ it.each(["missing", "damaged"])("a %s file of the backup is reported, and the ta
   await set(http(), kv("prices", "k1"), fault);
   const before = await dotsOf("prices");
   const said = await run(["restore", "--from", place, "--bucket", "prices", ...REPLACE], env());
-  expect(said).toMatchObject({ code: 5, detail: expect.stringMatching(/is damaged: it lacks n2.*Nothing was changed/) });
+  expect(said).toMatchObject({
+    code: 5,
+    detail: expect.stringMatching(/is damaged: it lacks n2.*Nothing was changed/),
+  });
   expect(await dotsOf("prices")).toEqual(before);
 });
 
 it("after kill -9 nothing stays behind, and the same command finishes from the same backup", async () => {
+  const client = await connect([cluster().node(0).peer]);
+  onTestFinished(() => client.close());
+  const earlier = await client.documents("many").get("k100");
   await http().delete("/v1/buckets/many");
   const args = ["restore", "--from", path("place"), "--bucket", "many"];
   const child = spawnKvorum(args, { env: env() });
-  await until("the first keys are written", async () => (await http().json<Answer>("/v1/kv/many?limit=1"))["keys"].length > 0, 240_000);
+  await until(
+    "the first keys are written",
+    async () => (await http().json<Answer>("/v1/kv/many?limit=1"))["keys"].length > 0,
+    240_000,
+  );
   child.kill("SIGKILL");
   expect(await once(child, "close")).toEqual([null, "SIGKILL"]);
   await until("the temporary folder is gone", async () => (await readdir(path("tmp"))).length === 0);
@@ -303,6 +356,8 @@ it("after kill -9 nothing stays behind, and the same command finishes from the s
   expect(await merged("many", "raced")).toEqual({ n: 13 });
   expect(await readdir(path("tmp"))).toEqual([]);
   expect(await run(args, env())).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
+  await client.documents("many").put("k100", { n: 101 }, { context: earlier?.context });
+  expect(await merged("many", "k100")).toEqual({ n: 101 });
 });
 
 it("with a member down, a backup that lacks it is restored under another name", async () => {

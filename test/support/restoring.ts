@@ -32,7 +32,7 @@ export async function set(http: Http, path: string, value: unknown, headers: obj
 
 export async function entriesOf(http: Http, bucket: string): Promise<(Envelope & { sort?: string })[]> {
   const all = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const page: Answer = await http.json(`/v1/kv/${bucket}?values=true${cursor && `&cursor=${cursor}`}`);
     all.push(...page["entries"]);
     cursor = page["cursor"];

@@ -9,7 +9,9 @@ it("finds each key while it grows, and no other", () => {
   const keys = Array.from({ length: 5_000 }, (_, at) => ({ key: `k${at % 50}`, sort: `${at}` }));
   for (const key of keys) table.add(key, [{ ...version, value: key.sort }]);
   expect(table.size).toBe(keys.length);
-  expect(new Set(keys.map((key) => table.compare(key, [{ ...version, value: key.sort }])))).toEqual(new Set([standings.equal]));
+  expect(new Set(keys.map((key) => table.compare(key, [{ ...version, value: key.sort }])))).toEqual(
+    new Set([standings.equal]),
+  );
   expect(new Set(keys.map(({ key, sort }) => table.standingOf({ key: key + sort })))).toEqual(new Set([undefined]));
   table.reset();
   expect(new Set(keys.map((key) => table.standingOf(key)))).toEqual(new Set([standings.missing]));

@@ -19,7 +19,11 @@ const definition = {
   key: { hash: attribute("pk"), range: attribute("sk") },
   isAvailable: false,
   localIndexes: [
-    { name: "local", key: { hash: attribute("pk"), range: attribute("l") }, projection: { type: "ALL", attributes: [] } },
+    {
+      name: "local",
+      key: { hash: attribute("pk"), range: attribute("l") },
+      projection: { type: "ALL", attributes: [] },
+    },
   ],
   globalIndexes: [index("global", attribute("g"))],
   ...{ ttlAttribute: "until", stream: "NEW_IMAGE", isProtected: false, encryptionKey: "alias/own", recoveryDays: 7 },
@@ -52,16 +56,19 @@ it.each([
   expect(await send("GET", "Refused/definition")).toMatchObject({ status: 404 });
 });
 
-it.each(["consistent", "available"])("refuses wrong writes alone, and can leave items as they are: %s", async (Value) => {
-  const table = await doors.table({ Tags: [{ Key: "kvorum:writes", Value }] });
-  const put = (...items: object[]) => ({ versions: items.map((item) => ({ item })) });
-  await send("POST", `${table}/restore`, { writes: [put(keyOf("a"))] });
-  const writes = [
-    ...[put({ ...keyOf("a"), old: { N: "1" } }), put(keyOf("b"))],
-    ...[put({ pk: { N: "1" } }), put(keyOf("c"), keyOf("d")), { delete: {} }],
-  ];
-  const { refused } = await send("POST", `${table}/restore`, { writes, ifAbsent: true });
-  expect(refused).toMatchObject([{ index: 2 }, { index: 3 }, { index: 4 }]);
-  const { items } = await send("GET", `${table}/items`);
-  expect(new Set(items)).toEqual(new Set([keyOf("a"), keyOf("b")]));
-});
+it.each(["consistent", "available"])(
+  "refuses wrong writes alone, and can leave items as they are: %s",
+  async (Value) => {
+    const table = await doors.table({ Tags: [{ Key: "kvorum:writes", Value }] });
+    const put = (...items: object[]) => ({ versions: items.map((item) => ({ item })) });
+    await send("POST", `${table}/restore`, { writes: [put(keyOf("a"))] });
+    const writes = [
+      ...[put({ ...keyOf("a"), old: { N: "1" } }), put(keyOf("b"))],
+      ...[put({ pk: { N: "1" } }), put(keyOf("c"), keyOf("d")), { delete: {} }],
+    ];
+    const { refused } = await send("POST", `${table}/restore`, { writes, ifAbsent: true });
+    expect(refused).toMatchObject([{ index: 2 }, { index: 3 }, { index: 4 }]);
+    const { items } = await send("GET", `${table}/items`);
+    expect(new Set(items)).toEqual(new Set([keyOf("a"), keyOf("b")]));
+  },
+);

@@ -48,7 +48,9 @@ export async function withScratchCluster<T>(
       if (started.status === "rejected") throw started.reason;
     const token = (await readFile(join(first.data, ADMIN_TOKEN_FILE), "utf8")).trim();
     // The user's certificates and token are those of the live cluster.
-    apis.push(...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token, tls: "" }, CONNECTIONS)));
+    apis.push(
+      ...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token, tls: "" }, CONNECTIONS)),
+    );
     const failure = await Promise.race([built(cli, nodes), ...nodes.map(({ failed }) => failed)]);
     if (failure !== undefined) throw failure;
     const names = restored.map(({ name }) => name);
@@ -62,7 +64,11 @@ export async function withScratchCluster<T>(
 }
 
 /** The members share this machine's memory. They also share one thread, so many of them gossip less often. */
-function configOf({ name, data }: Restored, seeds: readonly string[], members: number): ReturnType<typeof openConfigOf> {
+function configOf(
+  { name, data }: Restored,
+  seeds: readonly string[],
+  members: number,
+): ReturnType<typeof openConfigOf> {
   return openConfigOf({
     ...{ name, data, seeds, listen: "127.0.0.1:0", http: "127.0.0.1:0" },
     memory: defaultMemory(availableMemory(), members),

@@ -37,7 +37,8 @@ export class HttpStore implements BulkStore {
     const { name, existing, isConsistent } = this.bucket;
     if (existing !== undefined && !isConsistent && entry.later === undefined) {
       const { envelope } = await this.#persist(() => this.api.envelope(name, entry, { r: "quorum" }));
-      if (existing === "replace" || envelope.siblings.length === 0) await this.#put(entry, envelope.context ?? undefined);
+      if (existing === "replace" || envelope.siblings.length === 0)
+        await this.#put(entry, envelope.context ?? undefined);
       return;
     }
     if (existing === "keep" && !isConsistent && (await this.#persist(() => this.api.exists(name, entry)))) return;

@@ -110,7 +110,11 @@ async function writeSiblings(
     throw invalid("The versions of an item must have the same key");
   const versions = writes.map(({ given: value }, at) => {
     const history = given[at]?.history;
-    return { value, contentType: ITEM_TYPE, history: history === undefined ? undefined : Buffer.from(history, "base64") };
+    return {
+      value,
+      contentType: ITEM_TYPE,
+      history: history === undefined ? undefined : Buffer.from(history, "base64"),
+    };
   });
   const { node } = context;
   const argument = { versions, keepsOthers: false };

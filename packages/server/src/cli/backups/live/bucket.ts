@@ -77,10 +77,7 @@ export class Bucket implements Collection {
     return [...failed, ...tooLarge];
   }
 
-  async delete(
-    pages: AsyncIterable<readonly Stored[]>,
-    from: Described,
-  ): Promise<void> {
+  async delete(pages: AsyncIterable<readonly Stored[]>, from: Described): Promise<void> {
     const keys = async function* (): AsyncGenerator<Stored> {
       for await (const page of pages) yield* page;
     };

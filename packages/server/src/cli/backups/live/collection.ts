@@ -69,7 +69,7 @@ export async function* pagesOf(api: KvorumApi, of: Described, r: "quorum" | "all
     page.catch(() => {});
     return page;
   };
-  for (let next: ReturnType<typeof ask> | undefined = ask(); next !== undefined; ) {
+  for (let next: ReturnType<typeof ask> | undefined = ask(); next !== undefined;) {
     const { entries, cursor }: Awaited<ReturnType<typeof ask>> = await next;
     next = cursor === null ? undefined : ask(cursor);
     // In an available table, an item whose newest version is a delete has values, but clients don't see them.

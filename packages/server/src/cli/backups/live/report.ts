@@ -62,7 +62,14 @@ function valueText(value: unknown): string {
   return printable(text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}…` : text);
 }
 
-export function countsText({ unit }: Collection, { added, overwritten, deleted, unchanged }: Counts, expired: number): string {
+export function countsText(
+  { unit }: Collection,
+  { added, overwritten, deleted, unchanged }: Counts,
+  expired: number,
+): string {
   const rest = Object.entries({ overwritten, deleted, unchanged, expired });
-  return [`${plural(added, unit)} added`, ...rest.map(([name, count]) => `${count.toLocaleString("en-US")} ${name}`)].join(", ");
+  return [
+    `${plural(added, unit)} added`,
+    ...rest.map(([name, count]) => `${count.toLocaleString("en-US")} ${name}`),
+  ].join(", ");
 }

@@ -73,7 +73,8 @@ class LiveRestore {
     cli.say(`restoring ${titleOf(options)} from the backup of ${timeText(backup.at)}`);
     if (choice.found.state !== "whole") cli.say(printable(`warning: ${name} is not whole: ${lackOf(choice.found)}`));
     const tellUnfinished = (): void => {
-      if (this.#howToFinish !== undefined) cli.say(`the restore of ${titleOf(target)} is unfinished: ${this.#howToFinish}`);
+      if (this.#howToFinish !== undefined)
+        cli.say(`the restore of ${titleOf(target)} is unfinished: ${this.#howToFinish}`);
     };
     const work = async (folder: string): Promise<ExitCode> => {
       const members = await fetchedMembers(cli, choice, { data: folder, member: undefined, newCluster: undefined });
@@ -91,8 +92,14 @@ class LiveRestore {
     const { cli, options, target } = this;
     const noted = await readUnfinished(target);
     const unfinished = noted?.source === options.name ? noted : undefined;
-    const follows = unfinished !== undefined && options.at === undefined && (options.cluster ?? unfinished.cluster) === unfinished.cluster;
-    if (follows) cli.say(printable(`a restore from ${unfinished.backup} was interrupted, so that backup is used; --at chooses another`));
+    const follows =
+      unfinished !== undefined &&
+      options.at === undefined &&
+      (options.cluster ?? unfinished.cluster) === unfinished.cluster;
+    if (follows)
+      cli.say(
+        printable(`a restore from ${unfinished.backup} was interrupted, so that backup is used; --at chooses another`),
+      );
     const choice = await chosen(cli, follows ? { ...options, at: unfinished.backup } : options);
     const { found, skipped } = choice;
     this.#isResumed = unfinished?.backup === found.name && !unfinished.replaces;
@@ -150,9 +157,12 @@ class LiveRestore {
     const isNew = target.name !== options.name && sizeOf(plan) === 0 && !this.#isResumed;
     const existing = replaces ? "replace" : isNew ? "unexpected" : "keep";
     const { failed, ...counts } = await sync.apply(plan, existing, isStale);
-    for (const { where, reason } of failed.slice(0, FAILURES_SHOWN)) cli.say(`failed: ${keyLine(where)}: ${printable(reason)}`);
+    for (const { where, reason } of failed.slice(0, FAILURES_SHOWN))
+      cli.say(`failed: ${keyLine(where)}: ${printable(reason)}`);
     if (failed.length > 0)
-      throw failedError("not-restored", "Not restored", `${plural(failed.length, target.unit)} could not be written`, { failed });
+      throw failedError("not-restored", "Not restored", `${plural(failed.length, target.unit)} could not be written`, {
+        failed,
+      });
     await noteFinished(target);
     this.#howToFinish = undefined;
     return counts;
@@ -163,15 +173,19 @@ class LiveRestore {
     const { cli, options, target } = this;
     const lines = planLines(target, plan, replaces);
     if (changesNothing(plan)) {
-      const advice = options.at === undefined ? ". If that was taken after the accident, choose an earlier one with --at" : "";
+      const advice =
+        options.at === undefined ? ". If that was taken after the accident, choose an earlier one with --at" : "";
       cli.say(`${titleOf(target)} at ${target.api.http.url} already equals the backup${advice}`);
     } else cli.say(`changes to ${titleOf(target)} at ${target.api.http.url}:`);
     for (const line of lines) cli.say(line);
     const view = await target.api.cluster().catch(unlessForbidden);
     if (view !== undefined && view.cluster !== found.backup.cluster)
-      cli.say(printable(`note: the backup is of cluster ${found.backup.cluster}, and the target is in ${view.cluster}`));
+      cli.say(
+        printable(`note: the backup is of cluster ${found.backup.cluster}, and the target is in ${view.cluster}`),
+      );
     if (target.noun === "table") return [];
-    if (view === undefined) cli.say("warning: the token lacks the right observe, so it is not known whether the bucket is linked");
+    if (view === undefined)
+      cli.say("warning: the token lacks the right observe, so it is not known whether the bucket is linked");
     const links = (view?.links ?? []).filter(({ buckets }) => buckets.includes(target.name)).map(({ name }) => name);
     if (links.length > 0) {
       cli.say(
@@ -229,7 +243,11 @@ async function described(cli: Cli, source: Collection): Promise<Described> {
     const list = await api.json<{ buckets: { name: string; table?: string }[]; partial?: true }>("/v1/buckets");
     if (list.partial === true) return "not all members have listed their buckets";
     const settings = await source.describe();
-    const isThere = settings && (list.buckets.some((each) => each.name === settings.bucket) || noun === "table" || (await hasKeys(api, settings)));
+    const isThere =
+      settings &&
+      (list.buckets.some((each) => each.name === settings.bucket) ||
+        noun === "table" ||
+        (await hasKeys(api, settings)));
     return { found: isThere === true ? settings : undefined, buckets: list.buckets };
   });
   if (found !== undefined) return found;
@@ -242,9 +260,17 @@ async function described(cli: Cli, source: Collection): Promise<Described> {
     return `${names[kind].slice(0, NAMES_SHOWN).join(", ") || "none"}${more > 0 ? ` and ${more} more` : ""}`;
   };
   const other = noun === "bucket" ? "table" : "bucket";
-  const advice = names[other].includes(name) ? `${name} is a ${other}: give --${other} ${name}` : "If it was deleted before this backup, choose an earlier one with --at";
+  const advice = names[other].includes(name)
+    ? `${name} is a ${other}: give --${other} ${name}`
+    : "If it was deleted before this backup, choose an earlier one with --at";
   const detail = `the backup has no ${noun} ${name}. Its buckets: ${listed("bucket")}. Its tables: ${listed("table")}. ${advice}`;
-  const problem = { type: "urn:kvorum:not-found", title: "Not found", detail, buckets: names.bucket, tables: names.table };
+  const problem = {
+    type: "urn:kvorum:not-found",
+    title: "Not found",
+    detail,
+    buckets: names.bucket,
+    tables: names.table,
+  };
   throw new CliError(exitCodes.notFound, problem);
 }
 

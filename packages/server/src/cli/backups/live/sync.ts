@@ -94,7 +94,9 @@ export class Sync {
     let failed: readonly Rejected[] = [];
     if (total > 0) {
       const lapsed: Stored[] = [];
-      failed = await this.#step("writing", total, (onWritten) => target.write(this.#due(lapsed), to, { existing, onWritten }));
+      failed = await this.#step("writing", total, (onWritten) =>
+        target.write(this.#due(lapsed), to, { existing, onWritten }),
+      );
       if (lapsed.length > 0) await target.delete(only(lapsed), to);
     }
     if (failed.length === 0) await target.finish(this.original.settings, (line) => this.cli.say(line));
@@ -162,7 +164,9 @@ export class Sync {
   async #step<T>(what: string, total: number, work: (advance: (by: number) => void) => Promise<T>): Promise<T> {
     const { unit } = this.target;
     const progress = new Progress(this.cli.io.stderr, total, (done) =>
-      total === 0 ? `${what}: ${plural(done, unit)}` : `${what}: ${done.toLocaleString("en-US")} of ${plural(total, unit)}`,
+      total === 0
+        ? `${what}: ${plural(done, unit)}`
+        : `${what}: ${done.toLocaleString("en-US")} of ${plural(total, unit)}`,
     );
     return await work((by) => progress.advance(by)).finally(() => progress.end());
   }

@@ -77,10 +77,7 @@ export class Table implements Collection {
     return this.#send(pages, put, options.existing === "keep", options.onWritten);
   }
 
-  async delete(
-    pages: AsyncIterable<readonly Stored[]>,
-    { settings }: Described,
-  ): Promise<void> {
+  async delete(pages: AsyncIterable<readonly Stored[]>, { settings }: Described): Promise<void> {
     const { key } = settings as TableDefinition;
     const deletion = ({ versions: [first] }: Stored): string =>
       JSON.stringify({ delete: keyOf(key, itemIn(first?.value ?? "{}")) });

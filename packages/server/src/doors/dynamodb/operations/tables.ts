@@ -51,7 +51,10 @@ export const createTable: Operation = async (json, context) => {
 
 export function refuseFurtherTable({ catalogue }: Context): void {
   if (catalogue.size < TABLES_MAX) return;
-  throw new DynamoError("LimitExceededException", `Subscriber limit exceeded: There is a limit of ${TABLES_MAX} tables`);
+  throw new DynamoError(
+    "LimitExceededException",
+    `Subscriber limit exceeded: There is a limit of ${TABLES_MAX} tables`,
+  );
 }
 
 export const updateTable: Operation = async (json, context) => {

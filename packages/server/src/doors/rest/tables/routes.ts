@@ -20,6 +20,8 @@ import { tableDocuments } from "./schemas.js";
 
 const PATH = "/v1/tables/:name/items";
 const DEFINITION = "/v1/tables/:name/definition";
+/** Enough for the most tags and indexes with the longest names. */
+const DEFINITION_BYTES_MAX = 512 * 1024;
 
 // The rights are on the table's name, which may be longer than a bucket's.
 export const tableRoutes: readonly Route[] = [
@@ -87,7 +89,7 @@ function getDefinition(exchange: Exchange, target: Target): void {
 
 function putDefinition(exchange: Exchange, target: Target): void {
   const table = restoredOf(exchange, target);
-  readBody(exchange, exchange.door.limits.batchBytesMax, (body) => {
+  readBody(exchange, DEFINITION_BYTES_MAX, (body) => {
     answer(exchange, async () => table.define(checkDocument(tableDocuments.TableDefinition, await parsedItems(body))));
   });
 }
