@@ -43,8 +43,8 @@ describe("into a cluster with TLS and tokens", () => {
       await run(["backup", "--url", http.url, "--token", `${http.token}`, "--to", place, "--encrypt-to", recipient]),
     );
     const calls: string[] = [];
+    await Promise.all(lost.nodes.map((node) => node.kill()));
     for (const node of lost.nodes) {
-      await node.kill();
       // Members of other tests may call this port too, but a greeting names its member.
       const server = createServer((socket) => {
         socket.on("error", () => {}).once("data", (hello) => hello.includes("lost") && calls.push(node.name));

@@ -21,7 +21,8 @@ const restore = (...flags: string[]) => run(["restore", "--from", path("place"),
 const REPLACE = ["--replace", "--yes"];
 const call = (operation: string, request: object) => dynamodb(cluster().node(0), operation, request);
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
-const MANY = 2_500;
+/** More than one page. */
+const MANY = 2_100;
 
 const hash = (AttributeName: string) => ({ AttributeName, KeyType: "HASH" });
 const defined = (types: object) =>
@@ -129,7 +130,7 @@ beforeAll(async () => {
   await http().put(kv("carts", "a/ü"), Buffer.from([0, 255]), { "content-type": "image/x-test" });
   for (const bucket of ["carts", "many"]) for (const key of ["raced", "raced too"]) await race(bucket, key);
   const lines = range(MANY).map((n) => `${JSON.stringify({ key: `k${n}`, value: { n } })}\n`);
-  expect(await kvorum(["import", "many", "-"], { env: env(), stdin: lines.join("") })).toMatchObject({ code: 0 });
+  expectDone(await kvorum(["import", "many", "-", "--concurrency", "32"], { env: env(), stdin: lines.join("") }));
 
   const stream = { StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } };
   await call("CreateTable", tableOf("Orders", { ...stream, Tags: [{ Key: "team", Value: "shop" }] }));

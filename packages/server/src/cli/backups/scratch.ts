@@ -5,7 +5,7 @@ import { mkdtemp, readdir, rename, rm, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DataFolderError } from "../../data-folder/errors.js";
-import { lockFile } from "../../data-folder/kernel-lock.js";
+import { lockFile, type Unlock } from "../../data-folder/kernel-lock.js";
 import type { Cli } from "../cli.js";
 import { exitCodes } from "../exit.js";
 import { formatBytes } from "../output.js";
@@ -46,16 +46,18 @@ export async function inScratch<T>(
     onStop?.();
     cli.io.exitNow(exitCodes.failed);
   });
+  let unlock: Unlock | undefined;
   try {
     // The file gets its name only when it is locked, or another command could take the folder for a leftover.
-    const unlock = await lockFile(join(folder, `${LOCK} soon`), true);
+    unlock = await lockFile(join(folder, `${LOCK} soon`), true);
     await rename(join(folder, `${LOCK} soon`), join(folder, LOCK));
-    return await work(folder).finally(unlock);
+    return await work(folder);
   } finally {
     remove();
     janitor.kill("SIGKILL");
     forget();
     process.off("exit", remove);
+    await unlock?.();
   }
 }
 

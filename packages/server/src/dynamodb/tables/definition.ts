@@ -46,7 +46,7 @@ export function definitionOf(table: Table, tags: Tags): TableDefinition {
   const { createdAtMs: _created, onDemandAtMs: _onDemand, classAtMs: _class, globalIndexes, ...copied } = rest;
   return {
     ...(copied satisfies Record<Exclude<keyof typeof copied, keyof TableDefinition>, never>),
-    globalIndexes: globalIndexes.map(({ id: _, status: _status, ...each }) => each),
+    globalIndexes: globalIndexes.map(({ id: _index, status: _status, ...each }) => each),
     stream: enabledStream(table)?.viewType,
     tags: Object.fromEntries(tags),
   };

@@ -77,7 +77,7 @@ export class Sync {
     if (plan.fixed.length > 0) await target.drop();
     const to = await target.prepare(this.original.settings);
     const { added, overwritten, deleted, unchanged } = plan;
-    let counts = { added, overwritten, deleted, unchanged };
+    let counts: Counts = { added, overwritten, deleted, unchanged };
     // The plan does not remember the keys to delete. And with other settings, keys may show siblings that were hidden.
     if (isStale || plan.settings.length > 0 || (this.replaces && deleted > 0)) {
       counts = this.#noCounts();
@@ -94,7 +94,7 @@ export class Sync {
     let failed: readonly Rejected[] = [];
     if (total > 0) {
       const lapsed: Stored[] = [];
-      failed = await this.#step("writing", total, (onWritten) =>
+      failed = await this.#step(`writing ${target.unit}s`, total, (onWritten) =>
         target.write(this.#due(lapsed), to, { existing, onWritten }),
       );
       if (lapsed.length > 0) await target.delete(only(lapsed), to);
@@ -163,10 +163,11 @@ export class Sync {
 
   async #step<T>(what: string, total: number, work: (advance: (by: number) => void) => Promise<T>): Promise<T> {
     const { unit } = this.target;
+    const digits = (count: number): string => count.toLocaleString("en-US");
+    // A log has no bar, and a short step would otherwise leave no line in it.
+    if (this.cli.io.stderr.isTTY !== true) this.cli.say(what);
     const progress = new Progress(this.cli.io.stderr, total, (done) =>
-      total === 0
-        ? `${what}: ${plural(done, unit)}`
-        : `${what}: ${done.toLocaleString("en-US")} of ${plural(total, unit)}`,
+      total === 0 ? `${what}: ${plural(done, unit)}` : `${what}: ${digits(done)} of ${digits(total)}`,
     );
     return await work((by) => progress.advance(by)).finally(() => progress.end());
   }
