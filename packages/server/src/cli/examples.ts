@@ -94,7 +94,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   backups: ["kvorum backups /mnt/backups"],
   "backup-key": ["kvorum backup-key backup.key"],
   restore: [
-    "kvorum restore --from /mnt/backups --at 2026-12-24T14:00Z --bucket carts --replace",
+    "kvorum restore --from backups --at 2026-12-24T14:00Z --bucket carts --replace",
     "kvorum restore --from /mnt/backups --table Orders --as OrdersBefore",
     "kvorum restore --from /mnt/backups --rehearse",
     "kvorum restore --from /mnt/backups --data ./members --at 2026-12-24T10:00Z",

@@ -101,9 +101,9 @@ function drop(exchange: Exchange, target: Target): void {
 
 function restoreItems(exchange: Exchange, target: Target): void {
   const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
+  const table = restoredOf(exchange, target);
   // This checks the caller's rights before the body is read.
   tableOf(exchange, target, "PutItem");
-  const table = restoredOf(exchange, target);
   readBody(exchange, batchBytesMax, (body) => {
     answer(exchange, async () => {
       const { writes, ifAbsent = false } = checkDocument(tableDocuments.TableWrites, await parsedItems(body));
