@@ -171,12 +171,13 @@ beforeAll(async () => {
 
 it("under load, a bucket that a script has spoiled and a deleted table equal the backup again", async () => {
   const stopLoad = startLoad();
+  const dots = await dotsOf("carts");
   await configure(http(), "carts", { merge: null, ttl: null, conflicts: "lww" });
   for (const key of ["k0", "k1", "raced", "new", "new too", "short"]) await set(http(), kv("carts", key), { n: 0 });
   await http().delete(kv("carts", "k2"));
   await call("DeleteTable", { TableName: "Orders" });
   await set(http(), kv("prices", "k0"), "newer than the backup");
-  const [spoiled, dots, others] = [await contentOf(http(), "carts"), await dotsOf("carts"), await dotsOf("prices")];
+  const [spoiled, others] = [await contentOf(http(), "carts"), await dotsOf("prices")];
   await sleep(Math.max(0, expiresAtMs - Date.now()));
 
   expect(await restore("--bucket", "carts")).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
