@@ -1,6 +1,6 @@
 /**
  * The id of an SDK's call covers all that the call does, so its 32 bits of check are free to say which request ran it
- * (I611). A retry has {@link ANY_ATTEMPT}. A request that claims to be the first has a mark and a random number.
+ * (I611). Most requests have {@link ANY_ATTEMPT}. Where a test has fixed the id, a first attempt has a mark and a random number.
  */
 import type { Rng } from "./rng.js";
 

@@ -17,6 +17,7 @@ export interface Door
 export interface Attempt {
   readonly id?: string;
   readonly attempt?: number;
+  readonly hasFixedId?: boolean;
 }
 
 /** An operation's answer, or its error's members with its type as `error`. */
@@ -44,10 +45,15 @@ export async function ask(door: Door, operation: string, request: object, sent: 
 
 const nameIn = (nameOrArn: string): string => parseArn(nameOrArn)?.table ?? nameOrArn;
 
-function contextOf(door: Door, operation: string, body: Uint8Array, { id, attempt = 1 }: Attempt): Context {
+function contextOf(
+  door: Door,
+  operation: string,
+  body: Uint8Array,
+  { id, attempt = 1, hasFixedId = false }: Attempt,
+): Context {
   const { clock, catalogue } = door;
   const context: Partial<Context> = {
-    ...{ ...door, caller: everyone, operation, body },
+    ...{ ...door, caller: everyone, operation, body, hasFixedId },
     ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
     options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
     ...{ region: "local", account: "0".repeat(12), accounts: ["0".repeat(12)], provided: [], allowed: nameIn },

@@ -64,7 +64,11 @@ test("I447: a retry through any member succeeds, and does not touch a later tabl
 });
 
 test("I611: first attempts with one invocation id each change the table", async () => {
-  const headers = { "amz-sdk-invocation-id": "fixed", "amz-sdk-request": "attempt=1; max=3" };
+  const headers = {
+    "amz-sdk-invocation-id": "fixed",
+    "amz-sdk-request": "attempt=1; max=3",
+    "user-agent": "Botocore/1",
+  };
   for (const at of members) {
     const isCreated = at % 2 === 0;
     if (isCreated) await doors.raw("CreateTable", tableInput("fixed"), headers, at);
@@ -79,14 +83,13 @@ test("I447: after a retry was refused, its delayed first attempt is refused too"
     const headers = { "amz-sdk-invocation-id": "late", "amz-sdk-request": `attempt=${attempt}; max=3` };
     return (await doors.raw(operation, body, headers, attempt)).json;
   };
-  const overtaken = { Message: expect.stringContaining("has run already") };
   const protection = { TableName, DeletionProtectionEnabled: true };
   const notFound = await send("DeleteTable", { TableName }, 2);
   expect(notFound).toMatchObject({ message: "Requested resource not found: Table: delayed not found" });
   expect(await send("UpdateTable", protection, 2)).toEqual(notFound);
   await doors.client().createTable(tableInput(TableName));
-  expect(await send("DeleteTable", { TableName }, 1)).toMatchObject(overtaken);
-  expect(await send("UpdateTable", protection, 1)).toMatchObject(overtaken);
+  expect(await send("DeleteTable", { TableName }, 1)).toEqual(notFound);
+  expect(await send("UpdateTable", protection, 1)).toEqual(notFound);
 
   const inUse = await send("CreateTable", tableInput(TableName), 2);
   expect(inUse).toMatchObject({ message: "Table already exists: delayed" });

@@ -1,6 +1,6 @@
 /** How SDKs name their calls, and what happens if a test gives all calls one name. */
 import { describe, expect, it } from "vitest";
-import { attemptIn, invocationIdIn } from "../../src/doors/dynamodb/sdk-marks.js";
+import { attemptIn, hasFixedId, invocationIdIn } from "../../src/doors/dynamodb/sdk-marks.js";
 import { adding, at, N, S, VirtualTables } from "./virtual-tables.js";
 
 const RUBY = { "user-agent": "aws-sdk-ruby3/3.200.0" };
@@ -20,13 +20,27 @@ it.each([
   expect([invocationIdIn(headers), attemptIn(headers)]).toEqual(["id", attempt]);
 });
 
-describe("I611: calls with one invocation id", () => {
+const NODE = "aws-sdk-js/3.900.0 ua/2.1 os/linux lang/js md/nodejs#22.1.0";
+const RANDOM = "9b1deb4d-3b7d-4bad-9bdd-2b0d7b3dcb6d";
+
+it.each([
+  [NODE, "test-uuid", true],
+  [NODE, "00000000-0000-4000-8000-000000000001", true],
+  ["Boto3/1.35.0 md/Botocore#1.35.0 Botocore/1.35.0", "12345678-1234-5678-1234-567812345678", true],
+  [NODE, RANDOM, false],
+  ["Mozilla/5.0 Chrome/140.0.0.0", "test-uuid", false],
+  ["aws-sdk-php/3.300.0 GuzzleHttp/7", "0cc175b9c0f1b6a831c399e269772661", false],
+])("I950: %s has fixed the id %s: %s", (agent, id, isFixed) => {
+  expect(hasFixedId({ "user-agent": agent, "amz-sdk-invocation-id": id })).toBe(isFixed);
+});
+
+describe("calls with one invocation id", () => {
   const tables = new VirtualTables(4);
   tables.define("consistent");
   tables.define("available", { isAvailable: true });
   let turn = 0;
   const send = (operation: string, request: object, attempt = 1) =>
-    tables.call(operation, request, { id: "fixed", attempt, at: `n${(turn++ % 4) + 1}` });
+    tables.call(operation, request, { id: "fixed", hasFixedId: true, attempt, at: `n${(turn++ % 4) + 1}` });
   const itemOf = async (table: string, pk: string) => (await tables.call("GetItem", at(table, pk)))["Item"];
 
   function putsOf(TableName: string, pk: string): Record<string, object> {
@@ -48,7 +62,23 @@ describe("I611: calls with one invocation id", () => {
   describe.each(["consistent", "available"])("in the %s table", (table) => {
     const operations = Object.keys(putsOf(table, ""));
 
-    it.each(operations)("each take effect, and their retries do not: %s", async (operation) => {
+    it.each(operations)("I950: a first attempt that is sent again takes effect once: %s", async (operation) => {
+      const pk = `resent ${operation}`;
+      const { ClientRequestToken: _, ...put } = putsOf(table, pk)[operation] as Record<string, unknown>;
+      const first = await tables.call(operation, put, { id: RANDOM, at: "n1" });
+      await tables.call("DeleteItem", at(table, pk));
+      for (const member of ["n2", "n3", "n4"])
+        expect(await tables.call(operation, put, { id: RANDOM, at: member })).toEqual(first);
+      expect(await itemOf(table, pk)).toBeUndefined();
+    });
+
+    it("I950: an increment that is sent to all members at once counts once", async () => {
+      const add = (member: string) => tables.begin("UpdateItem", adding(table, "once"), { id: RANDOM, at: member });
+      await tables.wait(Promise.all(["n1", "n2", "n3", "n4"].map(add)));
+      expect(await itemOf(table, "once")).toMatchObject({ n: N(1) });
+    });
+
+    it.each(operations)("I611: with a fixed id, each take effect, and their retries do not: %s", async (operation) => {
       const put = putsOf(table, operation)[operation] as object;
       for (let round = 0; round < 3; round++) {
         await send(operation, put);
@@ -70,10 +100,10 @@ describe("I611: calls with one invocation id", () => {
       expect(await itemOf(table, pk)).toBeUndefined();
     });
 
-    it("all count, also many at once", async () => {
+    it("I611: with a fixed id, all count, also many at once", async () => {
       for (let round = 0; round < 8; round++) {
         const add = (_: unknown, call: number) =>
-          tables.begin("UpdateItem", adding(table, "sum"), { id: "fixed", at: `n${(call % 4) + 1}` });
+          tables.begin("UpdateItem", adding(table, "sum"), { id: "fixed", hasFixedId: true, at: `n${(call % 4) + 1}` });
         await tables.wait(Promise.all(Array.from({ length: 40 }, add)));
       }
       expect(await itemOf(table, "sum")).toMatchObject({ n: N(320) });

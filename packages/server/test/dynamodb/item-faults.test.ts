@@ -84,9 +84,7 @@ describe("I465: the attempts of one call", () => {
     expect(await call("UpdateItem", request, { id: "x", attempt: 2, at: "n2" })).toEqual(first);
     expect(await call("UpdateItem", request, { id: "y" })).toEqual({ Attributes: { n: N(2) } });
     expect(await call("UpdateItem", request, { id: "x", attempt: 3, at: "n3" })).toEqual(first);
-    expect(await call("UpdateItem", request, { id: "x", attempt: 1, at: "n4" })).toMatchObject({
-      error: "idempotency-mismatch",
-    });
+    expect(await call("UpdateItem", request, { id: "x", attempt: 1, at: "n4" })).toEqual({ Attributes: { n: N(1) } });
     // The same id with another body is another write, and so is each request without one.
     await call("UpdateItem", adding("once", "a", 10), { id: "x" });
     await call("UpdateItem", request);

@@ -52,8 +52,8 @@ export interface FunctionTransaction<Argument> {
 export interface Functions {
   /** The earliest that the time can be, in milliseconds since the epoch. What has expired by then may be deleted (I83). */
   earliestMs(): number;
-  /** The name for one request of a call whose `id` covers all that it does. `isFirst`: its sender says that it is no retry (I611). */
-  nameOfCall(id: bigint, isFirst: boolean): OperationName;
+  /** The name for one request of a call whose `id` covers all that it does. `isNewCall`: other calls have that id too, and this request is no retry (I611). */
+  nameOfCall(id: bigint, isNewCall: boolean): OperationName;
   /** A linearizable read of what is committed. */
   read(request: Request, reply: Reply<{ readonly content: Content }>): void;
   /** Reads an available key from a quorum, or from one replica if none answers (I470). */

@@ -96,9 +96,9 @@ export class FunctionCalls implements Functions {
     );
   }
 
-  nameOfCall(id: bigint, isFirst: boolean): OperationName {
+  nameOfCall(id: bigint, isNewCall: boolean): OperationName {
     const { intents } = this.#options;
-    return isFirst ? firstAttemptName(intents.environment.rng, id) : { id, check: ANY_ATTEMPT };
+    return isNewCall ? firstAttemptName(intents.environment.rng, id) : { id, check: ANY_ATTEMPT };
   }
 
   run<Argument>(

@@ -6,7 +6,7 @@ import type { Table } from "../../dynamodb/table.js";
 import type { HttpExchange } from "../../http/exchange.js";
 import type { Sender } from "./callers.js";
 import type { Context, Served } from "./operation.js";
-import { attemptIn, invocationIdIn } from "./sdk-marks.js";
+import { attemptIn, hasFixedId, invocationIdIn } from "./sdk-marks.js";
 
 /** A request is held for so many timeouts of the node: a member that hangs takes one, and must be noticed. */
 const TIMEOUTS_HELD = 4;
@@ -73,6 +73,7 @@ export function contextOf(
     hotKeys: metrics.hotKeys,
     host: headers.host ?? "",
     invocationId: invocationIdIn(headers),
+    hasFixedId: hasFixedId(headers),
     invocation: undefined,
     attempt: attemptIn(headers),
   };

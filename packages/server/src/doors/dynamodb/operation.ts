@@ -70,9 +70,11 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly accessKeyId: string;
   /** What an SDK sends with each attempt of one call. Old SDKs send none. */
   readonly invocationId: string | undefined;
+  /** Whether all calls of its sender have that id. */
+  readonly hasFixedId?: boolean;
   /** Where `invocationOf` keeps its result. */
   invocation?: bigint | undefined;
-  /** From 1. The first attempt may arrive after the second. */
+  /** From 1. The first attempt may arrive twice, or after the second. */
   readonly attempt: number | undefined;
   /** The request's JSON as it arrived, without compression. */
   readonly body: Uint8Array;

@@ -3,6 +3,10 @@ import type { IncomingHttpHeaders } from "node:http";
 
 const ATTEMPT = /attempt=(\d{1,6})/;
 const RETRIES = /^(\d{1,6})\//;
+const RANDOM_UUID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
+/** As in `00000000-0000-4000-8000-000000000001`. Fewer than one random UUID in a billion has it. */
+const LONG_RUN = /-(.)\1{9}/;
+const NEVER_RESENDS = /\bmd\/nodejs|\bBotocore\//;
 
 export function invocationIdIn(headers: IncomingHttpHeaders): string | undefined {
   return ((headers["amz-sdk-invocation-id"] ?? headers["aws-sdk-invocation-id"]) as string | undefined) || undefined;
@@ -16,4 +20,14 @@ export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
   // Some releases for Ruby count from 0, so their first retry says 1.
   if (attempt === undefined || (attempt === "1" && headers["user-agent"]?.includes("aws-sdk-ruby"))) return undefined;
   return Math.max(1, Number(attempt));
+}
+
+/**
+ * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Only the SDKs for
+ * Node.js and Python count: browsers and libcurl send a request again by themselves, still marked as the first attempt (I950).
+ */
+export function hasFixedId(headers: IncomingHttpHeaders): boolean {
+  const id = invocationIdIn(headers);
+  if (id === undefined || (RANDOM_UUID.test(id) && !LONG_RUN.test(id))) return false;
+  return NEVER_RESENDS.test(headers["user-agent"] ?? "");
 }

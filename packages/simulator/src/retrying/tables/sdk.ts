@@ -101,6 +101,8 @@ export class Sdk {
       if (luck < this.#lossShare) this.#delayed.push(this.sleep(rng.below(DELAY_MS_MAX)).then(send));
       else if (luck < 2 * this.#lossShare) await send();
       else answer = await send();
+      // A browser sends a request again by itself if its connection ends, and does not count that as an attempt.
+      if (luck < 2 * this.#lossShare && rng.chance(0.5)) answer = await send();
       const error = answer?.["error"] as string | undefined;
       if (answer !== undefined && error === undefined) return ended("done", answer);
       if (answer !== undefined && !RETRIED.test(error ?? "")) return ended("refused", answer);

@@ -21,6 +21,7 @@ export type Calling = Pick<
   | "options"
   | "accessKeyId"
   | "invocationId"
+  | "hasFixedId"
   | "invocation"
   | "attempt"
   | "operation"

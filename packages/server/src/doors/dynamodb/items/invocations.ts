@@ -14,8 +14,8 @@ function invocationOf(context: Calling): bigint {
 
 /** `step` tells the writes of one request apart, which may be of the same item. The door's own retries must keep the result. */
 export function operationName(context: Calling, step: number): OperationName {
-  const isFirst = earlierAttemptsMs(context) === undefined;
-  return context.node.functions.nameOfCall(invocationOf(context) ^ BigInt(step), isFirst);
+  const isNewCall = context.hasFixedId === true && earlierAttemptsMs(context) === undefined;
+  return context.node.functions.nameOfCall(invocationOf(context) ^ BigInt(step), isNewCall);
 }
 
 /** At most how long before this request its first attempt began; undefined if this is the first. */

@@ -46,12 +46,12 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   const id = itemId(context, table, key);
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
-  // Increments that share an invocation id would count as one if different owners ran them at once (I611).
-  const prefersFirstOwner = table.isAvailable && name.spareId !== undefined && hasIncrement(rules.update ?? []);
+  const earlierMs = earlierAttemptsMs(context);
+  // A request that is sent twice then meets itself at one owner. So do calls with a fixed id, which would otherwise count as one (I611).
+  const prefersFirstOwner = table.isAvailable && earlierMs === undefined && hasIncrement(rules.update ?? []);
   const operation = table.isAvailable
     ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }
     : { function: WRITE_ITEM, argument: write, name };
-  const earlierMs = earlierAttemptsMs(context);
   const startedAtMs = clock.monotonicMs();
   try {
     const { result } = await heldFor<Ran>(context, table, undefined, (reply, mayHaveRun) => {
