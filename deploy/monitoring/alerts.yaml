@@ -113,6 +113,13 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} keeps writes for a member that does not take them"
+      - alert: KvorumJournalShort
+        expr: kvorum_journal_kept_seconds < 600
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} keeps deduplication records for {{ $value | humanizeDuration }} instead of ten minutes"
+          description: "A late retry may fail or run twice. `kvorum risk` tells whether its disk is too small."
       - alert: KvorumTombstonesWait
         expr: (time() - kvorum_tombstone_oldest_timestamp_seconds > 604800) and kvorum_tombstone_oldest_timestamp_seconds > 0
         labels: { severity: ticket }

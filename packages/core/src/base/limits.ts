@@ -179,7 +179,7 @@ export const limits = /* @__PURE__ */ (() =>
     operationMemoryMs: 10 * 60_000,
     /** A register keeps a receipt for `operationMemoryMs`, and as much longer as two clocks may differ. */
     receiptLifeMs: 11 * 60_000 + 1_000,
-    /** The journal of receipts on disk: two thirds for available keys, and a sixth each for registers and their long answers. */
+    /** The journal of receipts may take a quarter of its disk, and this much if the disk does not tell its size. */
     journalBytesMax: 384 * 1024 * 1024,
     /** How many receipts a register's state carries before some go to the journal; from then on an eighth, or those of its last round. As many again may be of refused retries. */
     receiptsMax: 256,

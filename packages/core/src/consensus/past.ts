@@ -4,7 +4,16 @@
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { compareBallots, compareTerms, readBallot, writeBallot, type Ballot } from "./ballot.js";
-import { countOf, journalFormsOf, withReceipts, type Place, type Receipt } from "./receipts.js";
+import {
+  countOf,
+  DRAWN_BY_NODE,
+  fromJournal,
+  journalFormsOf,
+  NO_RECEIPTS,
+  withReceipts,
+  type Place,
+  type Receipt,
+} from "./receipts.js";
 
 /**
  * The operations of one term, from `firstN` up to the ballot. A term's proposals for a key form one line, because a
@@ -18,7 +27,7 @@ export interface Span extends Place {
 export interface Past {
   /** Of the last operations that took effect. */
   readonly receipts: Uint8Array;
-  /** Receipts of retries that were refused. They are a list of their own, so that they push no write's receipt out. */
+  /** Receipts of attempts that were refused. They are a list of their own, so that they push no write's receipt out. */
   readonly refusals: Uint8Array;
   /** The vector of terms: it covers the receipts and refusals that are in the journals. The oldest term comes first. */
   readonly spans: readonly Span[];
@@ -80,11 +89,20 @@ export function extended(past: Past, done: readonly Receipt[], refused: readonly
  * has nor covers is too old, or its proposal was not chosen: every state above a chosen one is built on that.
  */
 export function receiptsLeaving(lower: Past, higher: Past): Uint8Array[] {
-  const isCovered = (ballot: Ballot): boolean => covers(higher.spans, ballot);
+  const isCovered = ({ ballot }: Place): boolean => covers(higher.spans, ballot);
   return [
     ...journalFormsOf(lower.receipts, higher.receipts, false, isCovered),
     ...journalFormsOf(lower.refusals, higher.refusals, true, isCovered),
   ];
+}
+
+/** Of a state that goes with its bucket: the receipts from `sinceSeconds` on whose clients can repeat the write. */
+export function receiptsSince({ receipts, refusals }: Past, sinceSeconds: number): Uint8Array[] {
+  const isWanted = ({ atSeconds }: Place): boolean => atSeconds >= sinceSeconds;
+  return [
+    ...journalFormsOf(receipts, NO_RECEIPTS, false, isWanted),
+    ...journalFormsOf(refusals, NO_RECEIPTS, true, isWanted),
+  ].filter((form) => fromJournal(form).check !== DRAWN_BY_NODE);
 }
 
 export function writeSpans(writer: Writer, spans: readonly Span[]): void {

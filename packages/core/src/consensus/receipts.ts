@@ -16,6 +16,9 @@ export interface OperationName {
   readonly spareId?: bigint;
 }
 
+/** The check of a name that a node has drawn for a client's write. Only that node repeats the write, and never after an answer. */
+export const DRAWN_BY_NODE = 1;
+
 /** Where an operation stands in a register's history. */
 export interface Place {
   readonly ballot: Ballot;
@@ -75,14 +78,14 @@ export function journalFormsOf(
   receipts: Uint8Array,
   later: Uint8Array,
   areRefusals: boolean,
-  isWanted: (ballot: Ballot) => boolean,
+  isWanted: (place: Place) => boolean,
 ): Uint8Array[] {
   const forms: Uint8Array[] = [];
   const end = later.length === 0 ? undefined : placeAt(later, 0).ballot;
   for (let at = 0; at < receipts.length; at = after(receipts, at)) {
-    const { ballot } = placeAt(receipts, at);
-    if (end !== undefined && compareBallots(ballot, end) >= 0) break;
-    if (!isWanted(ballot)) continue;
+    const place = placeAt(receipts, at);
+    if (end !== undefined && compareBallots(place.ballot, end) >= 0) break;
+    if (!isWanted(place)) continue;
     const form = copies.copy(receipts.subarray(at, after(receipts, at))).copyWithin(0, ID_AT);
     form[form.length - 1] = Number(areRefusals);
     forms.push(form);

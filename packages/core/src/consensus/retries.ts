@@ -21,7 +21,7 @@ export interface Now {
 }
 
 /** How long an attempt may have travelled without anybody counting that into its age. */
-const UNCOUNTED_MS = 1_000;
+export const UNCOUNTED_MS = 1_000;
 
 /** The newest receipt that may be lost. */
 export interface Horizon extends Place {

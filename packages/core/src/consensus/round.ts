@@ -8,11 +8,11 @@ import { fail, failureCodes, type Failure, type Outcome } from "../base/failure.
 import type { Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
-import { earlierAttempt, type EarlierAttempt } from "../receipts/earlier-attempt.js";
+import { earlierAttempt, isFinalRefusal, refusedBefore, type EarlierAttempt } from "../receipts/earlier-attempt.js";
 import { NO_BALLOT, type Ballot } from "./ballot.js";
 import type { Answer, Occasion, Operation, Seen, Step, Work } from "./operation.js";
 import { covers, extended } from "./past.js";
-import { countOf, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
+import { countOf, DRAWN_BY_NODE, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
 import { isBeyond, type Attempt, type Now, type Searched } from "./retries.js";
 import { isFull, withFloors, without, type Outbox } from "./streams/outbox.js";
@@ -148,7 +148,7 @@ export class Round {
 
   /** `computed`: the outcome of {@link workOf}. */
   apply(attempt: Attempt, computed?: Outcome<unknown>): Answer {
-    const { operation, isRetry } = attempt;
+    const { operation } = attempt;
     const { name } = operation;
     const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives, injectedBugs } = this.setting;
     if (hasExpired(this.#content, earliestMs)) {
@@ -171,7 +171,7 @@ export class Round {
       step = this.#change(step.next, step.isExpiry === true, step.stamp) ?? step;
     }
     if (step.kind === "done" && step.published !== undefined) this.#outbox = without(this.#outbox, step.published);
-    if (name !== undefined) this.#note(name, isRetry, ballot, step);
+    if (name !== undefined) this.#note(name, attempt, ballot, step);
     if (step.kind === "refused") return step;
     if (step.kind !== "done") return { kind: step.kind, seen: this.#seen };
     return { kind: "done", ballot, result: step.result ?? NO_RESULT, seen: step.shows && this.#seen };
@@ -282,26 +282,32 @@ export class Round {
     const code = failureCodes[result[0] ?? 0] ?? "condition-failed";
     const again = this.#stepOf(operation, occasion);
     if (again.kind === "refused" && again.failure.code === code) return again;
-    return refused(fail(code, "another attempt of this request was refused, so this one is too"));
+    return refused(refusedBefore(code));
   }
 
-  /**
-   * Also a delete that finds nothing needs a receipt: repeated, it would delete a later value. A refused first attempt
-   * needs none: if its answer is lost, it has not happened. A refused retry does, because the first attempt may still
-   * arrive, and must not run then.
-   */
-  #note({ id, check }: OperationName, isRetry: boolean, ballot: Ballot, step: Step): void {
+  /** Also a delete that finds nothing needs a receipt: repeated, it would delete a later value. */
+  #note({ id, check }: OperationName, attempt: Attempt, ballot: Ballot, step: Step): void {
     const atSeconds = Math.min(Math.floor(this.setting.wallMs / 1000), 2 ** 32 - 1);
     if (step.kind === "done") {
       const { result = NO_RESULT } = step;
       const isLong = result.length > RESULT_BYTES_MAX;
       if (isLong) this.longResults.push({ ballot, result });
       this.#receipts.push({ id, check, ballot, atSeconds, result: isLong ? NO_RESULT : result, isRefusal: false });
-    } else if (step.kind === "refused" && isRetry) {
+    } else if (step.kind === "refused" && needsReceipt(attempt, step.failure)) {
       const result = Uint8Array.of(failureCodes.indexOf(step.failure.code));
       this.#refusals.push({ id, check, ballot, atSeconds, result, isRefusal: true });
     }
   }
+}
+
+/**
+ * A refused retry needs one, because the first attempt may still arrive. So does a first attempt that may be repeated after
+ * the key has changed. The losers of a compare-and-set cost no write: the version that they name never returns.
+ */
+function needsReceipt({ isRetry, operation }: Attempt, { code }: Failure): boolean {
+  if (isRetry) return true;
+  if (operation.name?.check === DRAWN_BY_NODE || !isFinalRefusal(code)) return false;
+  return operation.function.replaces?.(operation.argument) === undefined;
 }
 
 function refused({ failure }: { readonly failure: Failure }): Refused {

@@ -63,7 +63,7 @@ export interface NewVersion {
 }
 
 export interface Made {
-  /** The oldest first. Without any, the call leaves no receipt. */
+  /** The oldest first. */
   readonly versions: readonly NewVersion[];
   readonly result?: Uint8Array | undefined;
   /** The function wants to run again when these versions have their dots. A call may ask that once. */

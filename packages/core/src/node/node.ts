@@ -149,7 +149,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.jobs.add("key count", keyCount.run(identity.partitions));
     this.#parts.entryCount.start();
     overwritten.start();
-    this.#parts.jobs.add("journal", this.#parts.journal.run());
+    this.#parts.jobs.add("journal", this.#parts.journal.run(this.#parts.environment.log));
     this.#parts.buckets.start();
     this.#parts.tombstones.start();
     this.#admin.start();

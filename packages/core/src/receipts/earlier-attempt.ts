@@ -3,13 +3,26 @@
  * a ballot. That stays true whether or not the write survives, so it is the key's state that decides.
  */
 import { isFirstAttempt } from "../base/call-check.js";
-import { fail, reasonTexts } from "../base/failure.js";
+import { fail, reasonTexts, type FailureCode } from "../base/failure.js";
 
-const MISMATCH = fail(
+export const MISMATCH = fail(
   "idempotency-mismatch",
   "this idempotency key was used for another write; send a new key with a new write",
 );
 const OTHER_CALL = fail("idempotency-mismatch", reasonTexts["other-call"], "none", { reason: "other-call" });
+
+/** These say what the key held when the write came. Other refusals invite another attempt, or would meet each one. */
+const FINAL_REFUSALS: readonly FailureCode[] = ["exists", "condition-failed", "not-found", "unpatchable", "siblings"];
+
+/** Whether a refusal needs a receipt, because the key may change so that another attempt would take effect (I954). */
+export function isFinalRefusal(code: FailureCode): boolean {
+  return FINAL_REFUSALS.includes(code);
+}
+
+/** A receipt has only the code of its refusal. */
+export function refusedBefore(code: FailureCode): ReturnType<typeof fail> {
+  return fail(code, "another attempt of this request was refused, so this one is too");
+}
 
 /** What the rule must know about the receipts that were found under an operation's id. */
 export interface Evidence<Receipt> {

@@ -23,6 +23,9 @@ export function entriesIn(kind: ReceiptKind, bytes: Uint8Array): Entry[] {
   return entries;
 }
 
+/** All fingerprints are below this. */
+export const FINGERPRINTS = 2 ** 30;
+
 /** 30 bits of key and id, so that V8 keeps it as a small integer. `id` may be a whole receipt. */
 export function fingerprintOf(kind: ReceiptKind, keyHash: bigint, id: Uint8Array): number {
   return mixed(low32(keyHash), id, 0, ID_BYTES[kind]);

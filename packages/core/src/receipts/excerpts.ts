@@ -1,10 +1,11 @@
 /** Takes a partition's receipts out of one member's journal, and puts them into another's. */
 import { equalBytes } from "../base/bytes.js";
-import { inSeries } from "../base/repeat.js";
+import { inSeries, together } from "../base/repeat.js";
 import type { Aged, Excerpt, ExcerptPage } from "../wire/receipt-messages.js";
 import { entriesIn, type Entry } from "./entries.js";
 import type { Journal } from "./journal.js";
 import type { MadeBy } from "./pages.js";
+import { ONLY_INDEXED } from "./volume.js";
 
 const EXCERPT_BYTES = 256 * 1024;
 const EXCERPT_PAGES = 1_024;
@@ -28,8 +29,9 @@ export function readExcerpt(
   const { volumes } = journal;
   const left = volumes
     .flatMap((volume) =>
-      volume.pages.all
-        .filter((page) => page.partition === partition && page.number > after)
+      volume
+        .pagesOf(partition)
+        .filter((page) => page.number > after)
         .map((page) => ({ volume, page })),
     )
     .sort((a, b) => a.page.number - b.page.number);
@@ -41,14 +43,17 @@ export function readExcerpt(
       .chunksOf(partition)
       .map((chunk) => ({ of: volume.kind, ...aged(journal, chunk), entries: new Uint8Array(chunk.entries) })),
   );
-  inSeries(
+  let hasMoved = false;
+  together(
     taken,
     ({ volume, page }, next) =>
       volume.read(page, (entries) => {
-        pages.push({ of: volume.kind, ...aged(journal, page), entries });
+        if (entries === undefined) hasMoved = true;
+        else pages.push({ of: volume.kind, ...aged(journal, page), entries });
         next();
       }),
     () => {
+      if (hasMoved) return readExcerpt(journal, partition, after, done);
       const horizons = volumes.flatMap(({ kind, horizon }) =>
         horizon ? [{ of: kind, ...aged(journal, horizon) }] : [],
       );
@@ -57,7 +62,7 @@ export function readExcerpt(
   );
 }
 
-/** Adds the receipts that the journal lacks. When they are durable, `done` gets those of dots; undefined if the disk refuses. */
+/** Adds the receipts that the journal's index lacks. When they are durable, `done` gets those of dots; undefined if the disk refuses. */
 export function addExcerpt(
   journal: Journal,
   partition: number,
@@ -71,10 +76,15 @@ export function addExcerpt(
     const volume = journal[page.of];
     const news: Entry[] = [];
     const lookUp = (entry: Entry, next: () => void): void =>
-      volume.find({ partition, hash: entry.keyHash }, entry.receipt, (known) => {
-        if (!known.some((receipt) => equalBytes(receipt, entry.receipt))) news.push(entry);
-        next();
-      });
+      volume.find(
+        { partition, hash: entry.keyHash },
+        entry.receipt,
+        (known) => {
+          if (!known.some((receipt) => equalBytes(receipt, entry.receipt))) news.push(entry);
+          next();
+        },
+        ONLY_INDEXED,
+      );
     inSeries(entriesIn(page.of, page.entries), lookUp, () => {
       if (news.length === 0) return nextPage();
       if (page.of === "dot") for (const entry of news) dots.push(entry);

@@ -6,8 +6,11 @@ import { HASH_MAX, type RecordWrite, type Storage, type StoredRecord } from "../
 import { readOneOf, writeOneOf } from "../wire/codec-parts.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
 
-/** A `slot` has the receipts of one batch until a `page` takes them over. A `horizon` has only a time. */
-const forms = ["slot", "page", "horizon"] as const;
+/** A `slot` has the receipts of one batch until a `page` takes them over. A `horizon` has only a time. An `archived` page is the result of a merge. */
+const forms = ["slot", "page", "horizon", "archived"] as const;
+
+/** `isFull`: the disk had no space for the last value. */
+export type JournalStorage = Storage & { readonly isFull?: boolean };
 
 export interface JournalRecord {
   readonly number: number;
@@ -32,7 +35,7 @@ export class JournalRecords {
 
   constructor(
     readonly primitives: Primitives,
-    readonly storage: Storage,
+    readonly storage: JournalStorage,
     readonly partition: number,
   ) {}
 

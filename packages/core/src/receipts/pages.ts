@@ -1,4 +1,5 @@
-/** The full pages of one kind of receipts, the oldest first, with their index and a cache. */
+/** The newest full pages of one kind of receipts, in the order of their age, with their index and a cache. */
+import { FINGERPRINTS } from "./entries.js";
 import { BYTES_PER_FINGERPRINT, FingerprintQueue } from "./fingerprint-queue.js";
 
 /** A moment by which receipts were made, on both clocks of this node. After a start, the monotonic one says little. */
@@ -7,26 +8,39 @@ export interface MadeBy {
   readonly madeByMs: number;
 }
 
-export interface Page extends MadeBy {
-  readonly number: number;
-  readonly partition: number;
-  readonly bytes: number;
+export class Page implements MadeBy {
+  readonly atMs: number;
+  readonly madeByMs: number;
   /** The number behind its last entry in the index. */
-  readonly end: number;
+  end = 0;
+  /** A merge has copied its receipts to other pages, so its record may be gone without a loss. */
+  isMoved = false;
+
+  /** Its fingerprints are at least `low`, and below `high`. */
+  constructor(
+    readonly number: number,
+    readonly partition: number,
+    readonly bytes: number,
+    made: MadeBy,
+    readonly low = 0,
+    readonly high = FINGERPRINTS,
+  ) {
+    this.atMs = made.atMs;
+    this.madeByMs = made.madeByMs;
+  }
 }
 
 export interface PageBudget {
-  readonly diskBytes: number;
-  /** Pages that no retry needs any more stay while all pages together are no larger than this. */
+  /** Pages that no retry needs any more stay while all indexed pages together are no larger than this. */
   readonly lastingBytes: number;
   readonly indexBytes: number;
   readonly cacheBytes: number;
 }
 
 /** What a page takes in memory beside its fingerprints, here and in the store's index; and again if it is cached. */
-const PAGE_OVERHEAD_BYTES = 160;
-/** A journal at its budget gives up several pages in one batch. */
-const SHARE_KEPT = 63 / 64;
+export const PAGE_OVERHEAD_BYTES = 160;
+/** A journal at a budget moves or gives up several pages at once. */
+export const SHARE_KEPT = 63 / 64;
 const NONE: readonly Page[] = [];
 
 export class Pages {
@@ -44,13 +58,10 @@ export class Pages {
     return this.#index.memoryBytes + this.all.length * PAGE_OVERHEAD_BYTES + this.#cachedBytes;
   }
 
-  get isOverBudget(): boolean {
-    return this.#exceeds(1, this.all.length);
-  }
-
-  add({ number, partition, bytes, atMs, madeByMs }: Omit<Page, "end">, fingerprints: ArrayLike<number>): void {
-    this.all.push({ number, partition, bytes, atMs, madeByMs, end: this.#index.push(fingerprints) });
-    this.diskBytes += bytes;
+  add(page: Page, fingerprints: ArrayLike<number>): void {
+    page.end = this.#index.push(fingerprints);
+    this.all.push(page);
+    this.diskBytes += page.bytes;
   }
 
   /** The pages that have an entry with this fingerprint. */
@@ -74,24 +85,25 @@ export class Pages {
     this.#cachedBytes += PAGE_OVERHEAD_BYTES + entries.length;
   }
 
-  /** Takes the pages out that are beyond the budget. */
-  trim(isOld: (page: Page) => boolean): readonly Page[] {
-    const share = this.isOverBudget ? SHARE_KEPT : 1;
-    let count = 0;
+  /** Takes out the oldest pages, for which the index has no room. */
+  shed(): readonly Page[] {
+    const exceeds = (share: number, taken: number): boolean =>
+      this.#index.size * BYTES_PER_FINGERPRINT + (this.all.length - taken) * PAGE_OVERHEAD_BYTES >
+      share * this.budget.indexBytes;
+    return exceeds(1, 0) ? this.takeWhile((_, taken) => exceeds(SHARE_KEPT, taken)) : NONE;
+  }
+
+  /** Takes out the oldest pages. `goes` sees the sizes without those that were taken before. */
+  takeWhile(goes: (page: Page, taken: number) => boolean): readonly Page[] {
+    let taken = 0;
     for (const page of this.all) {
-      const isSurplus = isOld(page) && this.diskBytes > this.budget.lastingBytes;
-      if (!isSurplus && !this.#exceeds(share, this.all.length - count)) break;
+      if (!goes(page, taken)) break;
       this.diskBytes -= page.bytes;
       this.#index.dropBefore(page.end);
       this.#uncache(page.number);
-      count++;
+      taken++;
     }
-    return this.all.splice(0, count);
-  }
-
-  #exceeds(share: number, pages: number): boolean {
-    const indexBytes = this.#index.size * BYTES_PER_FINGERPRINT + pages * PAGE_OVERHEAD_BYTES;
-    return this.diskBytes > share * this.budget.diskBytes || indexBytes > share * this.budget.indexBytes;
+    return this.all.splice(0, taken);
   }
 
   #uncache(number: number): void {

@@ -7,14 +7,15 @@ import { CopyPool, Writer } from "../base/bytes.js";
 import type { KeyId } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
 import { noText } from "../base/no-text.js";
-import { inSeries } from "../base/repeat.js";
+import { together } from "../base/repeat.js";
 import type { Clock } from "../ports/clock.js";
 import type { RecordWrite, StorageError } from "../ports/storage.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
+import { Archive } from "./archive.js";
 import { fingerprintOf, fingerprintsIn, receiptsIn, writeEntry, type Entry } from "./entries.js";
 import type { JournalRecord, JournalRecords } from "./journal-records.js";
 import { OpenPage, type Chunk } from "./open-page.js";
-import { Pages, type MadeBy, type Page, type PageBudget } from "./pages.js";
+import { Page, Pages, type MadeBy, type PageBudget } from "./pages.js";
 
 /** A record for the caller's batch, which must be applied at once. `settle` must get the batch's outcome. */
 export interface Addition {
@@ -28,9 +29,14 @@ export interface VolumeOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly budget: PageBudget;
   readonly pageBytes: number;
+  /** Called when it has a further page, and when its horizon has risen. */
+  readonly onChange: () => void;
 }
 
 type Key = Pick<KeyId, "partition" | "hash">;
+
+/** As the time from which a search wants receipts: it leaves out the archive, and so seldom reads from the disk. */
+export const ONLY_INDEXED = Infinity;
 
 const NONE: readonly never[] = [];
 const NO_ENTRIES = new Uint8Array();
@@ -39,6 +45,7 @@ const REMOVALS_AT_ONCE = 1_024;
 export class Volume {
   readonly kind: ReceiptKind;
   readonly pages: Pages;
+  readonly archive: Archive;
   readonly #options: VolumeOptions;
   readonly #open = new Map<number, OpenPage>();
   readonly #writer = new Writer(noText);
@@ -48,12 +55,22 @@ export class Volume {
   #surplus: number[] = [];
   #horizon: MadeBy | undefined;
   #isHorizonStored = true;
-  #loaded: (Omit<Page, "end"> & { readonly fingerprints: Uint32Array })[] = [];
+  #loaded: { readonly page: Page; readonly fingerprints: Uint32Array }[] = [];
 
   constructor(options: VolumeOptions) {
     this.#options = options;
     this.kind = options.kind;
     this.pages = new Pages(options.budget);
+    this.archive = new Archive({
+      kind: options.kind,
+      records: options.records,
+      read: (page, done) => this.read(page, (entries) => done(entries ?? NO_ENTRIES)),
+      onMoved: (pages) => this.#discard(pages),
+    });
+  }
+
+  get diskBytes(): number {
+    return this.pages.diskBytes + this.archive.diskBytes;
   }
 
   /** Receipts that were made until then may be lost. Undefined if it has lost none that a retry may still need. */
@@ -62,7 +79,8 @@ export class Volume {
   }
 
   get memoryBytes(): number {
-    return this.pages.memoryBytes + [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+    const openBytes = [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.pages.memoryBytes + this.archive.memoryBytes + openBytes;
   }
 
   /** Takes a record that the start has read. */
@@ -74,19 +92,23 @@ export class Volume {
     if (form !== "horizon") this.#openPage(partition).changes++;
     if (form === "horizon") this.#horizon = { atMs, madeByMs };
     else if (form === "slot") this.#openPage(partition).add({ entries, fingerprints, atMs, madeByMs }, [number]);
-    else {
-      const bytes = entries.length;
-      this.#loaded.push({ number, partition, bytes, atMs, madeByMs, fingerprints: new Uint32Array(fingerprints) });
+    else if (form === "archived") {
+      const [low, high] = [Math.min(...fingerprints), Math.max(...fingerprints) + 1];
+      this.archive.keep(new Page(number, partition, entries.length, { atMs, madeByMs }, low, high));
+    } else {
+      const page = new Page(number, partition, entries.length, { atMs, madeByMs });
+      this.#loaded.push({ page, fingerprints: new Uint32Array(fingerprints) });
       if (this.pages.memoryBytes < budget.cacheBytes / 2) this.pages.cache(number, new Uint8Array(entries));
     }
   }
 
   endLoad(): void {
-    for (const page of this.#loaded.sort((a, b) => a.number - b.number)) this.pages.add(page, page.fingerprints);
+    this.#loaded.sort((a, b) => a.page.number - b.page.number);
+    for (const { page, fingerprints } of this.#loaded) this.pages.add(page, fingerprints);
     this.#loaded = [];
   }
 
-  /** False is certain. It reads nothing, so every write can ask. */
+  /** False is certain, except for the archive. It reads nothing, so every write can ask. */
   mayHave({ partition, hash }: Key, id: Uint8Array): boolean {
     const fingerprint = fingerprintOf(this.kind, hash, id);
     return (
@@ -94,7 +116,7 @@ export class Volume {
     );
   }
 
-  /** The key's receipts with this id, as far as they are in memory. `onUnread` hears of pages that may have more. */
+  /** The key's receipts with this id, as far as they are in memory. `onUnread` hears of indexed pages that may have more. */
   atHand(key: Key, id: Uint8Array, onUnread?: (page: Page) => void): readonly Uint8Array[] {
     if (!this.mayHave(key, id)) return NONE;
     const searched = this.chunksOf(key.partition).map(({ entries }) => entries);
@@ -106,27 +128,41 @@ export class Volume {
     return searched.flatMap((entries) => receiptsIn(this.kind, entries, key.hash, id));
   }
 
-  /** All of them. Look at the horizon afterwards: a page may turn out to be damaged. */
-  find(key: Key, id: Uint8Array, done: (receipts: readonly Uint8Array[]) => void): void {
-    const unread: Page[] = [];
-    const found = [...this.atHand(key, id, (page) => unread.push(page))];
-    const search = (page: Page, next: () => void): void =>
-      this.read(page, (entries) => {
-        if (entries.length > 0) this.pages.cache(page.number, entries);
-        found.push(...receiptsIn(this.kind, entries, key.hash, id));
-        next();
-      });
-    inSeries(unread, search, () => done(found));
+  /** The archived pages that may have such a receipt from `sinceMs` or later, on the monotonic clock. */
+  archived({ partition, hash }: Key, id: Uint8Array, sinceMs: number): readonly Page[] {
+    return this.archive.with(partition, fingerprintOf(this.kind, hash, id), sinceMs);
   }
 
-  /** A page that cannot be read has no entries, and raises the horizon. */
-  read(page: Page, done: (entries: Uint8Array) => void): void {
+  /** All of them, at least from `sinceMs` on. Look at the horizon afterwards: a page may turn out to be damaged. */
+  find(key: Key, id: Uint8Array, done: (receipts: readonly Uint8Array[]) => void, sinceMs = -Infinity): void {
+    const unread: Page[] = [];
+    const found = [...this.atHand(key, id, (page) => unread.push(page))];
+    let hasMoved = false;
+    const search = (page: Page, end: () => void): void =>
+      this.read(page, (entries) => {
+        if (entries === undefined) hasMoved = true;
+        else found.push(...receiptsIn(this.kind, entries, key.hash, id));
+        if (entries?.length && unread.includes(page)) this.pages.cache(page.number, entries);
+        end();
+      });
+    together([...unread, ...this.archived(key, id, sinceMs)], search, () =>
+      hasMoved ? this.find(key, id, done, sinceMs) : done(found),
+    );
+  }
+
+  /** Undefined if a merge has moved its receipts meanwhile. A page that cannot be read has no entries, and raises the horizon. */
+  read(page: Page, done: (entries: Uint8Array | undefined) => void): void {
     const cached = this.pages.cached(page.number);
     if (cached !== undefined) return done(cached);
     this.#options.records.read(page.number, (record) => {
-      if (record === undefined) this.#giveUp([page]);
-      done(record?.entries ?? NO_ENTRIES);
+      if (record !== undefined || page.isMoved) return done(record?.entries);
+      this.#giveUp([page]);
+      done(NO_ENTRIES);
     });
+  }
+
+  pagesOf(partition: number): Page[] {
+    return [...this.archive.of(partition), ...this.pages.all.filter((page) => page.partition === partition)];
   }
 
   /** The partition's receipts that are in no page yet; valid until the next change. */
@@ -155,6 +191,31 @@ export class Volume {
   lose(made: MadeBy = this.#now()): void {
     this.#raise(made);
     this.#store();
+    this.#options.onChange();
+  }
+
+  /** Gives up its oldest pages until the others have at most `bytes`. Returns whether a retry may have needed one. */
+  shrinkTo(bytes: number): boolean {
+    const gone = [...this.pages.takeWhile((page) => this.#isOld(page) && this.diskBytes > bytes)];
+    for (const page of this.archive.all.sort((a, b) => a.madeByMs - b.madeByMs)) {
+      if (this.diskBytes <= bytes) break;
+      this.archive.remove([page]);
+      gone.push(page);
+    }
+    const all = gone.concat(this.pages.takeWhile(() => this.diskBytes > bytes));
+    this.#giveUp(all);
+    return !all.every(this.#isOld);
+  }
+
+  /** Gives up the pages that no retry needs any more. `isAll`: also those that would stay for late second dots. */
+  dropOld(isAll: boolean): void {
+    const lastingBytes = isAll ? 0 : this.#options.budget.lastingBytes;
+    const archived = this.archive.all.filter(this.#isOld);
+    this.archive.remove(archived);
+    this.archive.tidy();
+    this.#discard(
+      archived.concat(this.pages.takeWhile((page) => this.#isOld(page) && this.pages.diskBytes > lastingBytes)),
+    );
   }
 
   /** Gives up what is too old, and the slots that are not in use: they still hold their last receipts. */
@@ -166,7 +227,15 @@ export class Volume {
       this.#isHorizonStored = false;
     }
     this.#surplus = this.#surplus.concat(this.#freeSlots.splice(0));
-    this.#giveUp(this.pages.trim(this.#isOld));
+    this.dropOld(false);
+    this.#shed();
+  }
+
+  #shed(): void {
+    const pages = this.pages.shed();
+    if (pages.length === 0) return;
+    for (const page of pages) if (!this.#isOld(page)) this.archive.add(page);
+    this.#discard(pages.filter(this.#isOld));
   }
 
   #asSlot(partition: number, chunk: Chunk): Addition {
@@ -189,11 +258,12 @@ export class Volume {
     const number = this.#options.records.newNumber();
     return this.#addition(number, "page", partition, chunk, (open, isDurable) => {
       if (!isDurable) return slots.length === 0 ? undefined : open.add(chunk, slots);
-      const { entries, fingerprints, atMs, madeByMs } = chunk;
+      const { entries, fingerprints } = chunk;
       for (const slot of slots) this.#freeSlots.push(slot);
-      this.pages.add({ number, partition, bytes: entries.length, atMs, madeByMs }, fingerprints);
+      this.pages.add(new Page(number, partition, entries.length, chunk), fingerprints);
       this.pages.cache(number, entries);
-      if (this.pages.isOverBudget) this.#giveUp(this.pages.trim(this.#isOld));
+      this.#shed();
+      this.#options.onChange();
     });
   }
 
@@ -218,10 +288,13 @@ export class Volume {
   }
 
   #giveUp(pages: readonly Page[]): void {
-    for (const page of pages) {
-      this.#raise(page);
-      this.#surplus.push(page.number);
-    }
+    for (const page of pages) this.#raise(page);
+    this.#discard(pages);
+    this.#options.onChange();
+  }
+
+  #discard(pages: readonly Page[]): void {
+    for (const { number } of pages) this.#surplus.push(number);
     this.#store();
   }
 

@@ -7,6 +7,7 @@ import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/durati
 import { WAYS_OUT, type Fault } from "../base/failure.js";
 import { buildLine } from "./build-risk.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
+import type { JournalFindings } from "./journal-risk.js";
 import type { LinkFindings } from "./link-risk.js";
 import { verdictOf, type Verdict } from "./verdict.js";
 
@@ -89,6 +90,7 @@ export interface RiskFacts {
   readonly certificates?: readonly MemberCertificate[];
   /** What each member reports of building its order. */
   readonly builds?: ReadonlyMap<string, string>;
+  readonly journals?: JournalFindings;
   readonly links?: LinkFindings;
   readonly nowMs: number;
   /** Comparisons and tombstones older than these limits are reported as a risk. */
@@ -174,7 +176,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
     certificates: facts.certificates ?? [],
   };
-  const [own, { links }] = [linesOf(facts, view), facts];
+  const [own, { links }] = [[...linesOf(facts, view), ...(facts.journals?.risks ?? [])], facts];
   const risks = [...own, ...(links?.risks ?? [])];
   const linksAtRisk = links?.atRisk ?? [];
   const ok = risks.length === 0;
@@ -193,6 +195,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     lines: [
       ...(ok ? [allIsWell(facts, view)] : risks),
       ...(links?.notes ?? []),
+      ...(facts.journals?.notes ?? []),
       ...strayLines(facts),
       ...collectionLine(collections),
       ...conflictLine(view),

@@ -1,5 +1,6 @@
 /** Messages by which members search and copy each other's journals of receipts (decision 81). */
-import type { Reader, Writer } from "../base/bytes.js";
+import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { reply, request } from "./descriptor.js";
 
@@ -19,6 +20,8 @@ export interface FindReceipts {
   readonly id: Uint8Array;
   readonly of: ReceiptKind;
   readonly ids: readonly Uint8Array[];
+  /** The deletion of a register's bucket. A later state is not searched, so that each receipt in the reply is final. */
+  readonly deletedAt?: Stamp | undefined;
 }
 
 export interface ReceiptsReply {
@@ -66,7 +69,7 @@ const IDS_MAX = 4_096;
 export const receiptMessages = {
   "find-receipts": request<FindReceipts>({
     number: 202,
-    protocol: 3,
+    protocol: ({ deletedAt }) => (deletedAt === undefined ? 3 : 4),
     size: "list",
     carries: "no-state",
     check: ({ id }, valid) => valid.id(id),
@@ -74,12 +77,14 @@ export const receiptMessages = {
       writer.blob(message.id);
       writeOneOf(writer, receiptKinds, message.of);
       writeList(writer, message.ids, (id) => writer.blob(id));
+      if (message.deletedAt !== undefined) writer.uvarint(message.deletedAt);
     },
     read: (reader) => ({
       kind: "find-receipts",
       id: reader.blob(),
       of: readOneOf(reader, receiptKinds),
       ids: readList(reader, () => reader.blob(), IDS_MAX),
+      ...(reader.remaining > 0 && { deletedAt: readDeletion(reader) }),
     }),
   }),
   "receipts-reply": reply<ReceiptsReply>({
@@ -130,6 +135,12 @@ export const receiptMessages = {
     read: (reader) => ({ kind: "store-excerpt", partition: reader.u16(), ...readExcerpt(reader) }),
   }),
 };
+
+function readDeletion(reader: Reader): Stamp {
+  const stamp = readStamp(reader);
+  if (stamp === NO_STAMP) throw new MalformedError("a deletion without a stamp");
+  return stamp;
+}
 
 function writeAged(writer: Writer, { atMs, ageMs }: Aged): void {
   writer.u48(atMs);

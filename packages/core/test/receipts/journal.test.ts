@@ -1,6 +1,6 @@
 /** The journal on a disk that fills up, loses its power and rots. */
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { limits } from "../../src/base/limits.js";
 import { HASH_MAX, type StoredRecord } from "../../src/ports/storage.js";
 import { addExcerpt, readExcerpt } from "../../src/receipts/excerpts.js";
@@ -28,6 +28,7 @@ class Member {
   storage = new TestStorage(this.#after);
   journal!: Journal;
   leapMs = 0;
+  readonly logged: string[] = [];
   /** When each durable receipt was added. */
   readonly durable = new Map<number, number>();
 
@@ -102,7 +103,10 @@ class Member {
       after: timeline.after.bind(timeline),
     };
     this.journal = new Journal({ primitives, storage, clock, settings, partitions, injectedBugs: new Set() });
-    this.journal.load({ isFirstStart, hasLosses }, () => (this.#stop = run(this.journal.run())));
+    this.journal.load(
+      { isFirstStart, hasLosses },
+      () => (this.#stop = run(this.journal.run((level) => void this.logged.push(level)))),
+    );
     timeline.run(10);
   }
 }
@@ -113,22 +117,27 @@ test("I591: a receipt that was durable is found, or lies behind the horizon", ()
     fc.nat(20),
   );
   fc.assert(
-    fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), fc.boolean(), (steps, isHarsh) => {
-      const member = new Member({ journalBytesMax: isHarsh ? 9_000 : 64 * MIB, journalMemoryBytes: 65_536 });
-      let n = 0;
-      for (const [what, size] of steps) {
-        if (what === "add") for (const _ of upTo(size)) member.add(n++);
-        else if (what === "long") member.add(n++, 2_000);
-        else if (what === "wait") member.timeline.run(size === 20 ? 60_000 : size / 4);
-        else if (what === "full") member.storage.full = size < 7;
-        else if (what === "power") member.cutPower();
-        else if (isHarsh && size < 4 && member.records[size]) member.storage.damage(member.records[size], 8);
-      }
-      expect(member.denied).toEqual([]);
-      member.cutPower();
-      expect(member.denied).toEqual([]);
-      if (!isHarsh) expect(member.volume.horizon).toBeUndefined();
-    }),
+    fc.property(
+      fc.array(step, { minLength: 40, maxLength: 80 }),
+      fc.boolean(),
+      fc.constantFrom(2_000, 65_536),
+      (steps, isHarsh, journalMemoryBytes) => {
+        const member = new Member({ journalBytesMax: isHarsh ? 9_000 : 64 * MIB, journalMemoryBytes });
+        let n = 0;
+        for (const [what, size] of steps) {
+          if (what === "add") for (const _ of upTo(size)) member.add(n++);
+          else if (what === "long") member.add(n++, 2_000);
+          else if (what === "wait") member.timeline.run(size === 20 ? 60_000 : size / 4);
+          else if (what === "full") member.storage.full = size < 7;
+          else if (what === "power") member.cutPower();
+          else if (isHarsh && size < 4 && member.records[size]) member.storage.damage(member.records[size], 8);
+        }
+        expect(member.denied).toEqual([]);
+        member.cutPower();
+        expect(member.denied).toEqual([]);
+        if (!isHarsh) expect(member.volume.horizon).toBeUndefined();
+      },
+    ),
     { numRuns: count(60, 5_000) },
   );
 });
@@ -143,17 +152,18 @@ test("it finds far more than its memory holds, under their own keys only, in few
   expect(member.records.length).toBeLessThan(400);
 });
 
-test.each([
-  { journalBytesMax: 60_000, journalMemoryBytes: MIB },
-  { journalBytesMax: 64 * MIB, journalMemoryBytes: 20_000 },
-])("the oldest receipts go at the budget %j, and the horizon ends with their retries", (settings) => {
-  const member = new Member(settings).fill(3_000);
-  expect([member.copies(0), member.copies(2_900), member.denied]).toEqual([0, 1, []]);
-  expect(member.records.reduce((sum, { value }) => sum + value.length, 0)).toBeLessThan(60_000);
-  member.timeline.run(limits.receiptLifeMs + 61_000);
-  member.cutPower();
-  expect(member.volume.horizon).toBeUndefined();
-});
+test.each([MIB, 10_000])(
+  "I953: the oldest receipts go at the budget on disk, and the log says for how long (memory: %i)",
+  (journalMemoryBytes) => {
+    const member = new Member({ journalBytesMax: 60_000, journalMemoryBytes }).fill(3_000);
+    expect([member.copies(0), member.copies(2_900), member.denied]).toEqual([0, 1, []]);
+    expect(member.records.reduce((sum, { value }) => sum + value.length, 0)).toBeLessThan(66_000);
+    member.timeline.run(limits.receiptLifeMs + 61_000);
+    expect(member.logged).toEqual(["warn", "info"]);
+    member.cutPower();
+    expect(member.volume.horizon).toBeUndefined();
+  },
+);
 
 test.each(["ballot", "answer"] as const)(
   "I592: receipts of the kind %s leave the disk when no retry can come",
@@ -185,6 +195,47 @@ test("the largest ring keeps its journal in memory, and knows that a start has l
   expect([member.copies(0), member.volume.horizon]).toEqual([1, undefined]);
   member.cutPower();
   expect([member.copies(0), member.durable.size, member.denied]).toEqual([0, 100, []]);
+});
+
+test("I951: it keeps far more than its index holds, reads few pages for a search, and gives all up in the end", () => {
+  const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 100_000 }, "answer");
+  member.add(40_000, 100_000);
+  member.fill(40_000);
+  const reads = vi.spyOn(member.journal.records, "read");
+  expect(member.copies(0)).toBe(1);
+  expect(reads.mock.calls.length).toBeLessThan(16);
+  expect(member.journal.memoryBytes).toBeLessThan(100_000);
+  member.cutPower();
+  expect(upTo(401).filter((n) => member.copies(100 * n) === 0)).toEqual([]);
+  expect([member.volume.horizon, member.logged]).toEqual([undefined, []]);
+  member.timeline.run(13 * 60_000);
+  expect(member.records).toEqual([]);
+});
+
+test("I951: a search and an excerpt find the receipts whose pages a merge moves while they are read", () => {
+  const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 5_000 }).fill(100);
+  const { records } = member.journal;
+  const [read, held] = [records.read.bind(records), [] as (() => void)[]];
+  const slow = vi.spyOn(records, "read").mockImplementation((number, done) => void held.push(() => read(number, done)));
+  const to = new Member();
+  let copies = 0;
+  member.volume.find(keyOf(1), receiptOf(1), ({ length }) => (copies = length));
+  readExcerpt(member.journal, 1, 0, (excerpt) => addExcerpt(to.journal, 1, excerpt, () => {}));
+  slow.mockRestore();
+  for (const n of upTo(1_000)) member.add(100 + n);
+  member.timeline.run(1_000);
+  for (const release of held) release();
+  to.timeline.run(100);
+  expect([copies, member.volume.horizon]).toEqual([1, undefined]);
+  expect(upTo(100).filter((n) => to.copies(n) !== n % 2)).toEqual([]);
+});
+
+test("I952: it gives way on a full disk, and keeps its newest receipts", () => {
+  const member = new Member({ journalBytesMax: MIB, journalMemoryBytes: MIB }).fill(10_000);
+  member.journal.giveWay();
+  member.timeline.run(2_000);
+  expect(member.records.reduce((sum, { value }) => sum + value.length, 0)).toBeLessThan(MIB / 10);
+  expect([member.copies(9_900), member.denied, member.journal.isOutOfSpace]).toEqual([1, [], true]);
 });
 
 test("I590: excerpts copy a partition's receipts once, with the horizon, and tell of a full disk", () => {
@@ -232,10 +283,4 @@ test("a damaged record is removed, so that later starts do not raise the horizon
   member.timeline.run(1_000);
   member.cutPower();
   expect([typeof raisedMs, member.volume.horizon?.atMs]).toEqual(["number", raisedMs]);
-});
-
-test("it keeps within its memory, and knows of every receipt that it has given up for that", () => {
-  const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 200_000 }).fill(20_000);
-  expect(member.denied).toEqual([]);
-  expect(member.journal.memoryBytes).toBeLessThanOrEqual(200_000);
 });

@@ -3,9 +3,14 @@ import { limits, linkLimits, Starter, type MemoryLimits } from "@kvorum/core";
 import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
+/** The log needs as much again until it is compacted, and the values need the rest. */
+const JOURNAL_SHARE_OF_DISK = 1 / 4;
+
+/** `diskBytes`: the size of the data folder's file system, if it tells one. */
 export function settingsOf(
   config: RunConfig,
   memory: MemoryLimits,
+  diskBytes?: number,
 ): ConstructorParameters<typeof Starter>[0]["settings"] {
   return {
     ...memory,
@@ -14,7 +19,7 @@ export function settingsOf(
     weight: 1,
     keepDeletesMinMs: linkLimits.keepDeletesMinMs,
     fastPath: true,
-    journalBytesMax: limits.journalBytesMax,
+    journalBytesMax: diskBytes ? diskBytes * JOURNAL_SHARE_OF_DISK : limits.journalBytesMax,
     receiptsMax: limits.receiptsMax,
     seeds: config.seeds.map(formatAddress),
     gossipIntervalMs: config.gossipIntervalMs,

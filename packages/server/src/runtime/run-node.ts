@@ -44,7 +44,7 @@ import { HttpServer, type HttpDoor } from "../http/server.js";
 import { LinkTransport } from "../links/transport.js";
 import { memoryOfStore, memoryReport, storeReport, type MemoryReport } from "../observability/memory-report.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
-import { addDiskMetrics } from "../observability/metrics/disk-metrics.js";
+import { addDiskMetrics, diskSpace } from "../observability/metrics/disk-metrics.js";
 import { addLinkMetrics } from "../observability/metrics/link-metrics.js";
 import { addMemoryMetrics } from "../observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../observability/metrics/node-metrics.js";
@@ -203,6 +203,7 @@ async function startOn(
   const meter = new RequestMeter(metrics, primitives.text, systemClock);
   const network = config.listen === undefined ? noNetwork : tcp;
   const memberKey = await readMemberKey(folder.path);
+  const disk = await diskSpace(folder.path);
   const onGone = (): void => {
     const detail = goneText(folder.path);
     log("error", detail);
@@ -231,7 +232,7 @@ async function startOn(
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,
     replicas: config.replicas,
-    settings: settingsOf(config, memory.limits),
+    settings: settingsOf(config, memory.limits, disk?.size),
     access: {
       ...{ isWanted: config.auth, joinToken: config.joinToken, memberKey },
       keepMemberKey: (key, done) => {

@@ -94,7 +94,9 @@ test("I447: after a retry was refused, its delayed first attempt is refused too"
   const inUse = await send("CreateTable", tableInput(TableName), 2);
   expect(inUse).toMatchObject({ message: "Table already exists: delayed" });
   await doors.client().deleteTable({ TableName });
-  expect(await send("CreateTable", tableInput(TableName), 1)).toMatchObject(overtaken);
+  expect(await send("CreateTable", tableInput(TableName), 1)).toMatchObject({
+    __type: expect.stringContaining("ResourceInUse"),
+  });
   expect((await doors.client().listTables({})).TableNames).not.toContain(TableName);
 });
 

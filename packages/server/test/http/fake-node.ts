@@ -145,6 +145,7 @@ export class FakeNode implements NodeApi {
     uncertainRetries: 0,
     mergedUpdates: 0,
     journalBytes: 0,
+    journalKeptMs: 600_000,
     consensus: {
       ...{ terms: 3, takeovers: 2, outranked: 1, rounds: 9, readRounds: 1 },
       ...{ contended: 4, conditionsFailed: 5, writeBacks: 0, repeats: 0, unsettled: 0 },

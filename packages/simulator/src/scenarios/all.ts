@@ -23,6 +23,7 @@ import { registers } from "./registers.js";
 import { repair } from "./repair.js";
 import { rings } from "./rings.js";
 import type { Scenario } from "./scenario.js";
+import { settledWrites } from "./settled-writes.js";
 import { secondDots } from "./second-dots.js";
 import { settings } from "./settings.js";
 import { streams } from "./streams.js";
@@ -56,6 +57,7 @@ export const scenarios: readonly Scenario[] = [
   ...repair,
   ...rings,
   ...secondDots,
+  ...settledWrites,
   ...settings,
   ...streams,
   ...touches,

@@ -65,6 +65,8 @@ const directedOnly: readonly InjectedBug[] = [
   "fast-path-skips-journal",
   "repair-skips-journal",
   "loser-skips-journal",
+  "receipt-needs-state",
+  "sweep-skips-journal",
   "noted-after-sending",
   "note-ends-early",
   "actors-not-asked",

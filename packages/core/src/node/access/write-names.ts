@@ -37,7 +37,17 @@ export class WriteNames implements Names {
     const { primitives, releases } = this;
     // Where a program gives no context, the command line says `current`.
     const checked = isPlain(put) && isCurrentContext(put.context) ? { ...put, context: NOTHING } : put;
-    const tag = this.#tagOf(token, put, operationTag(primitives, idempotencyKey, checked, attempt));
+    const sent = operationTag(primitives, idempotencyKey, checked, attempt);
+    let tag = this.#tagOf(token, put, sent);
+    if (token !== "" && tag.maybeRetry) {
+      const maskedBytes = isPlain(put) ? OPERATION_ID_BYTES : OPERATION_CLIENT_BYTES;
+      tag = {
+        id: tag.id,
+        check: tag.check,
+        maybeRetry: true,
+        idInOtherKind: () => this.#idOf(token, sent.id, maskedBytes),
+      };
+    }
     const former = (): OperationTag => formerTagOfKey(primitives, token, put, idempotencyKey);
     return { ...put, operation: isPlain(put) ? underBothNames(releases, put, tag, former) : tag };
   }

@@ -37,6 +37,7 @@ export class DeletionExpiry {
   *#run(scope: Scope): Task {
     for (;;) {
       yield* sleep(this.options.environment.clock, limits.reapIntervalMs, "the next round");
+      this.options.buckets.forgetOldDeletions();
       const finished = yield* this.#findFinished();
       if (typeof finished === "string") yield* noteFailure(finished);
       else if (finished !== undefined) scope.start(this.#withdraw(finished));
@@ -77,7 +78,7 @@ export class DeletionExpiry {
     yield* sleep(clock, Math.max(limits.clockSkewMaxMs, 2 * settings.messageLifeMs), "old messages to expire");
     for (const [bucket, stamp] of deletions) {
       if (this.#finished.get(bucket) === stamp) this.#finished.delete(bucket);
-      if (stampMs(stamp) + limits.clockSkewMaxMs <= clock.wallMs()) buckets.forgetDeletion(bucket, stamp);
+      if (stampMs(stamp) + limits.clockSkewMaxMs <= clock.wallMs()) buckets.endDeletion(bucket, stamp);
     }
   }
 }

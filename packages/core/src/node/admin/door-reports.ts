@@ -5,6 +5,7 @@
 import { ok, type Outcome } from "../../base/failure.js";
 import type { Task } from "../../base/task.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
+import { JOURNAL_TOPIC, type JournalReport } from "../../replication/journal-risk.js";
 import { LINK_TOMBSTONES_TOPIC } from "../../replication/link-risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reply, Reports, ReportSource } from "../api/api.js";
@@ -18,6 +19,7 @@ export interface DoorReportsOptions extends Members {
   readonly requests: AdminRequests;
   readonly jobs: Jobs;
   readonly order: Pick<OwnOrder, "progress">;
+  readonly journal: JournalReport;
   readonly linkedWithDead: () => readonly string[];
 }
 
@@ -37,8 +39,9 @@ export class DoorReports implements Reports {
 
   /** The node knows some topics itself. */
   #jsonOf(topic: string): string | undefined {
-    const { jobs, order, linkedWithDead } = this.#options;
+    const { jobs, order, journal, linkedWithDead } = this.#options;
     if (topic === JOBS_TOPIC) return JSON.stringify(jobs.view());
+    if (topic === JOURNAL_TOPIC) return JSON.stringify({ keptMs: journal.keptMs, isOutOfSpace: journal.isOutOfSpace });
     if (topic === LINK_TOMBSTONES_TOPIC) return JSON.stringify(linkedWithDead());
     return topic === BUILD_TOPIC ? JSON.stringify(order.progress() ?? {}) : this.source(topic);
   }

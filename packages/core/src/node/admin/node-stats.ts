@@ -25,7 +25,7 @@ export interface CountingParts {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly replica: Replica;
-  readonly journal: { readonly diskBytes: number };
+  readonly journal: { readonly diskBytes: number; readonly keptMs: number };
   readonly receipts: { readonly dotSearch: { readonly uncertainRetries: number } };
   readonly states: States;
   readonly stats: PartitionStats;
@@ -56,6 +56,7 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
     consensus: { ...parts.registers.stats },
     uncertainRetries: parts.receipts.dotSearch.uncertainRetries,
     journalBytes: parts.journal.diskBytes,
+    journalKeptMs: parts.journal.keptMs,
     readRepairs: parts.readRepair.count,
     ...parts.repair.stats(),
     gossipBytesSent: parts.membership.gossipBytesSent,

@@ -10,6 +10,7 @@ import { all, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
 import { CERTIFICATE_TOPIC, certificatesOf } from "../../replication/certificate-risk.js";
+import { JOURNAL_TOPIC, journalFindings } from "../../replication/journal-risk.js";
 import { LINK_TOMBSTONES_TOPIC, linkFindings, type LinkRisk } from "../../replication/link-risk.js";
 import {
   assessRisk,
@@ -107,15 +108,20 @@ export class RiskReport {
     return ok(this.#assess(replies, { ...conflicts, ...reported }, mayList));
   }
 
-  *#askReports(timeoutMs: number): Task<Pick<RiskFacts, "certificates" | "builds" | "links">> {
+  *#askReports(timeoutMs: number): Task<Pick<RiskFacts, "certificates" | "builds" | "journals" | "links">> {
     const links = this.links();
-    const topics = [CERTIFICATE_TOPIC, BUILD_TOPIC, ...(links.length > 0 ? [LINK_TOMBSTONES_TOPIC] : [])];
+    const topics = [
+      CERTIFICATE_TOPIC,
+      BUILD_TOPIC,
+      JOURNAL_TOPIC,
+      ...(links.length > 0 ? [LINK_TOMBSTONES_TOPIC] : []),
+    ];
     const none = new Map<string, string>();
-    const [certificates = none, builds = none, tombstones = none] = yield* all(
+    const [certificates = none, builds = none, journals = none, tombstones = none] = yield* all(
       topics.map((topic) => this.#options.doorReports.gather(topic, timeoutMs)),
     );
     const findings = linkFindings(links, tombstones.values(), limits.tombstoneOldMs);
-    return { certificates: certificatesOf(certificates), builds, links: findings };
+    return { certificates: certificatesOf(certificates), builds, journals: journalFindings(journals), links: findings };
   }
 
   *#askRisks(timeoutMs: number): Task<{ replies: Gathered; conflicts: ConflictCounts }> {
@@ -128,7 +134,7 @@ export class RiskReport {
 
   #assess(
     replies: Gathered,
-    reported: ConflictCounts & Pick<RiskFacts, "certificates" | "builds" | "links">,
+    reported: ConflictCounts & Pick<RiskFacts, "certificates" | "builds" | "journals" | "links">,
     mayList: MayList,
   ): RiskView {
     const { environment, membership, placements, rebalancing, buckets } = this.#options;

@@ -27,6 +27,8 @@ export const injectedBugs = {
   "fast-path-skips-journal": "the fast path replaces a state without keeping its receipts (I588)",
   "repair-skips-journal": "a merge on the general path keeps no receipts (I588)",
   "loser-skips-journal": "the receipts of an arriving state that loses the merge are not kept (I588)",
+  "sweep-skips-journal": "the records of a deleted bucket go without leaving their receipts (I955)",
+  "receipt-needs-state": "a write that had no effect, or went with its bucket, runs again (I954, I955)",
   "only-own-journal": "a retry does not ask the other owners (I589)",
   "state-not-searched": "an owner searches its journal, but not the key's state (I589)",
   "uncovered-receipt-counts": "a write counts as done although the key's state does not cover its receipt (I589)",

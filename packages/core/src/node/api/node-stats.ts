@@ -38,6 +38,8 @@ export interface NodeStats {
   /** Updates of documents that this node has taken, and that were merged with another write instead of running again. */
   readonly mergedUpdates: number;
   readonly journalBytes: number;
+  /** For how long back the journal has every receipt; at most ten minutes. */
+  readonly journalKeptMs: number;
   readonly conflicts: number;
   readonly liveKeys: number;
   readonly transferKeys: number;

@@ -52,7 +52,7 @@ export interface NodeSettings extends MemoryLimits {
   readonly lwwHistoryMs: number;
   /** How many receipts a register's state has. Only tests lower it. */
   readonly receiptsMax: number;
-  /** The journal of receipts on disk. Only tests lower it. */
+  /** The journal of receipts on disk. */
   readonly journalBytesMax: number;
   /** Off in tests, which show that both paths give the same results (decision 36), and in a chapter of the playground. */
   readonly fastPath: boolean;

@@ -241,6 +241,7 @@ export class NodeParts {
         this.entryCheck.search(key);
       },
       onFull: (partition) => {
+        journal.giveWay();
         this.keyCount.recount(partition);
         reactions.entriesChanged(this);
       },
@@ -249,7 +250,7 @@ export class NodeParts {
     this.suffrage = new OwnSuffrage({ environment, placements, isFolderConfirmed: () => this.boot.isConfirmed });
     this.receipts = composeReceipts({
       ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
-      ...{ replica, states, journal, suffrage: this.suffrage },
+      ...{ buckets, replica, states, journal, suffrage: this.suffrage },
     });
     const { journalCopies } = this.receipts;
     const onExpired = (id: Uint8Array): void => this.upkeep.expired(id);

@@ -1,6 +1,8 @@
 /** Creates the parts that search and copy the journal. */
+import { DeletedWrites, type DeletedWritesOptions } from "../receipts/deleted-writes.js";
 import { DotSearch, type DotSearchOptions } from "../receipts/dot-search.js";
 import { JournalCopies, type JournalCopiesOptions } from "../receipts/journal-copies.js";
+import { NoEffect, type NoEffectOptions } from "../receipts/no-effect.js";
 import { ReceiptService, type ReceiptServiceOptions } from "../receipts/receipt-service.js";
 import { SecondDots, type SecondDotsOptions } from "../receipts/second-dots.js";
 
@@ -9,20 +11,30 @@ export interface ReceiptParts {
   readonly dotSearch: DotSearch;
   readonly secondDots: SecondDots;
   readonly journalCopies: JournalCopies;
+  readonly noEffect: NoEffect;
+  readonly deletedWrites: DeletedWrites;
 }
 
 type Given = Omit<
-  ReceiptServiceOptions & DotSearchOptions & SecondDotsOptions & JournalCopiesOptions,
+  ReceiptServiceOptions &
+    DotSearchOptions &
+    SecondDotsOptions &
+    JournalCopiesOptions &
+    NoEffectOptions &
+    DeletedWritesOptions,
   keyof ReceiptParts
 >;
 
 export function composeReceipts(given: Given): ReceiptParts {
   const receiptService = new ReceiptService(given);
   const secondDots = new SecondDots(given);
+  const journalCopies = new JournalCopies({ ...given, secondDots });
   return {
     receiptService,
     secondDots,
     dotSearch: new DotSearch({ ...given, receiptService }),
-    journalCopies: new JournalCopies({ ...given, secondDots }),
+    journalCopies,
+    noEffect: new NoEffect({ ...given, journalCopies }),
+    deletedWrites: new DeletedWrites({ ...given, receiptService }),
   };
 }

@@ -101,6 +101,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     putting,
     fastWrites,
     dotSearch: parts.receipts.dotSearch,
+    noEffect: parts.receipts.noEffect,
     releases,
     peers,
     membership,
@@ -128,6 +129,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     replicaService,
     mergedUpdates,
     dotSearch: parts.receipts.dotSearch,
+    noEffect: parts.receipts.noEffect,
     states,
   };
   return new Coordinator({
@@ -143,6 +145,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     forwarding,
     permitting: forwarding,
     fastPath,
+    deletedWrites: parts.receipts.deletedWrites,
     siteNames: parts.siteNames,
     releases,
     primitives,

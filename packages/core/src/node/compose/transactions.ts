@@ -22,10 +22,10 @@ export function composeTransactions(parts: NodeParts): Transactions {
 }
 
 export function composeFunctions(
-  { registers, placements, epochs }: NodeParts,
+  { registers, placements, epochs, receipts: { deletedWrites } }: NodeParts,
   { intake, coordinator }: RequestParts,
   { intents }: Transactions,
   functions: NodeOptions["functions"],
 ): FunctionCalls {
-  return new FunctionCalls({ intake, coordinator, registers, intents, placements, epochs, functions });
+  return new FunctionCalls({ intake, coordinator, registers, intents, placements, epochs, deletedWrites, functions });
 }

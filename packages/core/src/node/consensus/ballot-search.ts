@@ -8,7 +8,7 @@ import { limits } from "../../base/limits.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import { latest } from "../../consensus/past.js";
 import { fromJournal, idBytes, isJournalForm, type Place, type Receipt } from "../../consensus/receipts.js";
-import { isBeyond, isFresh, isLaterThan, type Attempt, type Searched } from "../../consensus/retries.js";
+import { isBeyond, isFresh, isLaterThan, UNCOUNTED_MS, type Attempt, type Searched } from "../../consensus/retries.js";
 import type { Round } from "../../consensus/round.js";
 import { madeBy } from "../../receipts/excerpts.js";
 import type { Journal } from "../../receipts/journal.js";
@@ -64,6 +64,8 @@ export class BallotSearch {
     const volume = this.#options.journal.ballot;
     const findings = this.#findingsOf(attempt, tenure);
     if (findings === undefined && mayBeElsewhere(tenure, round, attempt)) return undefined;
+    const sinceMs = findings?.askedAtMs ?? attempt.beganAtMs - UNCOUNTED_MS;
+    if (volume.archived(key, idOf(attempt), sinceMs).length > 0) return undefined;
     let isRead = true;
     const own = volume.atHand(key, idOf(attempt), (page) => (isRead &&= findings?.pages.includes(page) === true));
     if (!isRead) return undefined;

@@ -19,7 +19,9 @@ export interface BucketEntry {
   readonly settings: ReadonlyMap<string, Setting>;
   /** Versions of keys with a stamp up to this one are deleted. */
   readonly deletedAt: Stamp;
-  /** The same for settings. It is higher than `deletedAt` if a clock was ahead when a setting was changed. */
+  /** The same for settings. It is higher than `deletedAt` if a clock was ahead when a setting was changed.
+   * Without `deletedAt`, it is the stamp of a deletion that has ended, which retries still need to know.
+   */
   readonly resetAt: Stamp;
 }
 

@@ -1,6 +1,6 @@
 /** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
 import { fail, ok, type Outcome, WAYS_OUT } from "../../base/failure.js";
-import { NO_STAMP, type Stamp } from "../../base/hlc.js";
+import { NO_STAMP, stampMs, type Stamp } from "../../base/hlc.js";
 import { BucketNames, isConsistentKind, isItem, isOrderedKind, isRegister, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
@@ -39,6 +39,8 @@ export class Buckets {
   readonly #kinds = new Map<string, KeyKind>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
+  /** The same stamps, which stay after a deletion was carried out, for as long as an earlier write may be retried. */
+  readonly #lastDeletedAt = new Map<string, Stamp>();
   /** For each deleted bucket, {@link deletionsHeard} just after its deletion. */
   readonly #heardAs = new Map<string, number>();
   /** The buckets whose entry is being written, with the edits that wait for that. */
@@ -131,6 +133,27 @@ export class Buckets {
     return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
   }
 
+  /** The stamp of the last deletion of the key's bucket, while a write from before it may be retried (I955). */
+  recentDeletionOf(id: Uint8Array): Stamp {
+    const stamp = this.#lastDeletedAt.size === 0 ? undefined : this.#lastDeletedAt.get(this.#names.of(id));
+    return stamp !== undefined && this.#isRecent(stamp) ? stamp : NO_STAMP;
+  }
+
+  /** For the item of a table: the buckets of the recently deleted tables with that name, the latest first. */
+  predecessorsOf(id: Uint8Array): string[] {
+    const bucket = this.#names.of(id);
+    if (this.#lastDeletedAt.size === 0 || !isTableBucket(bucket)) return [];
+    const stemOf = (name: string): string => name.slice(0, name.lastIndexOf("."));
+    return [...this.#lastDeletedAt]
+      .filter(([name, stamp]) => name !== bucket && stemOf(name) === stemOf(bucket) && this.#isRecent(stamp))
+      .sort(([, a], [, b]) => b - a)
+      .map(([name]) => name);
+  }
+
+  #isRecent(stamp: Stamp): boolean {
+    return this.#options.environment.clock.wallMs() < stampMs(stamp) + limits.receiptLifeMs;
+  }
+
   /** The deletions that this member publishes. */
   ownDeletions(): Map<string, Stamp> {
     const own = [...this.#deletedAt.keys()].map((bucket) => [bucket, this.#facts.own(bucket).deletedAt] as const);
@@ -190,10 +213,20 @@ export class Buckets {
     this.#edit(bucket, edit, reply);
   }
 
-  /** Stops publishing a deletion, unless the bucket was deleted again since. */
-  forgetDeletion(bucket: string, deletedAt: Stamp): void {
-    const edit: Edit = (entry) => ok(entry.deletedAt === deletedAt ? { ...NO_ENTRY, settings: entry.settings } : entry);
+  /** Ends a deletion, unless the bucket was deleted again since. Its stamp stays as `resetAt`, where it hides nothing any more. */
+  endDeletion(bucket: string, deletedAt: Stamp): void {
+    const edit: Edit = (entry) =>
+      ok(entry.deletedAt === deletedAt ? { ...entry, deletedAt: NO_STAMP, resetAt: deletedAt } : entry);
     this.#edit(bucket, edit, () => {});
+  }
+
+  /** Stops publishing the stamps of ended deletions that no retry needs any more. */
+  forgetOldDeletions(): void {
+    const isOver = ({ deletedAt, resetAt }: BucketEntry): boolean =>
+      deletedAt === NO_STAMP && resetAt !== NO_STAMP && !this.#isRecent(resetAt);
+    const edit: Edit = (entry) => ok(isOver(entry) ? { ...entry, resetAt: NO_STAMP } : entry);
+    for (const bucket of Array.from(this.#lastDeletedAt.keys()))
+      if (isOver(this.#facts.own(bucket))) this.#edit(bucket, edit, () => {});
   }
 
   /** The author of an entry was started from an old copy of its folder. This member publishes the entry instead (I80). */
@@ -256,6 +289,8 @@ export class Buckets {
     const before = this.deletedAt(bucket);
     if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
     else this.#deletedAt.set(bucket, merged.deletedAt);
+    if (merged.resetAt === NO_STAMP) this.#lastDeletedAt.delete(bucket);
+    else this.#lastDeletedAt.set(bucket, merged.deletedAt || merged.resetAt);
     if (merged.deletedAt === NO_STAMP) this.#heardAs.delete(bucket);
     else if (merged.deletedAt > before && !isTableBucket(bucket)) this.#heardAs.set(bucket, ++this.deletionsHeard);
     this.definitions.apply(bucket, merged);

@@ -2,12 +2,13 @@
 import { equalBytes, low32 } from "../../base/bytes.js";
 import { isFirstAttempt } from "../../base/call-check.js";
 import { fail, type Outcome } from "../../base/failure.js";
-import { stampMs } from "../../base/hlc.js";
+import { NO_STAMP, stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { inSeries } from "../../base/repeat.js";
 import { earlierAttempt, type EarlierAttempt } from "../../receipts/earlier-attempt.js";
 import type { Journal } from "../../receipts/journal.js";
+import { ONLY_INDEXED } from "../../receipts/volume.js";
 import { compareDots } from "../../versions/actor.js";
 import type { KeyState } from "../../versions/key-state.js";
 import { isSameCheck, type Operation } from "../../versions/operation.js";
@@ -17,11 +18,13 @@ import type { Message, OperationTag } from "../../wire/messages.js";
 import type { FindReceipts } from "../../wire/receipt-messages.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Releases } from "../membership/releases.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
+import { hadNoEffect, refusalIn } from "./no-effect.js";
 import type { ReceiptService } from "./receipt-service.js";
 
 export interface DotSearchOptions {
@@ -30,6 +33,7 @@ export interface DotSearchOptions {
   readonly peers: Peers;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly releases: Pick<Releases, "isUpgrading">;
+  readonly buckets: Pick<Buckets, "recentDeletionOf">;
   readonly journal: Journal;
   readonly receiptService: ReceiptService;
 }
@@ -61,6 +65,11 @@ export class DotSearch {
     return dot.mayHave(key, operation.id) || (alias !== undefined && dot.mayHave(key, alias.id));
   }
 
+  /** Whether the key's bucket was deleted lately. Then a write may be done although its key has no state. */
+  isAfterDeletion({ id }: KeyId): boolean {
+    return this.#options.buckets.recentDeletionOf(id) !== NO_STAMP;
+  }
+
   /** The ids under which an earlier attempt may have left its receipt. */
   idsOf(operation: Named): Uint8Array[] {
     const alias = this.#aliasOf(operation);
@@ -71,14 +80,19 @@ export class DotSearch {
     return alias !== undefined && this.#options.releases.isUpgrading ? alias : undefined;
   }
 
-  /** Even a first attempt may arrive twice, or after its own retry. */
+  /** Even a first attempt may arrive twice, or after its own retry. It does so soon, and must not wait for a search of the archive. */
   searchHere(key: KeyId, ids: readonly Uint8Array[], done: (searched: Searched) => void): void {
     const receipts: PastOperation[] = [];
     const search = (id: Uint8Array, next: () => void): void =>
-      this.#options.journal.dot.find(key, id, (found) => {
-        receipts.push(...found.flatMap((receipt) => decodePast(receipt)));
-        next();
-      });
+      this.#options.journal.dot.find(
+        key,
+        id,
+        (found) => {
+          receipts.push(...found.flatMap((receipt) => decodePast(receipt)));
+          next();
+        },
+        ONLY_INDEXED,
+      );
     inSeries(ids, search, () => done({ receipts, isComplete: true }));
   }
 
@@ -133,8 +147,8 @@ export class DotSearch {
   }
 
   /**
-   * An attempt that the state does not cover is on too few disks, so the write must run again. Receipts may have left this
-   * node's state since the search; those are still in memory.
+   * An attempt that the state does not cover is on too few disks, so the write must run again. That does not hold for
+   * one that had no effect, or that went with its bucket. Receipts may have left this node's state since the search; those are still in memory.
    */
   earlier(key: KeyId, named: Named, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
     const { clock, injectedBugs } = this.#options.environment;
@@ -142,17 +156,30 @@ export class DotSearch {
     const own = ids
       .flatMap((id) => this.#options.journal.dot.atHand(key, id))
       .flatMap((receipt) => decodePast(receipt));
+    const isSame = ({ operation }: PastOperation): boolean =>
+      isSameCheck(named.check, operation.check) || operation.check === named.alias?.check;
+    const isInState = ({ dot }: PastOperation): boolean => state.vector.covers(dot);
     const receipts = [...operationsOf(state), ...own, ...searched.receipts]
       .filter(({ operation }) => ids.some((id) => equalBytes(operation.id, id)))
-      .sort((a, b) => compareDots(a.dot, b.dot));
+      // A client may correct a refused write, and send it under the same key.
+      .filter((receipt) => refusalIn(receipt) === undefined || isSame(receipt))
+      .sort((a, b) => Number(isInState(b)) - Number(isInState(a)) || compareDots(a.dot, b.dot));
     return earlierAttempt(receipts, {
-      isSame: ({ operation }) => isSameCheck(named.check, operation.check) || operation.check === named.alias?.check,
+      isSame,
       isFirstOfCall: isFirstAttempt(Number(named.check)),
       checkOf: ({ operation }) => low32(operation.check),
-      isCovered: ({ dot }) => state.vector.covers(dot) || injectedBugs.has("uncovered-receipt-counts"),
+      isCovered: (receipt) =>
+        isInState(receipt) || this.needsNoState(key, receipt) || injectedBugs.has("uncovered-receipt-counts"),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,
     });
+  }
+
+  /** Whether the receipt is final although no state covers it (I954, I955). */
+  needsNoState({ id }: KeyId, receipt: PastOperation): boolean {
+    const { buckets, environment } = this.#options;
+    if (environment.injectedBugs.has("receipt-needs-state")) return false;
+    return hadNoEffect(receipt) || receipt.stamp <= buckets.recentDeletionOf(id);
   }
 
   #ask(name: string, question: FindReceipts, waitMs: number, done: (reply: Message | NoReply) => void): void {

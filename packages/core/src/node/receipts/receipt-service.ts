@@ -18,7 +18,7 @@ import type { States } from "../replica/states.js";
 export interface ReceiptServiceOptions {
   readonly environment: Environment;
   readonly placements: Pick<Placements, "keyOf" | "isOwner">;
-  readonly replica: Pick<Replica, "readRaw">;
+  readonly replica: Pick<Replica, "readStored">;
   readonly states: States;
   readonly suffrage: { mayPromise(partition: number): boolean };
   readonly journal: Journal;
@@ -36,12 +36,12 @@ export class ReceiptService {
     this.#options = options;
   }
 
-  /** The state comes first, because a receipt may move from it to the journal meanwhile. */
+  /** The state comes first, because a receipt may move from it to the journal meanwhile. That of a deleted bucket has them until it is swept. */
   find(question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
     const { environment, placements, replica, suffrage, journal } = this.#options;
     const key = placements.keyOf(question.id);
     const volume = journal[question.of];
-    replica.readRaw(key, (held) => {
+    replica.readStored(key, (held) => {
       const body = environment.injectedBugs.has("state-not-searched") ? undefined : recordOf(held)?.body;
       const receipts = body === undefined ? [] : this.#inState(question, body);
       const isWhole = held.kind !== "unknown" && placements.isOwner(key.partition);
@@ -64,9 +64,10 @@ export class ReceiptService {
     });
   }
 
-  #inState({ of, ids }: FindReceipts, body: Uint8Array): Uint8Array[] {
+  #inState({ of, ids, deletedAt }: FindReceipts, body: Uint8Array): Uint8Array[] {
     if (of === "ballot" && isRegisterBody(body)) {
-      const { receipts, refusals } = decodeRegister(this.#options.environment.primitives.text, body);
+      const { receipts, refusals, stamp } = decodeRegister(this.#options.environment.primitives.text, body);
+      if (deletedAt !== undefined && stamp > deletedAt) return [];
       return ids
         .flatMap((id) => (id.length === ID_BYTES.ballot ? u64At(id, 0) : []))
         .flatMap((id) => findReceipt(receipts, id) ?? findReceipt(refusals, id, true) ?? [])

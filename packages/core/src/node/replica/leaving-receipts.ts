@@ -1,8 +1,10 @@
 /** Finds the receipts that a change takes out of a key's state. They go to the journal in the same batch (I588). */
 import { equalBytes, Writer } from "../../base/bytes.js";
+import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
-import { receiptsLeaving } from "../../consensus/past.js";
+import { receiptsLeaving, receiptsSince } from "../../consensus/past.js";
 import { NO_RECEIPTS } from "../../consensus/receipts.js";
 import { decodeRegister, hasSpans, isRegisterBody } from "../../consensus/register.js";
 import type { Entry } from "../../receipts/entries.js";
@@ -10,8 +12,9 @@ import type { Journal } from "../../receipts/journal.js";
 import type { Addition, Volume } from "../../receipts/volume.js";
 import { encodePast } from "../../versions/past-operation.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
-import { operationsLeaving } from "../../versions/retries.js";
+import { operationsLeaving, operationsOf } from "../../versions/retries.js";
 import type { InjectedBug } from "../api/injected-bugs.js";
+import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Change } from "./held.js";
 import type { States } from "./states.js";
 
@@ -26,6 +29,7 @@ export class LeavingReceipts {
   constructor(
     readonly journal: Journal,
     readonly states: States,
+    readonly deleted: Pick<DeletedBuckets, "remainsOf" | "isUnswept">,
     readonly injectedBugs: ReadonlySet<InjectedBug>,
   ) {}
 
@@ -51,10 +55,38 @@ export class LeavingReceipts {
     return this.#add(this.journal.ballot, key, entries);
   }
 
+  /** For a record that goes. Only if it goes with its bucket, no other member keeps its receipts (I955). */
+  ofDeleted(key: KeyId, body: Uint8Array | undefined): readonly Addition[] {
+    if (body === undefined || !this.#isDeleted(key, body)) return NO_ADDITIONS;
+    const { journal, states } = this;
+    const sinceMs = journal.clock.wallMs() - limits.receiptLifeMs;
+    const [volume, receipts] = isRegisterBody(body)
+      ? [journal.ballot, receiptsSince(decodeRegister(states.primitives.text, body), sinceMs / 1000)]
+      : [
+          journal.dot,
+          operationsOf(states.decode(body))
+            .filter(({ stamp }) => stampMs(stamp) >= sinceMs)
+            .map((past) => encodePast([past])),
+        ];
+    if (receipts.length === 0) return NO_ADDITIONS;
+    if (journal.records.storage.isFull !== true) return this.#addNew(volume, key, receipts);
+    // Deleting a bucket is the way out of a full disk, and must need no space.
+    journal.loseForSpace(volume);
+    return NO_ADDITIONS;
+  }
+
+  #isDeleted({ id }: KeyId, body: Uint8Array): boolean {
+    const { deleted, injectedBugs } = this;
+    return (
+      deleted.isUnswept(id) && deleted.remainsOf(id, body) === undefined && !injectedBugs.has("sweep-skips-journal")
+    );
+  }
+
   /** For any change. It includes the receipts of arriving states that have lost the merge. */
   of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [], outranked }: Change): readonly Addition[] {
     if (this.injectedBugs.has("repair-skips-journal")) return NO_ADDITIONS;
     if (isRegisterBody(body)) {
+      if (before !== undefined && this.#isDeleted(key, before)) return this.ofDeleted(key, before);
       if (outranked === undefined || this.injectedBugs.has("loser-skips-journal"))
         return this.ofRegister(key, before, body);
       return this.#addNew(this.journal.ballot, key, this.#between(outranked, body));

@@ -21,6 +21,7 @@ import {
 } from "../../replication/record.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { DamagedKeys } from "./damaged-keys.js";
+import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Actors } from "./actors.js";
 import type { BucketTags } from "./bucket-tags.js";
 import type { FeedNumbers } from "./feed-numbers.js";
@@ -40,6 +41,7 @@ export interface RecordWriterOptions {
   readonly storage: Storage;
   readonly states: States;
   readonly journal: Journal;
+  readonly deleted: DeletedBuckets;
   readonly actors: Actors;
   readonly stats: PartitionStats;
   readonly tags: BucketTags;
@@ -87,7 +89,7 @@ export class RecordWriter {
     this.#recent = recent;
     this.#damaged = damaged;
     this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
-    this.#leaving = new LeavingReceipts(options.journal, options.states, options.injectedBugs);
+    this.#leaving = new LeavingReceipts(options.journal, options.states, options.deleted, options.injectedBugs);
     this.#encoder = new RecordEncoder(options.primitives);
     this.#tablePrefix = idOf(options.primitives, SYSTEM_BUCKET, TABLE_KEY_PREFIX, "consistent");
   }
@@ -205,7 +207,11 @@ export class RecordWriter {
     const { partition, hash, id } = key;
     const entries = this.#options.entries.changes(key, before, undefined);
     stats.changed(key, before && states.outline(before.body), undefined);
-    storage.apply({ records: [{ partition, hash, key: id, value: undefined }], entries, meta }, (error) => {
+    const receipts = this.#leaving.ofDeleted(key, before?.body);
+    // They must leave the reserve of a full disk to the removals.
+    const kept = receipts.map(({ write }) => ({ ...write, reserve: undefined }));
+    storage.apply({ records: [{ partition, hash, key: id, value: undefined }, ...kept], entries, meta }, (error) => {
+      for (const { settle } of receipts) settle(error);
       this.#applied(key, error);
       done(error ?? "durable");
     });

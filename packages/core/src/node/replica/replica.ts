@@ -22,7 +22,6 @@ import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import { DamagedKeys } from "./damaged-keys.js";
-import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { ConflictMode, KeyState } from "../../versions/key-state.js";
 import { recordOf, type Change, type Decided, type Held, type Kept } from "./held.js";
 import { FastMerge } from "./fast-merge.js";
@@ -31,7 +30,6 @@ import type { Parsed } from "./states.js";
 import { NO_META, RecordWriter, type RecordWriterOptions } from "./record-writer.js";
 
 export interface ReplicaOptions extends RecordWriterOptions {
-  readonly deleted: DeletedBuckets;
   /** Whether states may be merged without decoding them (fast-merge.ts). */
   readonly hasFastPath: boolean;
   readonly epochs: InFlightEpochs;
@@ -95,11 +93,11 @@ export class Replica {
 
   /** Like {@link read}, but also returns a tombstone that is about to be removed. */
   readRaw(key: KeyId, done: (held: Held) => void): void {
-    this.#readStored(key, (held) => done(this.#options.deleted.heldLeft(key, held)));
+    this.readStored(key, (held) => done(this.#options.deleted.heldLeft(key, held)));
   }
 
   /** Also returns the versions of a deleted bucket. */
-  #readStored(key: KeyId, done: (held: Held) => void): void {
+  readStored(key: KeyId, done: (held: Held) => void): void {
     this.#options.storage.get(addressOf(key), (outcome) => done(this.#understand(key, outcome)));
   }
 
@@ -139,7 +137,7 @@ export class Replica {
    */
   modify(key: KeyId, decide: (held: Held) => Decided, done: (status: StoredStatus) => void): void {
     const turn = (): void =>
-      this.#readStored(key, (held) => {
+      this.readStored(key, (held) => {
         try {
           const decided = this.#withoutDeleted(key, decide(this.#options.deleted.heldLeft(key, held)));
           if (decided !== undefined && "remove" in decided) this.#writer.remove(key, held, decided, done);
@@ -154,7 +152,7 @@ export class Replica {
   /** Shows the key's record, and lets its further changes wait until `release` is called. Reads go on. */
   hold(key: KeyId, work: (held: Held, release: () => void) => void): void {
     this.#inTurn(key, () =>
-      this.#readStored(key, (held) => work(this.#options.deleted.heldLeft(key, held), () => this.#nextTurn(key.hash))),
+      this.readStored(key, (held) => work(this.#options.deleted.heldLeft(key, held), () => this.#nextTurn(key.hash))),
     );
   }
 

@@ -6,6 +6,8 @@ import type { Registers } from "../consensus/registers.js";
 import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { OwnOrder } from "../order/own-order.js";
+import type { DeletedWrites } from "../receipts/deleted-writes.js";
+import type { NoEffect } from "../receipts/no-effect.js";
 import type { DotSearch } from "../receipts/dot-search.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
@@ -97,6 +99,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly dotSearch: DotSearch;
+  readonly noEffect: NoEffect;
   readonly replica: Pick<Replica, "lifetimeAfter" | "recent" | "read" | "glance">;
   readonly states: States;
   readonly actors: Actors;
@@ -115,6 +118,7 @@ export interface FunctionParts extends Pick<
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf" | "isStray">;
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly dotSearch: DotSearch;
+  readonly noEffect: NoEffect;
   readonly replica: Pick<Replica, "hold">;
   readonly mergedUpdates: MergedUpdates;
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
@@ -167,6 +171,7 @@ export interface CoordinatorParts
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf">;
+  readonly deletedWrites: DeletedWrites;
   readonly siteNames: Pick<SiteNames, "addedTo">;
   readonly releases: Pick<Releases, "addedTo">;
   readonly replica: Pick<Replica, "read" | "glance">;

@@ -7,6 +7,7 @@ import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
+import type { Receipt } from "../../consensus/receipts.js";
 import { decodeRegister } from "../../consensus/register.js";
 import { IdempotencyMemory, USE_BYTES } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
@@ -40,6 +41,7 @@ import { planWrite, type RefusedWrite, type RegisterPlan, type WritePlan } from 
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
+const NO_RECEIPTS: readonly Receipt[] = [];
 
 type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
@@ -139,6 +141,15 @@ export class Coordinator {
   }
 
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
+    const { operation } = command;
+    if (operation?.maybeRetry !== true || command.hops > 0) return this.#put(request, command, reply, NO_RECEIPTS);
+    this.node.deletedWrites.inBucket(request, operation, (found) =>
+      found.ok ? this.#put(request, command, reply, found.value) : reply(found),
+    );
+  }
+
+  /** `final`: a register's receipts for this write that its state may not cover, because its bucket was deleted. */
+  #put(request: Request, command: PutCommand, reply: Reply<PutDone>, final: readonly Receipt[]): void {
     const { key } = request;
     const { buckets } = this.node;
     const refusal = tableRefusal(buckets.nameOf(key.id), request.door) ?? kindRefusal(buckets, request);
@@ -150,7 +161,7 @@ export class Coordinator {
       const refused = { ok: false, failure: plan.failure } as const;
       return done(plan.failure.reason === "needs-versions" ? denial(refused) : refused);
     }
-    if (plan.path === "register") return this.#registers.put(request, command, plan, done);
+    if (plan.path === "register") return this.#registers.put(request, command, plan, done, final);
     const context = this.node.states.openContext(key, command.context);
     if (context === undefined) {
       const detail =

@@ -84,7 +84,7 @@ export class Forwarding {
     asFallback: boolean,
   ): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
-    // A blind delete that found nothing leaves no version by which a retry could recognise it. If a silent owner
+    // A blind delete that found nothing leaves its receipt only with the owners that answer. If a silent owner
     // executed it late, it would delete what was written since. So it is never sent to a second owner.
     const isTraceless = isBlindDelete(command);
     const operation = command.operation ?? (asFallback && !isTraceless ? this.#name() : undefined);

@@ -9,7 +9,7 @@ import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { expiryAt, STAYS } from "../../base/ttl.js";
-import type { EarlierAttempt } from "../../receipts/earlier-attempt.js";
+import { MISMATCH, refusedBefore, type EarlierAttempt } from "../../receipts/earlier-attempt.js";
 import { bodyIn } from "../../replication/record.js";
 import { contextOf, contextOfAdopted, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, live, type KeyState } from "../../versions/key-state.js";
@@ -25,6 +25,7 @@ import { RECORD_CHANGES } from "../../merging/patching.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
+import { refusalIn } from "../receipts/no-effect.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import { isBlindDelete } from "./command-check.js";
 import type { WriteParts } from "./collaborators.js";
@@ -67,7 +68,11 @@ interface Decided {
   readonly value: Written;
 }
 
+type Counted = Pick<PutDone, "needed" | "received" | "fallbacks">;
 type Decision = Outcome<Decided>;
+
+/** Stops a write whose first attempt needs no state. No caller gets it. */
+const SETTLED = fail("exists", "an earlier attempt has settled this write");
 
 export class Writes {
   siblingWarnings = 0;
@@ -107,8 +112,10 @@ export class Writes {
       const goOn = (searched?: Searched): void =>
         this.#writeAfterRead({ ...order, searched }, outcome.value, state, reply);
       const { operation } = command;
-      // An empty state covers no receipt, so a new key needs no search.
-      if (operation === undefined || merged === undefined || this.#earlier(order, state).kind === "done") goOn();
+      // An empty state covers no receipt, so most writes of a new key need no search.
+      const isNew =
+        merged === undefined && !mayHaveNoEffect(command) && !this.node.dotSearch.isAfterDeletion(request.key);
+      if (operation === undefined || isNew || this.#earlier(order, state).kind === "done") goOn();
       else if (operation.maybeRetry)
         this.node.dotSearch.searchOwners(request, this.node.dotSearch.idsOf(operation), received - fallbacks, goOn);
       else this.node.dotSearch.searchHere(request.key, this.node.dotSearch.idsOf(operation), goOn);
@@ -131,7 +138,10 @@ export class Writes {
   #writeAfterRead(order: WriteOrder, read: ReadResult, state: KeyState, reply: Reply<PutDone>): void {
     const seen = read.merged;
     const earlier = this.#earlier(order, state);
-    if (earlier.kind === "done") return this.#write(order, seen, reply);
+    if (earlier.kind === "done") {
+      if (!this.#isSettled(order, state, earlier.receipt)) return this.#write(order, seen, reply);
+      return reply(this.#settled(order, earlier.receipt, this.#liveCount(state), read));
+    }
     if (earlier.kind === "mismatch") return reply(earlier.refusal);
     if (order.searched?.failure !== undefined && !order.command.sloppy) return reply(order.searched.failure);
     if (earlier.kind === "unknown") this.node.dotSearch.uncertainRetries++;
@@ -149,18 +159,33 @@ export class Writes {
       if (value.length > most) return reply(tooLarge(value, most));
     }
     const isLive = values.length > 0;
-    if (order.command.ifAbsent && isLive) {
-      return reply(fail("exists", "the key has a value already"));
-    }
+    if (order.command.ifAbsent && isLive)
+      return this.#endWithoutEffect(order, fail("exists", "the key has a value already"), reply);
     const touchesNothing = order.command.touch !== undefined && seen === undefined && read.fallbacks === 0;
-    if (touchesNothing || (isBlindDelete(order.command) && !isLive)) {
-      return reply(ok(doneOf(this.#written(order, contextOf(state), 0), read)));
-    }
+    if (touchesNothing || (isBlindDelete(order.command) && !isLive))
+      return this.#endWithoutEffect(order, ok(doneOf(this.#written(order, contextOf(state), 0), read)), reply);
     if (!order.plan.replacesFound) return this.#write(order, undefined, reply);
     const { request, command, plan, copies, searched } = order;
     const context = union(order.context, contextOf(state));
     const found = operationsOf(state);
     this.#write({ request, command, context, plan, copies, searched, found, read: state }, undefined, reply);
+  }
+
+  #endWithoutEffect({ request, command, copies }: WriteOrder, outcome: Outcome<PutDone>, reply: Reply<PutDone>): void {
+    const { noEffect } = this.node;
+    const receipts = noEffect.receiptsOf(command.operation, outcome.ok ? undefined : outcome.failure.code);
+    noEffect.keep(request, receipts, copies, () => reply(outcome));
+  }
+
+  /** Whether the first attempt had no effect, or went with its bucket. Then there is no state to confirm. */
+  #isSettled({ request }: WriteOrder, state: KeyState, receipt: PastOperation): boolean {
+    return !state.vector.covers(receipt.dot) && this.node.dotSearch.needsNoState(request.key, receipt);
+  }
+
+  /** The answer to such a write. Its context must not cover what was written since. */
+  #settled(order: WriteOrder, receipt: PastOperation, siblings: number, counted: Counted): Outcome<PutDone> {
+    const refusal = refusalIn(receipt);
+    return refusal ? refusedBefore(refusal) : ok(doneOf(this.#written(order, order.context, siblings), counted));
   }
 
   /**
@@ -187,11 +212,19 @@ export class Writes {
     }
     const driver = (): PutDriver<Written> =>
       new PutDriver<Written>(this.node.putting, { request, w, sloppy }, (outcome) => {
-        reply(outcome.ok ? ok(doneOf(outcome.value.value, outcome.value)) : outcome);
+        if (outcome.ok) reply(ok(doneOf(outcome.value.value, outcome.value)));
+        else reply(outcome === SETTLED ? this.#settledHere(order) : outcome);
       });
     if (fast === undefined)
       this.#recordAhead(order, (recorded) => driver().start((held) => this.#decide(recorded, earlier, held)));
     else driver().startWith(fast.write, { context: fast.write.context, siblings: fast.isLive ? 1 : 0 });
+  }
+
+  /** For a first attempt that arrives again. */
+  #settledHere(order: WriteOrder): Outcome<PutDone> {
+    const earlier = this.#earlier(order, EMPTY_STATE);
+    if (earlier.kind !== "done") return MISMATCH;
+    return this.#settled(order, earlier.receipt, 0, { needed: order.copies, received: order.copies, fallbacks: 0 });
   }
 
   /**
@@ -411,6 +444,7 @@ export class Writes {
    */
   #adopted(order: WriteOrder, state: KeyState): Outcome<CausalContext> | undefined {
     const earlier = this.#earlier(order, state);
+    if (earlier.kind === "done" && this.#isSettled(order, state, earlier.receipt)) return SETTLED;
     if (earlier.kind === "done") return ok(contextOfAdopted(order.context, earlier.receipt.dot, earlier.receipt.stamp));
     return earlier.kind === "mismatch" ? earlier.refusal : undefined;
   }
@@ -421,10 +455,11 @@ export class Writes {
   }
 }
 
-function doneOf(
-  { context, siblings }: Written,
-  { needed, received, fallbacks }: Pick<PutDone, "needed" | "received" | "fallbacks">,
-): PutDone {
+function mayHaveNoEffect(command: PutCommand): boolean {
+  return command.ifAbsent || command.touch !== undefined || isBlindDelete(command);
+}
+
+function doneOf({ context, siblings }: Written, { needed, received, fallbacks }: Counted): PutDone {
   return { kind: "put-done", context, siblings, needed, received, fallbacks };
 }
 

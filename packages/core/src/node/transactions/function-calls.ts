@@ -24,6 +24,7 @@ import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intent
 import type { Registers } from "../consensus/registers.js";
 import { WRITE_SIBLINGS } from "../requests/functions/write-siblings.js";
 import type { Placements } from "../membership/placements.js";
+import type { DeletedWrites } from "../receipts/deleted-writes.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import type { Intake } from "../requests/intake.js";
 import { firstAttemptName, runAsOwnCall } from "./first-attempts.js";
@@ -39,6 +40,7 @@ export interface FunctionCallsOptions {
   readonly intents: MetIntents;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
+  readonly deletedWrites: DeletedWrites;
   readonly functions: readonly KeyFunction[];
 }
 
@@ -108,9 +110,12 @@ export class FunctionCalls implements Functions {
     reply: Reply<Ran>,
   ): void {
     request.operation = "put";
-    this.#options.intake.takeWrite(request, 0, reply, (answer) =>
-      runAsOwnCall(operation, (named, done) => this.#run(request, named, ageMs, done), answer),
-    );
+    const { intake, deletedWrites } = this.#options;
+    intake.takeWrite(request, 0, reply, (answer) => {
+      const run = (): void => runAsOwnCall(operation, (named, done) => this.#run(request, named, ageMs, done), answer);
+      if (ageMs === undefined || operation.name === undefined) run();
+      else deletedWrites.inTable(request, operation.name, (found) => (found.ok ? run() : answer(found)));
+    });
   }
 
   #run<Argument>(

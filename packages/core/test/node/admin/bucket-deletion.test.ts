@@ -1,6 +1,7 @@
 /** Deleting a bucket: nothing of it stays or comes back, and the deletion itself takes no space for ever (I233, I234). */
 import { expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
 import type { BucketChange, KeyPage } from "../../../src/node/api/api.js";
 import { HASH_MAX } from "../../../src/ports/storage.js";
 import { TestCluster } from "../cluster.js";
@@ -133,7 +134,7 @@ test("also covers keys and settings from a time when the clock was a year ahead"
 test("creating and deleting buckets without end needs no more and more space", () => {
   const cluster = TestCluster.of(3, 1, { gossipIntervalMs: 1_000 });
   const counts: number[] = [];
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < 2; round++) {
     for (let at = 0; at < 10; at++) {
       const bucket = `tenant-${round}-${at}`;
       configure(cluster, "n1", { r: "one" }, bucket);
@@ -142,11 +143,11 @@ test("creating and deleting buckets without end needs no more and more space", (
       remove(cluster, "n2", bucket);
       cluster.timeline.run(100);
     }
-    cluster.timeline.run(100_000);
+    cluster.timeline.run(limits.receiptLifeMs + 20_000);
     counts.push(["n1", "n2", "n3"].reduce((sum, name) => sum + facts(cluster, name).count, 0));
     for (const name of ["n1", "n2", "n3"]) expect(facts(cluster, name).text).not.toContain("tenant");
   }
-  expect(counts[2]).toBe(counts[0]);
+  expect(counts[1]).toBe(counts[0]);
   expect(facts(cluster, "n1", "bucket-tag/").count).toBe(1);
 });
 

@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { ReceiptService } from "../../../src/node/receipts/receipt-service.js";
+import type { RiskView } from "../../../src/replication/risk.js";
 import type { OperationTag, PutDone } from "../../../src/wire/messages.js";
 import { AS_PATCH, codeOf, INCREMENT, RegisterCluster, tag, valueOf } from "./register-cluster.js";
 
@@ -71,6 +72,37 @@ describe("I597, I598: a retry gets its first answer, and a new write runs", () =
     r.expectOnce();
     expect(r.increment("n2", tag(200)).ok).toBe(true);
     r.expectOnce();
+  });
+});
+
+describe("a flood of writes to other keys", () => {
+  function flooded(settings: object) {
+    const r = new Counter(settings);
+    let left = 4_000;
+    for (let n = 0; n < 4_000; n += 100) {
+      for (let at = 0; at < 100; at++) r.begin("n1", `other ${n % 300}`, "1", {}, () => left--);
+      r.cluster.timeline.until(() => left === 3_900 - n, 2_000, "the writes");
+    }
+    return r;
+  }
+  const riskOf = ({ cluster }: Counter) =>
+    valueOf(cluster.wait<Outcome<RiskView>>((done) => cluster.node("n2").risk(2_000, done)));
+
+  it("I951: costs no receipt, however little memory the journal has", () => {
+    const r = flooded({ journalMemoryBytes: 40_000 });
+    r.expectOnce();
+    r.restart("n1", "n2", "n3");
+    r.expectOnce();
+    expect(r.cluster.node("n1").stats().journalKeptMs).toBe(600_000);
+  });
+
+  it("I953: is reported while it costs receipts for lack of disk", () => {
+    const r = flooded({ journalBytesMax: 40_000, gossipIntervalMs: 1_000 });
+    expect(r.cluster.node("n1").stats().journalKeptMs).toBeLessThan(60_000);
+    expect(riskOf(r).ok).toBe(false);
+    expect(riskOf(r).lines.join()).toMatch(/the journal of n1 keeps .* instead of ten minutes.*a larger disk/);
+    r.cluster.timeline.run(600_000);
+    expect(riskOf(r).lines.join()).not.toContain("journal");
   });
 });
 

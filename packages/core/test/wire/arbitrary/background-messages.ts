@@ -1,6 +1,7 @@
 /** Arbitrary messages of anti-entropy, transfers and reaping. */
 import { reapSteps, reapAnswers } from "../../../src/base/reap-answers.js";
 import fc from "fast-check";
+import type { Stamp } from "../../../src/base/hlc.js";
 import { bytes, text, byte, u16, u32, u64, natural, list, state, kind, type ByKind } from "./fields.js";
 
 const of = fc.constantFrom("dot" as const, "ballot" as const, "answer" as const);
@@ -30,7 +31,16 @@ export const backgroundMessages = {
     ),
   }),
   "function-reply": fc.record({ kind: kind("function-reply"), result: bytes(), isRepeat: fc.boolean() }),
-  "find-receipts": fc.record({ kind: kind("find-receipts"), id: bytes(), of, ids: list(bytes()) }),
+  "find-receipts": fc.record(
+    {
+      kind: kind("find-receipts"),
+      id: bytes(),
+      of,
+      ids: list(bytes()),
+      deletedAt: fc.nat().map((n) => (n + 1) as Stamp),
+    },
+    { requiredKeys: ["kind", "id", "of", "ids"] },
+  ),
   "receipts-reply": fc.record(
     {
       kind: kind("receipts-reply"),

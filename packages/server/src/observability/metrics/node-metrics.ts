@@ -189,6 +189,11 @@ export class NodeMetrics {
       ],
       ["kvorum_hints_pending", "Hints that this node keeps for members that missed a write", (now) => now.hintsPending],
       ["kvorum_journal_bytes", "Bytes of receipts in the pages of the journal", (now) => now.journalBytes],
+      [
+        "kvorum_journal_kept_seconds",
+        "For how long back the journal has every deduplication record; 600 unless it has lost some",
+        (now) => now.journalKeptMs / 1_000,
+      ],
       ["kvorum_hints_pending_bytes", "Bytes of the states that those hints name", (now) => now.hintBytes],
       ["kvorum_hints_oldest_seconds", "Age of the oldest of them", (now) => now.oldestHintAgeMs / 1_000],
     ]);

@@ -7,6 +7,7 @@ import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base
 import { limits } from "../../../base/limits.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
 import type { Dot } from "../../../versions/actor.js";
+import type { PastOperation } from "../../../versions/past-operation.js";
 import type { Reply } from "../../api/api.js";
 import type { Request } from "../../api/request.js";
 import { NOT_SEARCHED } from "../../receipts/dot-search.js";
@@ -167,9 +168,13 @@ export class Rounds {
     const mayBeLong =
       first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
     if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
-    const end: WriteDone<undefined> = (outcome) => done(outcome === UNCHANGED ? ok(UNREAD) : outcome, hasBegun);
     const { request, w, sloppy, isOneEnough = false } = order;
-    const { mergedUpdates } = this.node;
+    const { mergedUpdates, noEffect } = this.node;
+    let withoutEffect: readonly PastOperation[] = [];
+    const end: WriteDone<undefined> = (outcome) =>
+      noEffect.keep(request, withoutEffect, first?.call.copies ?? 1, () =>
+        done(outcome === UNCHANGED ? ok(UNREAD) : outcome, hasBegun),
+      );
     const spread = entry?.spread();
     let updates: readonly Dot[] = [];
     const onSpread = (isOnAllOwners: boolean): void => {
@@ -187,6 +192,7 @@ export class Rounds {
       }
       if (entry?.isAlone === false) mergedUpdates.doubt(request.key, applying.updates);
       else updates = applying.updates;
+      withoutEffect = applying.withoutEffect;
       const change = applying.change();
       return change === undefined ? UNCHANGED : ok({ change, value: undefined });
     });

@@ -6,14 +6,14 @@ import { assert } from "../../../base/assert.js";
 import { equalBytes } from "../../../base/bytes.js";
 import { ANY_ATTEMPT, isFirstAttempt } from "../../../base/call-check.js";
 import { computedHere, isOffloaded } from "../../../base/computation.js";
-import { ok, type Outcome } from "../../../base/failure.js";
+import { ok, type FailureCode, type Outcome } from "../../../base/failure.js";
 import type { KeyId } from "../../../base/key-id.js";
 import { limits } from "../../../base/limits.js";
 import { lastExpiry } from "../../../deciding/write-back.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
 import { withReleases } from "../../../merging/release-0.2.js";
 import type { FunctionInput, Made } from "../../../merging/versions-function.js";
-import type { EarlierAttempt } from "../../../receipts/earlier-attempt.js";
+import { isFinalRefusal, refusedBefore, type EarlierAttempt } from "../../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../../versions/actor.js";
 import { contextOf, contextOfAdopted, EMPTY_CONTEXT, type CausalContext } from "../../../versions/context.js";
 import { EMPTY_STATE, live, valued, versionsOf, withoutExpired, type KeyState } from "../../../versions/key-state.js";
@@ -21,6 +21,7 @@ import { decodePast, encodePast, type PastOperation } from "../../../versions/pa
 import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
 import type { Searched } from "../../receipts/dot-search.js";
+import { refusalIn } from "../../receipts/no-effect.js";
 import { recordOf, type Change, type Displacement, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../clock-check.js";
@@ -61,6 +62,8 @@ const NOTHING = new Uint8Array();
 export class VersionsRound {
   /** The versions that updates of documents have made, unless they count as merged already. */
   readonly updates: Dot[] = [];
+  /** The receipts of the calls that have made no version. */
+  readonly withoutEffect: PastOperation[] = [];
   #state: KeyState;
   readonly #firstState: KeyState;
   readonly #stored: Uint8Array | undefined;
@@ -102,7 +105,7 @@ export class VersionsRound {
   }
 
   /** What the function would get if it were applied next. */
-  inputOf({ call, isPrepared }: Pending): Outcome<FunctionInput<unknown>> {
+  inputOf({ call, isPrepared }: Pending, earlier = this.#earlier(call)): Outcome<FunctionInput<unknown>> {
     const { buckets, clock, membership, primitives, releases, settings } = this.node;
     const { argument, operation, receipt } = call;
     const state = this.#state;
@@ -111,7 +114,6 @@ export class VersionsRound {
     if (refusal !== undefined) return refusal;
     const unclear = membership.clockDoubt && timedReadRefusal(membership.clockDoubt, state);
     if (unclear !== undefined) return unclear;
-    const earlier = this.#earlier(call);
     if (earlier.kind === "mismatch") return earlier.refusal;
     const { failure } = this.gathered.searched;
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
@@ -126,7 +128,12 @@ export class VersionsRound {
       seen: call.seen && { context: call.seen.context, versions: this.#versionsSeen(call.seen, versions) },
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
-      attempt: earlier.kind === "done" ? "done" : operation?.maybeRetry === true ? "retry" : "first",
+      attempt:
+        earlier.kind === "done" && !refusalIn(earlier.receipt)
+          ? "done"
+          : operation?.maybeRetry === true
+            ? "retry"
+            : "first",
       isPrepared,
       operation: operation && attemptOn(primitives, operation, state.vector),
       receipt,
@@ -142,7 +149,8 @@ export class VersionsRound {
   /** Undefined if the call must wait for the next round: this one is full, or the work was done ahead on versions that are gone. */
   apply(pending: Pending, ahead?: Ahead): Outcome<Applied> | undefined {
     const { call } = pending;
-    const asked = this.inputOf(pending);
+    const earlier = this.#earlier(call);
+    const asked = this.inputOf(pending, earlier);
     if (!asked.ok) return asked;
     const input = asked.value;
     const declined = call.isRemembered === true && input.attempt !== "done" ? this.#declined(input) : undefined;
@@ -151,7 +159,15 @@ export class VersionsRound {
     if (!this.#takes(call.function.weightOf(input), ahead)) return undefined;
     const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
     const isRepeat = input.attempt === "done";
-    if (!made.ok) return isRepeat ? { ok: false, failure: { ...made.failure, effect: "unknown" } } : made;
+    const refusal = earlier.kind === "done" ? refusalIn(earlier.receipt) : undefined;
+    // If the function still refuses like that, its words say more.
+    if (refusal !== undefined) return !made.ok && made.failure.code === refusal ? made : refusedBefore(refusal);
+    if (!made.ok && isRepeat) return { ok: false, failure: { ...made.failure, effect: "unknown" } };
+    if (!made.ok) {
+      // An update that has lost a race runs again under a new name, and its retry is merged on purpose (I621).
+      if (isFinalRefusal(made.failure.code) && call.action !== "update") this.#noteNoEffect(call, made.failure.code);
+      return made;
+    }
     const before = this.#state;
     const written = isRepeat ? ok(undefined) : this.#write(call, input, made.value);
     if (!written.ok) return written;
@@ -163,6 +179,7 @@ export class VersionsRound {
       pending.isPrepared = true;
       return this.apply(pending);
     }
+    if (!isRepeat && written.value === undefined) this.#noteNoEffect(call);
     if (input.attempt === "retry" && !this.gathered.searched.isComplete) this.node.dotSearch.uncertainRetries++;
     if (call.action === "update" && !isRepeat) this.#noteUpdate(input);
     const values = live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
@@ -178,6 +195,10 @@ export class VersionsRound {
       expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),
       declined: undefined,
     });
+  }
+
+  #noteNoEffect({ operation }: Call, refusal?: FailureCode): void {
+    this.withoutEffect.push(...this.node.noEffect.receiptsOf(operation, refusal));
   }
 
   #noteUpdate({ versions, seen }: FunctionInput<unknown>): void {
@@ -248,7 +269,7 @@ export class VersionsRound {
     // A counter's receipt would name a version that contains later writes too.
     const earlier = this.#earlier({ ...call, receipt: undefined });
     const seen = call.seen?.context ?? EMPTY_CONTEXT;
-    if (earlier.kind !== "done") return seen;
+    if (earlier.kind !== "done" || !this.#state.vector.covers(earlier.receipt.dot)) return seen;
     const { dot, stamp } = earlier.receipt;
     const { siblings } = this.#state;
     const own = siblings.find((each) => compareDots(each.dot, dot) === 0);
@@ -278,7 +299,7 @@ export class VersionsRound {
     if (operation === undefined) return { kind: "new" };
     const among = (receipts: readonly PastOperation[]): EarlierAttempt<PastOperation> =>
       this.node.dotSearch.earlier(this.key, operation, this.#state, { ...this.gathered.searched, receipts });
-    const earlier = among([...this.#receipts, ...(this.#last?.receipts ?? [])]);
+    const earlier = among([...this.#receipts, ...(this.#last?.receipts ?? []), ...this.withoutEffect]);
     if (earlier.kind === "done" || earlier.kind === "mismatch") return earlier;
     const counter = receipt && this.#state.siblings.find((each) => hasReceipt([each], receipt));
     if (counter === undefined) return earlier;

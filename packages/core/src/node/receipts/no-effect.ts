@@ -1,0 +1,86 @@
+/**
+ * Receipts of writes that have made no version of their available key: a delete that found nothing, or a write that was refused
+ * for what the key held (I954). No state can carry them, so they go straight to the owners' journals.
+ */
+import { Writer } from "../../base/bytes.js";
+import { failureCodes, type FailureCode } from "../../base/failure.js";
+import { noText } from "../../base/no-text.js";
+import { writeEntry } from "../../receipts/entries.js";
+import { ChainActor } from "../../versions/actor.js";
+import { forwarderOf, type Operation } from "../../versions/operation.js";
+import { encodePast, type PastOperation } from "../../versions/past-operation.js";
+import type { Request } from "../api/request.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "../membership/membership.js";
+import type { Deadlines } from "../rpc/deadlines.js";
+import type { Peers } from "../rpc/peers.js";
+import type { JournalCopies } from "./journal-copies.js";
+
+export interface NoEffectOptions {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly peers: Peers;
+  readonly membership: Pick<Membership, "seemsAlive" | "stamp">;
+  readonly journalCopies: JournalCopies;
+}
+
+/** No member has the instance 0, so no state covers such a dot, and release 0.3 ignores its receipt. */
+const NO_ACTOR = new ChainActor(0, 0, 0, 0);
+/** The dot's counter. Higher ones stand for the codes of refusals. */
+const DONE = 1;
+
+export function hadNoEffect({ dot }: PastOperation): boolean {
+  return dot.actor.instance === NO_ACTOR.instance;
+}
+
+export function refusalIn(receipt: PastOperation): FailureCode | undefined {
+  return hadNoEffect(receipt) ? failureCodes[receipt.dot.n - DONE - 1] : undefined;
+}
+
+export class NoEffect {
+  constructor(private readonly options: NoEffectOptions) {}
+
+  /** None for a write that its client has not named, and so cannot repeat. */
+  receiptsOf(operation: Operation | undefined, refusal?: FailureCode): PastOperation[] {
+    if (operation === undefined || forwarderOf(operation) !== undefined) return [];
+    const n = refusal === undefined ? DONE : DONE + 1 + failureCodes.indexOf(refusal);
+    return [{ operation, dot: { actor: NO_ACTOR, n }, stamp: this.options.membership.stamp() }];
+  }
+
+  /**
+   * Calls `done` when `copies` owners have the receipts on disk, or all that seem alive have answered, or half of the request's
+   * time is over. The write's answer is true without them, so it is given in any case.
+   */
+  keep(request: Request, receipts: readonly PastOperation[], copies: number, done: () => void): void {
+    if (receipts.length === 0) return done();
+    const { environment, deadlines, peers, membership, journalCopies } = this.options;
+    const { clock, self } = environment;
+    const { key, placement, deadlineAtMs } = request;
+    const writer = new Writer(noText);
+    for (const each of receipts) writeEntry(writer, { keyHash: key.hash, receipt: encodePast([each]) });
+    const page = { of: "dot", atMs: Math.floor(clock.wallMs()), ageMs: 0, entries: writer.take() } as const;
+    const excerpt = { pages: [page], horizons: [], last: 0, more: false };
+    const waitMs = Math.max(1, (deadlineAtMs - clock.monotonicMs()) / 2);
+    const open = new Set([self, ...placement.all]);
+    let [kept, isOver] = [0, false];
+    const end = (): void => {
+      if (isOver) return;
+      isOver = true;
+      deadline.cancel();
+      done();
+    };
+    const deadline = deadlines.at(clock.monotonicMs() + waitMs, end);
+    const hear = (name: string, isKept: boolean): void => {
+      open.delete(name);
+      if (isKept && placement.all.includes(name)) kept++;
+      if (kept >= copies || ![...open].some((other) => other === self || membership.seemsAlive(other))) end();
+    };
+    for (const name of Array.from(open)) {
+      if (name === self) journalCopies.add(key.partition, excerpt, (isKept) => hear(name, isKept));
+      else
+        peers.askWithin(name, { kind: "store-excerpt", partition: key.partition, ...excerpt }, waitMs, (reply) =>
+          hear(name, reply.kind === "stored" && reply.status === "durable"),
+        );
+    }
+  }
+}
