@@ -22,3 +22,20 @@ export function inSeries<T>(items: readonly T[], work: (item: T, next: () => voi
   let at = 0;
   repeat((again) => (at < items.length ? work(items[at++] as T, again) : done()));
 }
+
+/** Begins the work on all items at once, and gives the results in their order. */
+export function together<T, Result = void>(
+  items: readonly T[],
+  work: (item: T, done: (result: Result) => void) => void,
+  done: (results: Result[]) => void,
+): void {
+  const results: Result[] = [];
+  let open = items.length;
+  if (open === 0) return done(results);
+  items.forEach((item, at) =>
+    work(item, (result) => {
+      results[at] = result;
+      if (--open === 0) done(results);
+    }),
+  );
+}

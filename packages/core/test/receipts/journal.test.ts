@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest";
 import { limits } from "../../src/base/limits.js";
 import { HASH_MAX, type StoredRecord } from "../../src/ports/storage.js";
 import { addExcerpt, readExcerpt } from "../../src/receipts/excerpts.js";
-import { run } from "../../src/base/task.js";
+import { Scope } from "../../src/base/scope.js";
 import { Journal } from "../../src/receipts/journal.js";
 import type { ReceiptKind } from "../../src/wire/receipt-messages.js";
 import { count } from "../counts.js";
@@ -105,7 +105,7 @@ class Member {
     this.journal = new Journal({ primitives, storage, clock, settings, partitions, injectedBugs: new Set() });
     this.journal.load(
       { isFirstStart, hasLosses },
-      () => (this.#stop = run(this.journal.run((level) => void this.logged.push(level)))),
+      () => (this.#stop = new Scope(clock).start(this.journal.run((level) => void this.logged.push(level)))),
     );
     timeline.run(10);
   }

@@ -49,7 +49,13 @@ function withoutLastFields(message) {
     return [
       { ...message, document: undefined, changes: laterFieldsOf(message.document), context: Uint8Array.of(0xff, 0xfe) },
     ];
-  const lacking = { credential: undefined, memberKey: undefined, challenge: undefined, lastRead: undefined };
+  const lacking = {
+    credential: undefined,
+    memberKey: undefined,
+    challenge: undefined,
+    lastRead: undefined,
+    deletedAt: undefined,
+  };
   return [lacking, { challenge: undefined }].map((less) => ({ ...message, ...less }));
 }
 
