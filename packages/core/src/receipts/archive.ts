@@ -133,7 +133,7 @@ export class Archive {
   }
 
   get #mayWrite(): boolean {
-    return !this.isStopped && this.#options.records.storage.isFull !== true;
+    return !this.isStopped && this.#options.records.hasRoom;
   }
 
   /** The old pages go only when the new ones are durable. A crash in between leaves their receipts twice, which does no harm. */

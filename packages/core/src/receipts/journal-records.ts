@@ -24,6 +24,7 @@ export interface JournalRecord {
 
 const VERSION = 1;
 const CHECKED_FROM = 5;
+const PAGE_BYTES_USUAL = 32 * 1024;
 /** All records have this key, so that a damaged one can be removed by its hash. */
 const KEY = Uint8Array.of(0);
 
@@ -38,6 +39,11 @@ export class JournalRecords {
     readonly storage: JournalStorage,
     readonly partition: number,
   ) {}
+
+  /** Whether the disk would take a page without using its reserve. */
+  get hasRoom(): boolean {
+    return this.storage.hasRoom?.(PAGE_BYTES_USUAL) ?? this.storage.isFull !== true;
+  }
 
   /** Higher than that of every record. */
   newNumber(): number {

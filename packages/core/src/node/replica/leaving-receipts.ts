@@ -69,7 +69,7 @@ export class LeavingReceipts {
             .map((past) => encodePast([past])),
         ];
     if (receipts.length === 0) return NO_ADDITIONS;
-    if (journal.records.storage.isFull !== true) return this.#addNew(volume, key, receipts);
+    if (journal.records.hasRoom) return this.#addNew(volume, key, receipts);
     // Deleting a bucket is the way out of a full disk, and must need no space.
     journal.loseForSpace(volume);
     return NO_ADDITIONS;
