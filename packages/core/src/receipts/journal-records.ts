@@ -6,8 +6,11 @@ import { HASH_MAX, type RecordWrite, type Storage, type StoredRecord } from "../
 import { readOneOf, writeOneOf } from "../wire/codec-parts.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
 
-/** A `slot` has the receipts of one batch until a `page` takes them over. A `horizon` has only a time. */
-const forms = ["slot", "page", "horizon"] as const;
+/** A `slot` has the receipts of one batch until a `page` takes them over. A `horizon` has only a time. An `archived` page is the result of a merge. */
+const forms = ["slot", "page", "horizon", "archived"] as const;
+
+/** `isFull`: the disk had no space for the last value. */
+export type JournalStorage = Storage & { readonly isFull?: boolean };
 
 export interface JournalRecord {
   readonly number: number;
@@ -21,6 +24,7 @@ export interface JournalRecord {
 
 const VERSION = 1;
 const CHECKED_FROM = 5;
+const PAGE_BYTES_USUAL = 32 * 1024;
 /** All records have this key, so that a damaged one can be removed by its hash. */
 const KEY = Uint8Array.of(0);
 
@@ -32,9 +36,14 @@ export class JournalRecords {
 
   constructor(
     readonly primitives: Primitives,
-    readonly storage: Storage,
+    readonly storage: JournalStorage,
     readonly partition: number,
   ) {}
+
+  /** Whether the disk would take a page without using its reserve. */
+  get hasRoom(): boolean {
+    return this.storage.hasRoom?.(PAGE_BYTES_USUAL) ?? this.storage.isFull !== true;
+  }
 
   /** Higher than that of every record. */
   newNumber(): number {

@@ -4,9 +4,10 @@
  */
 import { shownNames } from "../base/names.js";
 import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/duration-text.js";
-import type { Fault } from "../base/failure.js";
+import { WAYS_OUT, type Fault } from "../base/failure.js";
 import { buildLine } from "./build-risk.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
+import type { JournalFindings } from "./journal-risk.js";
 import type { LinkFindings } from "./link-risk.js";
 import { verdictOf, type Verdict } from "./verdict.js";
 
@@ -89,6 +90,7 @@ export interface RiskFacts {
   readonly certificates?: readonly MemberCertificate[];
   /** What each member reports of building its order. */
   readonly builds?: ReadonlyMap<string, string>;
+  readonly journals?: JournalFindings;
   readonly links?: LinkFindings;
   readonly nowMs: number;
   /** Comparisons and tombstones older than these limits are reported as a risk. */
@@ -174,7 +176,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
     certificates: facts.certificates ?? [],
   };
-  const [own, { links }] = [linesOf(facts, view), facts];
+  const [own, { links }] = [[...linesOf(facts, view), ...(facts.journals?.risks ?? [])], facts];
   const risks = [...own, ...(links?.risks ?? [])];
   const linksAtRisk = links?.atRisk ?? [];
   const ok = risks.length === 0;
@@ -193,6 +195,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     lines: [
       ...(ok ? [allIsWell(facts, view)] : risks),
       ...(links?.notes ?? []),
+      ...(facts.journals?.notes ?? []),
       ...strayLines(facts),
       ...collectionLine(collections),
       ...conflictLine(view),
@@ -389,7 +392,7 @@ function faultText({ kind, count, agoMs, id, isLasting, on }: Fault & { readonly
   switch (kind) {
     case "disk-full":
       return isLasting
-        ? `the disk of ${on} is full, and it stores nothing new: make room on it`
+        ? `the disk of ${on} is full, and it stores nothing new: ${WAYS_OUT}`
         : `the disk of ${on} was full until ${durationText(agoMs)} ago; other members bring what it missed`;
     case "request-failed":
       return `${counted(count, "request", "requests")} to ${on} failed by a fault of the node or its disk, ${last}`;

@@ -93,12 +93,14 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   check: ["kvorum check --data /var/lib/kvorum"],
   backup: [
-    "kvorum backup --to /mnt/backups --every 1m --keep 60 --keep-hourly 24 --keep-daily 30",
+    "kvorum backup --to /mnt/backups --every 1m --keep 60 --keep-hourly 24",
     "kvorum backup --to s3://my-bucket/kvorum --keep 7 --encrypt-to age1…",
   ],
   backups: ["kvorum backups /mnt/backups"],
   "backup-key": ["kvorum backup-key backup.key"],
   restore: [
+    "kvorum restore --from backups --at 2026-12-24T14:00Z --bucket carts --replace",
+    "kvorum restore --from /mnt/backups --table Orders --as OrdersBefore",
     "kvorum restore --from /mnt/backups --rehearse",
     "kvorum restore --from /mnt/backups --data ./members --at 2026-12-24T10:00Z",
   ],

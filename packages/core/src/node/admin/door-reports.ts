@@ -5,6 +5,7 @@
 import { ok, type Outcome } from "../../base/failure.js";
 import type { Task } from "../../base/task.js";
 import { BUILD_TOPIC } from "../../replication/build-risk.js";
+import { JOURNAL_TOPIC, type JournalReport } from "../../replication/journal-risk.js";
 import { LINK_TOMBSTONES_TOPIC } from "../../replication/link-risk.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reply, Reports, ReportSource } from "../api/api.js";
@@ -18,6 +19,7 @@ export interface DoorReportsOptions extends Members {
   readonly requests: AdminRequests;
   readonly jobs: Jobs;
   readonly order: Pick<OwnOrder, "progress" | "sharesOf">;
+  readonly journal: JournalReport;
   readonly linkedWithDead: () => readonly string[];
 }
 
@@ -40,8 +42,9 @@ export class DoorReports implements Reports {
 
   /** The node knows some topics itself. */
   #jsonOf(topic: string): string | undefined {
-    const { jobs, order, linkedWithDead } = this.#options;
+    const { jobs, order, journal, linkedWithDead } = this.#options;
     if (topic === JOBS_TOPIC) return JSON.stringify(jobs.view());
+    if (topic === JOURNAL_TOPIC) return JSON.stringify({ keptMs: journal.keptMs, isOutOfSpace: journal.isOutOfSpace });
     if (topic === LINK_TOMBSTONES_TOPIC) return JSON.stringify(linkedWithDead());
     if (topic.startsWith(INDEXES_TOPIC)) return JSON.stringify(order.sharesOf(topic.slice(INDEXES_TOPIC.length)));
     return topic === BUILD_TOPIC ? JSON.stringify(order.progress() ?? {}) : this.source(topic);

@@ -128,7 +128,7 @@ export class NodeParts {
     const { storage, facts, assignments, tags, promises, journal } = options;
     const { self, identity, settings, primitives, injectedBugs } = options.environment;
     // All parts get this clock, and none the machine's.
-    const believesMachine = injectedBugs.has("machine-clock-believed");
+    const believesMachine = options.environment.clock.isStopped === true || injectedBugs.has("machine-clock-believed");
     const clock = new ClusterClock(options.environment.clock, () => reactions.timeWentBack(this), believesMachine);
     const environment = { ...options.environment, clock };
     this.environment = environment;
@@ -244,6 +244,7 @@ export class NodeParts {
         this.entryCheck.search(key);
       },
       onFull: (partition) => {
+        journal.giveWay();
         this.keyCount.recount(partition);
         reactions.entriesChanged(this);
       },
@@ -252,7 +253,7 @@ export class NodeParts {
     this.suffrage = new OwnSuffrage({ environment, placements, isFolderConfirmed: () => this.boot.isConfirmed });
     this.receipts = composeReceipts({
       ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
-      ...{ replica, states, journal, suffrage: this.suffrage },
+      ...{ buckets, replica, states, journal, suffrage: this.suffrage },
     });
     const { journalCopies } = this.receipts;
     const onExpired = (id: Uint8Array): void => this.upkeep.expired(id);
