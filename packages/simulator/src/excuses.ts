@@ -212,7 +212,17 @@ export const excuses = {
   "item-moves-in-index": finding(
     "ranges",
     "may appear at both places or at neither",
-    "An index query shows an item twice or not at all, which was being written meanwhile.",
+    "An index query or a find shows an item twice or not at all, which a write or a new merge rule was moving meanwhile.",
+  ),
+  "failed-write-moves": finding(
+    "indexes",
+    "A write that has failed counts as moving it until the next read or repair",
+    "After the healing, a find and a scan differ in a document whose last write has failed, and is on only some of its owners.",
+  ),
+  "siblings-apart": finding(
+    "indexes",
+    "is missed while no asked owner has all its siblings",
+    "A find misses a document that stands where none of its siblings does, while a read quorum of its owners lacks some sibling.",
   ),
   "weak-write-unwatched": finding(
     "watching",

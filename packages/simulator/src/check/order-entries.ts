@@ -20,6 +20,8 @@ export interface Differences {
   readonly surplus: string[];
   /** How many indexes could not be compared. */
   readonly undefinedIndexes: number;
+  /** The indexes that the member has dropped or does not know, and whose entries it has yet to remove. */
+  readonly dropped: string[];
 }
 
 export function compareOrder(
@@ -62,7 +64,10 @@ export function compareOrder(
   for (const build of builds)
     if (build.retired !== "no" || undefinedBuilds.has(build))
       for (const entry of under(...build.head)) unexplained.delete(textOf(entry));
-  return { missing, surplus: [...unexplained].map(shown), undefinedIndexes: undefinedBuilds.size };
+  const dropped = builds
+    .filter((build) => build.retired !== "no" || undefinedBuilds.has(build))
+    .map(({ counted, index }) => `${index} of ${counted}`);
+  return { missing, surplus: [...unexplained].map(shown), undefinedIndexes: undefinedBuilds.size, dropped };
 }
 
 function buildsIn(primitives: Primitives, marks: readonly Uint8Array[]): Build[] {

@@ -1,5 +1,5 @@
 /**
- * Judges ranges, scans, lists and index queries (I410, I415, I417). Each item has one writer, which takes it through numbered
+ * Judges ranges, scans, lists, index queries and finds (I410, I415, I417, I1010). Each item has one writer, which takes it through numbered
  * steps and ends with a delete or an expiry. So for every read, the history tells the earliest and the latest step that it may show.
  */
 import type { Excuse, Report } from "../excuses.js";
@@ -30,7 +30,7 @@ export interface Shown {
 
 /** All pages of one read. */
 export interface Reading {
-  readonly by: "range" | "scan" | "index" | "list";
+  readonly by: "range" | "scan" | "index" | "list" | "find";
   readonly description: string;
   readonly bucket: string;
   readonly isConsistent: boolean;
@@ -43,6 +43,17 @@ export interface Reading {
   readonly asksFor: (item: ItemHistory, step: number) => boolean;
   /** Negative if `a` must come first; undefined where the order is not known. */
   readonly compare: ((a: Shown, b: Shown) => number) | undefined;
+  readonly find?: FindTerms;
+}
+
+/** The value of a document with siblings also depends on the merge rules, and on which sibling is the newest. */
+export interface FindTerms {
+  /** Whether every value that the document may have at this step matches. `asksFor` says whether any does. */
+  readonly isSure: (item: ItemHistory, step: number) => boolean;
+  /** Whether these steps, or the rules that the find has met, put the document at different places. */
+  readonly moves: (item: ItemHistory, steps: readonly number[]) => boolean;
+  /** Whether it stands where none of its siblings does, and a read quorum of its owners lacked some sibling when the find began. */
+  readonly isApart: (item: ItemHistory, step: number) => boolean;
 }
 
 export interface Known {
@@ -58,17 +69,23 @@ interface Terms extends Known {
   readonly time: Expiry;
   /** Whether an item that moves in an index may be met at both places, or at neither. */
   readonly mayMove: boolean;
+  /** Whether a find may miss a document whose siblings are at different owners. */
+  readonly mayBeApart: boolean;
 }
+
+const INVARIANTS = {
+  range: "ranges-are-exact",
+  scan: "ranges-are-exact",
+  list: "lists-are-exact",
+  index: "indexes-are-exact",
+  find: "finds-are-exact",
+} as const;
 
 export function judgeReadings(known: Known, report: Report): void {
   for (const reading of known.readings) {
     const { by, description, startMs, endMs } = reading;
     const say = (what: string, excuse?: Excuse): void =>
-      report(
-        by === "index" ? "indexes-are-exact" : by === "list" ? "lists-are-exact" : "ranges-are-exact",
-        `${description}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${what}`,
-        excuse,
-      );
+      report(INVARIANTS[by], `${description}, ${startMs.toFixed(1)}–${endMs.toFixed(1)} ms, ${what}`, excuse);
     for (const [at, now] of reading.shown.entries()) {
       const before = reading.shown[at - 1];
       if (before !== undefined && (reading.compare?.(before, now) ?? -1) >= 0)
@@ -93,12 +110,13 @@ export function judgeReadings(known: Known, report: Report): void {
 /** What `look` finds on the strictest terms, and the first exception without which it would be a violation. */
 function find(known: Known, look: (terms: Terms) => string | undefined): { found: string; excuse: Excuse } | undefined {
   const { items, readings, ends } = known;
-  const on = (mayMove: boolean, lostAtMs: number) =>
-    ends.find((time) => look({ items, readings, ends, lostAtMs, time, mayMove }));
-  const strict = on(false, -Infinity);
+  const on = (mayMove: boolean, mayBeApart: boolean, lostAtMs = -Infinity) =>
+    ends.find((time) => look({ items, readings, ends, lostAtMs, time, mayMove, mayBeApart }));
+  const strict = on(false, false);
   if (strict?.excuse !== false) return strict;
-  if (on(true, -Infinity)?.excuse !== false) return { found: strict.found, excuse: "item-moves-in-index" };
-  const lenient = on(true, known.lostAtMs);
+  if (on(true, false)?.excuse !== false) return { found: strict.found, excuse: "item-moves-in-index" };
+  if (on(true, true)?.excuse !== false) return { found: strict.found, excuse: "siblings-apart" };
+  const lenient = on(true, true, known.lostAtMs);
   return lenient?.excuse === false ? lenient : { found: strict.found, excuse: "only-copy-lost" };
 }
 
@@ -114,7 +132,9 @@ function stepsOf(known: Terms, reading: Reading, item: ItemHistory) {
   return {
     possible,
     allowed: possible.filter(isAskedUnless((write) => known.time.isOver(write, reading.startMs))),
-    isDue: possible.every(isAskedUnless((write) => known.time.mayBeOver(write, reading.endMs))),
+    isDue:
+      possible.every(isAskedUnless((write) => known.time.mayBeOver(write, reading.endMs))) &&
+      possible.every((step) => reading.find?.isSure(item, step) ?? true),
   };
 }
 
@@ -123,10 +143,13 @@ function problemOf(known: Terms, reading: Reading, item: ItemHistory): string | 
   const steps = reading.shown.filter((shown) => shown.item === item).map(({ step }) => step);
   const wrong = steps.find((step) => !allowed.includes(step));
   if (wrong !== undefined) return `has ${nameOf(item)} at step ${wrong}, not one of ${allowed.join(", ") || "none"}`;
-  const mayMove = known.mayMove && reading.by === "index" && possible.length > 1;
+  const mayMove =
+    known.mayMove && (reading.find?.moves(item, possible) ?? (reading.by === "index" && possible.length > 1));
   if (steps.length > 1 && !mayMove) return `has ${nameOf(item)} ${steps.length} times`;
   const isShown = steps.length > 0 || reading.keys.includes(item.key);
-  return isDue && !isShown && !mayMove ? `misses ${nameOf(item)}` : undefined;
+  if (!isDue || isShown || mayMove) return undefined;
+  const isApart = known.mayBeApart && possible.some((step) => reading.find?.isApart(item, step));
+  return isApart ? undefined : `misses ${nameOf(item)}`;
 }
 
 /** In a consistent bucket, a read also shows at least what an earlier one has shown. */

@@ -11,6 +11,7 @@ import {
   type KeyId,
 } from "@kvorum/core";
 import { DOCUMENT_KEYS } from "../workload/documents.js";
+import { indexedBuckets } from "../world/indexed.js";
 import { PATCHED } from "../world/world.js";
 import type { Bench, Checker } from "./checker.js";
 import type { FinalKey } from "./finals.js";
@@ -62,7 +63,8 @@ function byPartition({ world }: Bench, name: string, keys: readonly Named[]): Ma
     bytes: world.stored(name, bucket, key),
   }));
   const isOfOthers = (id: Uint8Array): boolean =>
-    kindOfId(id) !== "plain" || namesOf(world.primitives, id).bucket === PATCHED;
+    kindOfId(id) !== "plain" ||
+    [PATCHED, ...Object.keys(indexedBuckets)].includes(namesOf(world.primitives, id).bucket);
   const found = new Map<number, Held[]>();
   for (const held of [...plain, ...world.records(name, isOfOthers)]) {
     found.set(held.key.partition, [...(found.get(held.key.partition) ?? []), held]);

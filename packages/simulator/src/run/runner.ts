@@ -24,6 +24,8 @@ import type { Watcher } from "../workload/watcher.js";
 import { startWatchers } from "../workload/watchers.js";
 import { Collections } from "../workload/ordered/collections.js";
 import { Collectors } from "../workload/ordered/collectors.js";
+import { Finders } from "../workload/ordered/finders.js";
+import { Library } from "../workload/ordered/library.js";
 import { SETTLED_LOOK_MS, SimulatedWorld } from "../world/simulated-world.js";
 import { waitingJobs } from "../world/waiting-jobs.js";
 import { REGISTERS } from "../world/world.js";
@@ -194,9 +196,10 @@ class Run {
     const { ordered, errs } = this.script.config;
     if (ordered !== true || errs === true) return;
     const collections = new Collections(this.world, this.judge.ends);
-    if (!collections.createBuckets())
+    const finders = new Finders(this.clients, new Library(collections, this.violations.report));
+    if (!collections.createBuckets() || !finders.createBuckets())
       return this.violations.report("ranges-recover", "no ordered bucket could be created");
-    this.#collectors = new Collectors(this.clients, collections);
+    this.#collectors = new Collectors(this.clients, collections, finders);
   }
 
   async #heal(): Promise<void> {

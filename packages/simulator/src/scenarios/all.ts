@@ -6,6 +6,7 @@ import { copies } from "./copies.js";
 import { damage } from "./damage.js";
 import { documents } from "./documents.js";
 import { fallbacks } from "./fallbacks.js";
+import { finds } from "./finds.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
@@ -47,6 +48,7 @@ export const scenarios: readonly Scenario[] = [
   ...order,
   ...outsiders,
   ...ranges,
+  ...finds,
   ...reaping,
   ...receipts,
   ...documents,

@@ -3,6 +3,12 @@ import { idOf, namesOf, type BucketChange, type Primitives } from "@kvorum/core"
 
 export const RULES = { "/sum": "sum", "/patches": "set" } as const;
 
+/** Each site adds them to `papers` at a time of its own. */
+export const INDEXES = {
+  bySum: { paths: ["/sum"] },
+  byPatch: { paths: ["/patches/*"] },
+} as const;
+
 export const linkedBuckets = {
   carts: { conflicts: "siblings" },
   items: { ordered: true },

@@ -2,7 +2,7 @@
 import { decodeState, EMPTY_STATE, KVORUM_PATCH_TYPE, Reader, valued } from "@kvorum/core";
 import type { GetCommand, Message, PutCommand, Rng, Sibling } from "@kvorum/core";
 import { idOfName, type LinkedBucket } from "./buckets.js";
-import { answerOf, type Errand } from "./errands.js";
+import { answerOf, type Errand } from "../workload/errands.js";
 import { described, tagIn, type SiteWrite } from "./ledger.js";
 import type { LinkedWorld } from "./linked-world.js";
 import { amountOf, paperOf } from "./papers.js";
@@ -99,16 +99,22 @@ export class SiteClient {
   *#write(kind: SiteWrite["kind"], key: string, read: Read, fieldsOf: (tag: string) => Partial<PutCommand>): Errand {
     const [{ world, site }, { sloppy = false, quorum: w }] = [this, this.habits];
     const [tag, replaces] = [`w${world.ledger.writes.length + 1}`, read.values.map(tagIn)];
-    const write: SiteWrite = { tag, kind, site, key, replaces, outcome: "unknown", endMs: Infinity, isSynced: false };
+    const fields = fieldsOf(tag);
+    const isPatch = fields.document?.action === "patch";
+    const write: SiteWrite = {
+      ...{ tag, kind, site, key, replaces, isPatch },
+      ...{ outcome: "unknown", endMs: Infinity, isSynced: false },
+    };
     world.ledger.writes.push(write);
     const reply = yield* this.#ask(key, {
       ...{ kind: "put", id: idOfName(site.primitives, key), value: undefined, contentType: "text/plain" },
       ...{ context: read.context, w, sloppy, ifAbsent: false, operation: undefined, hops: 0 },
-      ...fieldsOf(tag),
+      ...fields,
     });
     const failure = reply?.kind === "failed" ? reply.failure : undefined;
     write.endMs = site.nowMs;
     write.outcome = reply?.kind === "put-done" ? "done" : failure?.effect === "none" ? "not-done" : "unknown";
+    write.isStrict = reply?.kind === "put-done" && reply.fallbacks === 0 && w === undefined;
     if (reply?.kind === "put-done" && reply.fallbacks > 0) world.ledger.mark("a fallback took a linked write");
     world.tell(`${described(write)}, after [${replaces.join(", ")}]: ${write.outcome} ${failure?.detail ?? ""}`);
   }

@@ -18,6 +18,10 @@ export interface SiteWrite {
   isSynced: boolean;
   /** Its site has gone back to an earlier backup. Unless it was synced, its outcome is then unknown again. */
   isUndone?: boolean;
+  /** It adds its tag to a paper's `patches`. */
+  readonly isPatch: boolean;
+  /** A majority of the key's owners has acknowledged it, so that a strict read must show it. */
+  isStrict?: boolean;
 }
 
 export class Ledger extends Violations {

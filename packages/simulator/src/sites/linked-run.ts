@@ -7,9 +7,10 @@ import type { RunResult } from "../run/result.js";
 import type { RunOptions } from "../run/runner.js";
 import { REAPED } from "./check/disk-watch.js";
 import { healSites, judgeSites, linkProblems } from "./check/end.js";
+import { SiteFinds } from "./check/finds.js";
 import { SiteClient } from "./client.js";
 import { drawLinkedConfig, STEPS, type LinkedConfig, type SiteConfig } from "./config.js";
-import { sleep, until, type Errand } from "./errands.js";
+import { sleep, until, type Errand } from "../workload/errands.js";
 import { LinkOperator } from "./link-operator.js";
 import { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";
@@ -24,6 +25,8 @@ export const linkedEvents: readonly string[] = [
     REAPED_IN_FAULTS,
     "a link diverged",
     "a merge was judged",
+    "a find showed a merge",
+    "a find was compared with the entries",
     "syncedAt was checked",
     "a fallback took a linked write",
   ],
@@ -75,6 +78,8 @@ class LinkedRun {
     const injectors = sites.map(([site, shape]) => injectorOf(site, shape));
     for (const [site, shape] of sites) this.begin(this.#open(site, shape));
     this.begin(this.#afterLinking());
+    const finds = config.buckets.includes("papers") ? sites.map(([site]) => new SiteFinds(site, ledger)) : [];
+    for (const each of finds) this.begin(each.search(config.activeMs, () => this.#isActive));
     timeline.run(config.activeMs);
     if (REAPED in ledger.sometimes) ledger.mark(REAPED_IN_FAULTS);
 
@@ -84,6 +89,8 @@ class LinkedRun {
     if (!this.#awaitErrands("links-become-live")) return;
     if (config.awaitsExpiry) timeline.run(1.5 * limits.clockSkewMaxMs);
     judgeSites(world);
+    for (const each of finds) this.begin(each.compare());
+    if (this.#awaitErrands("ranges-recover")) for (const each of finds) each.judgeDisks();
   }
 
   readonly begin = (errand: Errand): void => void this.#errands.push(this.world.begin(errand));

@@ -9,7 +9,7 @@ import { Timeline } from "../world/timeline.js";
 import { nameOfId } from "./buckets.js";
 import { DiskWatch } from "./check/disk-watch.js";
 import { watchStatus } from "./check/status.js";
-import { begin, type Errand } from "./errands.js";
+import { begin, type Errand } from "../workload/errands.js";
 import { Ledger } from "./ledger.js";
 import { Line } from "./line.js";
 import { Site } from "./site.js";

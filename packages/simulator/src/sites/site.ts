@@ -3,7 +3,7 @@ import { decodeRecord, decodeState, Reader } from "@kvorum/core";
 import type { KeyState, LinkView, LocalRecord, Node, Outcome, RecordKey, Reply } from "@kvorum/core";
 import { SimulatedWorld, type WorldOptions } from "../world/simulated-world.js";
 import { idOfName, nameOfId } from "./buckets.js";
-import { sleep, until, type Errand } from "./errands.js";
+import { sleep, until, type Errand } from "../workload/errands.js";
 
 export interface Copy extends LocalRecord {
   readonly key: string;

@@ -17,6 +17,7 @@ import { DiskStorage, type FlushWatch } from "./disk-storage.js";
 import { LogDisk } from "./log-disk.js";
 import { LogDiskStorage } from "./log-disk-storage.js";
 import { Endpoint } from "./endpoint.js";
+import { documentIndexesWith, injectIndexBugs } from "./index-bugs.js";
 import type { SimNetwork } from "./network.js";
 import { KnownIndexes } from "./ordered.js";
 import { Process } from "./process.js";
@@ -281,6 +282,7 @@ export class Member {
     const starter: Starter = new Starter({
       ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
       injectedBugs: bugsIn(world.plants),
+      ...(world.plants.size > 0 && { documentIndexes: documentIndexesWith(world.plants) }),
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
       ...(shape.ordered === true && { indexesOf: this.indexes.of }),
       ...this.extension?.options,
@@ -302,6 +304,7 @@ export class Member {
       replicas: boot === 1 ? shape.replicas : undefined,
       onNode: (node, begin) => {
         this.#node = node;
+        injectIndexBugs(world.plants, node, storage);
         this.extension?.onNode(node);
         begin({ address, http: `${name}:7400` });
         world.chronicle.tell({ kind: "up", node: name, boot });

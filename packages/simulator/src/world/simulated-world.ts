@@ -228,10 +228,6 @@ export class SimulatedWorld implements World {
     return this.member(name).disk.withOrder();
   }
 
-  tableIndexes(name: string, bucket: string): ReturnType<World["tableIndexes"]> {
-    return this.member(name).extension?.options.indexesOf?.(bucket) ?? [];
-  }
-
   // ── Clients ──
 
   request(

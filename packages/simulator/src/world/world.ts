@@ -7,7 +7,6 @@ import type {
   ClientWatch,
   GetCommand,
   Image,
-  IndexDefinition,
   KeyId,
   Message,
   Node,
@@ -120,8 +119,6 @@ export interface World {
   records(name: string, matches: (id: Uint8Array) => boolean): ReturnType<World["registers"]>;
   /** All records of a member, and its order. */
   withOrder(name: string): Image;
-  /** The indexes of a table of which a running member has heard. */
-  tableIndexes(name: string, bucket: string): readonly IndexDefinition[];
 
   /**
    * Sends a client's request to a member over a simulated connection. Calls `done` once: with the reply, or with undefined if the connection broke or

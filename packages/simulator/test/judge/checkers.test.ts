@@ -405,6 +405,26 @@ describe("an excuse", () => {
     judgeReadings({ items: [item], readings, ends, lostAtMs: 5 }, (_invariant, _what, each) => void given.push(each));
     expect(given).toEqual([excuse]);
   });
+
+  it.each([
+    [{ moves: false, isApart: false }, false],
+    [{ moves: true, isApart: false }, "item-moves-in-index"],
+    [{ moves: false, isApart: true }, "siblings-apart"],
+  ] as const)("for a document that a find misses while it is written, with %j: %s", ({ moves, isApart }, excuse) => {
+    const write = { isDelete: false, ttlSeconds: undefined, startMs: 0, endMs: 1, isFragile: false };
+    const item: ItemHistory = {
+      bucket: "b",
+      key: "k",
+      sort: "",
+      writes: [write, { ...write, startMs: 10, endMs: 20 }],
+    };
+    const find = { isSure: () => true, moves: () => moves, isApart: () => isApart };
+    const reading = { by: "find", description: "", bucket: "b", isConsistent: false, startMs: 10, endMs: 11 } as const;
+    const readings = [{ ...reading, shown: [], keys: [], asksFor: () => true, compare: undefined, find }];
+    const given: unknown[] = [];
+    judgeReadings({ items: [item], readings, ends, lostAtMs: 5 }, (_invariant, _what, each) => void given.push(each));
+    expect(given).toEqual([excuse]);
+  });
 });
 
 it("a clock that is set right while its member is down counts as wrong until the others can know better", () => {

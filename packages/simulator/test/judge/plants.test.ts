@@ -10,6 +10,7 @@ import { scenarios } from "../../src/scenarios/all.js";
 import { registerReceipts } from "../../src/scenarios/register-receipts.js";
 import { registers } from "../../src/scenarios/registers.js";
 import { linkedScenarios } from "../../src/sites/scenarios/all.js";
+import { indexBugs } from "../../src/world/index-bugs.js";
 
 /** Bugs that nearly every run detects. The others need more seeds (see decision 10) and have scenarios of their own (scenarios.test.ts). */
 const common: readonly InjectedBug[] = [
@@ -106,6 +107,8 @@ describe("injected bugs", () => {
   it("are each found by seeds or by a scenario directed at them", () => {
     const directed = new Set(scenarios.flatMap(({ finds }) => finds));
     const seen = new Set([...common, ...costly, ...ofLinks, ...directed]);
-    expect(Object.keys(injectedBugs).filter((plant) => !seen.has(plant as InjectedBug))).toEqual([]);
+    expect(Object.keys({ ...injectedBugs, ...indexBugs }).filter((plant) => !seen.has(plant as InjectedBug))).toEqual(
+      [],
+    );
   });
 });

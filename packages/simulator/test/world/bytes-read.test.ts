@@ -1,5 +1,5 @@
 // tier: more
-/** A page costs what its answer costs, and a clean start reads no values (I587): counts what a node on the real log reads from its files. */
+/** A page costs what its answer costs, and a clean start reads no values (I587, I1013): counts what a node on the real log reads from its files. */
 import type { ItemPage, KeyPage, Node, Outcome, PutDone } from "@kvorum/core";
 import { beforeAll, describe, expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
@@ -34,13 +34,30 @@ const prefixes = {
   "a middling prefix": "odd-early",
   "a rare prefix": "odd-early-first",
 };
+/** The indexes of `orders` are defined as a table's are, and those of the other two by their settings. */
+const indexes = { byN: { paths: ["/n"] }, byTag: { paths: ["/tags/*", "/n"] } };
+const finds: Record<string, Ask> = {
+  find: (node, query, done) => node.find({ ...query, index: "byN", start: 3 }, options, done),
+  "find in a list": (node, query, done) =>
+    node.find({ ...query, index: "byTag", equal: ["red"], reverse: true }, options, done),
+  "local find": (node, query, done) => node.find({ ...query, index: "mine", key: "large", end: 50 }, options, done),
+};
+/** By default, a read is tried on all buckets. */
+const bucketsOf: Record<string, string[]> = {
+  range: ["orders", "ledger"],
+  "reverse range": ["orders", "ledger"],
+  "index query": ["orders"],
+  find: ["ledger", "plain"],
+  "find in a list": ["ledger", "plain"],
+  "local find": ["ledger"],
+};
 const ofOrdered: Record<string, Ask> = {
   range: (node, query, done) => node.ranges.range({ ...query, key: "large", start: "3" }, options, done),
   "reverse range": (node, query, done) => node.ranges.range({ ...query, key: "large", reverse: true }, options, done),
   "index query": (node, query, done) =>
     node.indexes.query({ ...query, index: BY_COLOUR.id, equal: ["red"] }, options, done),
 };
-const reads = { ...ofOrdered };
+const reads = { ...ofOrdered, ...finds };
 for (const [name, prefix] of Object.entries(prefixes)) {
   reads[`scan with ${name}`] = (node, query, done) => node.ranges.scan({ ...query, prefix }, options, done);
   reads[`list with ${name}`] = (node, query, done) => node.listKeys({ ...query, prefix }, options.timeoutMs, done);
@@ -58,7 +75,9 @@ class LoadedNode {
   constructor(readonly items: number) {
     watchForBugs(this.#world, ({ what }) => (this.#failure = what));
     createBucket(this.#world, "orders", { ordered: true });
-    createBucket(this.#world, "ledger", { ordered: true, consistency: "consistent" });
+    const mine = { paths: ["/n"], local: true };
+    createBucket(this.#world, "ledger", { ordered: true, consistency: "consistent", indexes: { ...indexes, mine } });
+    createBucket(this.#world, "plain", { indexes });
     let open = 0;
     for (let at = 0; at < items; at++) {
       for (const bucket of BUCKETS) {
@@ -122,7 +141,11 @@ class LoadedNode {
             "-",
           );
     const { id } = node.keyOf(bucket, key, undefined, bucket === "plain" ? undefined : name);
-    const valueOf = (digit: string) => new TextEncoder().encode(`${digit.repeat(VALUE_BYTES)} red`);
+    const valueOf = (digit: string): Uint8Array => {
+      const text = digit.repeat(VALUE_BYTES);
+      const json = JSON.stringify({ text, n: at % 97, tags: ["red", at % 7] });
+      return new TextEncoder().encode(bucket === "orders" ? `${text} red` : json);
+    };
     const put = (value: Uint8Array | undefined, context: Uint8Array, then: (said: PutDone) => void): void => {
       const manner = { w: undefined, sloppy: false, ifAbsent: false, hops: 0, contentType: "" };
       const write = { ...manner, id, value, context, ttlSeconds: at % 5 === 0 ? 86_400 + at : undefined };
@@ -164,7 +187,7 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
   /** How many times as much the larger node reads for one page of each bucket. Those pages share upper blocks. */
   function growthOf(read: string, plant?: Plant): number {
     for (const each of [small, large]) each.restart(plant);
-    const buckets = BUCKETS.filter((bucket) => bucket !== "plain" || !(read in ofOrdered));
+    const buckets = bucketsOf[read] ?? BUCKETS;
     const bytesOn = (node: LoadedNode): number => buckets.reduce((sum, bucket) => sum + node.bytesFor(read, bucket), 0);
     return bytesOn(large) / bytesOn(small);
   }
@@ -183,8 +206,8 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
     expect(growthOf(read)).toBeLessThanOrEqual(Math.sqrt(10));
   });
 
-  it("finds a page that scans", () => {
-    expect(growthOf("index query", "page-scans")).toBeGreaterThan(2);
+  it.each(["index query", "find"])("finds a page that scans: %s", (read) => {
+    expect(growthOf(read, "page-scans")).toBeGreaterThan(2);
   });
 
   it("finds a start that scans", () => {

@@ -205,7 +205,13 @@ export class NodeParts {
       { environment, storage, states, modeOf, placements, deleted },
       this.jobs.scope("overwritten values"),
     );
-    this.configuredIndexes = new ConfiguredIndexes(primitives, buckets, this.releases, options.indexesOf);
+    this.configuredIndexes = new ConfiguredIndexes(
+      primitives,
+      buckets,
+      this.releases,
+      options.indexesOf,
+      options.documentIndexes,
+    );
     const order = (this.order = composeOrder({
       ...{ environment, deadlines, storage, buckets, states, stats, tags },
       jobs: this.jobs,

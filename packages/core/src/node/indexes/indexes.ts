@@ -196,11 +196,8 @@ export class Indexes implements IndexReads {
     };
   }
 
-  #sourceOf(
-    read: PageRead,
-    { segment, skipsUnreached, own }: IndexQuery,
-    definition: IndexDefinition,
-  ): Source<Candidate> {
+  #sourceOf(read: PageRead, query: IndexQuery, definition: IndexDefinition): Source<Candidate> {
+    const { segment, skipsUnreached, own } = query;
     const { environment, placements, membership } = this.parts;
     const { self, primitives, injectedBugs } = environment;
     const part = segment && spanOfPart(segment.index, segment.total);
@@ -215,7 +212,12 @@ export class Indexes implements IndexReads {
     return {
       idOf: ({ id }) => id,
       known: ({ id }) => (isUnder(id, read.order.prefix) && isInSegment(id) && !isSkipped(id) ? undefined : null),
-      confirms({ position }, item) {
+      confirms: ({ position }, item) => {
+        // A new merge rule has replaced the index. The item carries that rule, so its reader would merge it to another value (I1012).
+        if (item.value === undefined && this.#definitionOf(query) === undefined) {
+          read.answer(NOT_BUILT);
+          return false;
+        }
         const [name, { key }] = [nameAt(position), item];
         const isHere = (indexKey: readonly string[]): boolean =>
           equalBytes(indexPosition(primitives.text, indexKey, name), position) ||

@@ -229,6 +229,7 @@ export class Starter implements NetworkHandler {
       storage,
       network: storage.isStartUnrecorded ? heldBack(network, () => storage.isStartUnrecorded) : network,
       indexesOf: this.#options.indexesOf,
+      documentIndexes: this.#options.documentIndexes,
       functions: this.#options.functions ?? [],
       recorderOf: this.#options.recorderOf,
       isFromRelease02: this.#options.isFromRelease02,

@@ -1,52 +1,8 @@
-/** What a find must show: the documents of a list, filtered and sorted in the plainest way. */
+/** Random documents and searches, and the simulator's oracle for them. */
+import type { Search } from "../../../../simulator/src/check/plain-find.js";
 import type { IndexFilter, IndexValue } from "../../../src/ordering/index-values.js";
 
-export interface Row {
-  readonly key: string;
-  readonly sort?: string | undefined;
-  readonly value: unknown;
-}
-
-export type Search = IndexFilter & { readonly key?: string | undefined; readonly reverse?: boolean | undefined };
-
-const rankOf = (value: IndexValue): number =>
-  value === null ? 0 : ["", "boolean", "number", "string"].indexOf(typeof value);
-
-export function compareValues(a: IndexValue, b: IndexValue): number {
-  if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
-  if (typeof a === "string") return Buffer.compare(Buffer.from(a), Buffer.from(b as string));
-  return Number(Number(a) > Number(b)) - Number(Number(a) < Number(b));
-}
-
-export function isWithin({ prefix, start, end }: IndexFilter, value: IndexValue): boolean {
-  return (
-    (prefix === undefined || (typeof value === "string" && value.startsWith(prefix))) &&
-    (start === undefined || (rankOf(start) === rankOf(value) && compareValues(start, value) <= 0)) &&
-    (end === undefined || (rankOf(end) === rankOf(value) && compareValues(value, end) < 0))
-  );
-}
-
-/** Several for a path with a `*`. */
-function valuesAt(value: unknown, [name, ...below]: readonly string[]): IndexValue[] {
-  if (name === undefined) return [typeof value === "object" || value === undefined ? null : (value as IndexValue)];
-  if (name === "*") return Array.isArray(value) ? value.flatMap((element) => valuesAt(element, below)) : [];
-  return valuesAt(typeof value === "object" ? (value as Record<string, unknown> | null)?.[name] : undefined, below);
-}
-
-export function plainFind<R extends Row>(rows: readonly R[], paths: readonly string[], search: Search): R[] {
-  const { equal = [], key, reverse = false } = search;
-  const matching = rows.flatMap((row) => {
-    const values = paths.map((path) => valuesAt(row.value, path.split("/").slice(1)));
-    const isEqual = equal.every((wanted, at) => values[at]?.some((value) => compareValues(value, wanted) === 0));
-    const rest = values.slice(equal.length).map(([only]) => only as IndexValue);
-    const isMatch = isEqual && isWithin(search, rest[0] ?? null) && (key ?? row.key) === row.key;
-    return isMatch ? [{ row, order: [...rest, row.key, row.sort ?? ""] }] : [];
-  });
-  matching.sort(
-    (a, b) => a.order.map((value, at) => compareValues(value, b.order[at] as IndexValue)).find(Boolean) ?? 0,
-  );
-  return (reverse ? matching.toReversed() : matching).map(({ row }) => row);
-}
+export * from "../../../../simulator/src/check/plain-find.js";
 
 /** Chooses one of a list. */
 export type Pick = <T>(choices: readonly T[]) => T;

@@ -1,5 +1,6 @@
 /** Writes and reads the items of the ordered buckets, and keeps their history for check/ranges.ts. */
 import {
+  isOrderedKind,
   keyIdOf,
   valued,
   type Bounds,
@@ -9,16 +10,19 @@ import {
   type Node,
   type Outcome,
   type PageItem,
+  type PutCommand,
 } from "@kvorum/core";
 import type { Ends } from "../../check/ends.js";
 import { judgeReadings, type ItemHistory, type Reading, type Shown } from "../../check/ranges.js";
 import type { Report } from "../../excuses.js";
+import { indexedBuckets } from "../../world/indexed.js";
 import { BY_COLOUR, colourAt, orderedBuckets, stepIn, valueAt, type OrderedBucket } from "../../world/ordered.js";
 import type { SimulatedWorld } from "../../world/simulated-world.js";
 import { createBucket } from "../create-bucket.js";
+import { PAGE_MS, PAGE_OPTIONS as options, readPages, type Paging } from "./pages.js";
 
 export interface Item extends ItemHistory {
-  readonly bucket: OrderedBucket;
+  readonly bucket: keyof typeof KINDS;
   context: Uint8Array;
 }
 
@@ -43,7 +47,7 @@ export type ItemChange = "put" | "delete" | "expire";
 
 const TTL_SECONDS = 1;
 const WRITE_MS = 1_000;
-const PAGE_MS = 1_500;
+const KINDS = { ...orderedBuckets, ...indexedBuckets };
 
 export class Collections {
   readonly #items = new Map<string, Item>();
@@ -69,7 +73,7 @@ export class Collections {
     );
   }
 
-  item(bucket: OrderedBucket, key: string, sort: string): Item {
+  item(bucket: Item["bucket"], key: string, sort: string): Item {
     const name = `${bucket}/${key}/${sort}`;
     const item = this.#items.get(name) ?? { bucket, key, sort, writes: [], context: new Uint8Array() };
     this.#items.set(name, item);
@@ -77,11 +81,18 @@ export class Collections {
   }
 
   keyOf({ bucket, key, sort }: Pick<Item, "bucket" | "key" | "sort">): KeyId {
-    return keyIdOf(this.world.primitives, this.world.shape.partitions, bucket, key, orderedBuckets[bucket], sort);
+    const [{ primitives, shape }, kind] = [this.world, KINDS[bucket]];
+    return keyIdOf(primitives, shape.partitions, bucket, key, kind, isOrderedKind(kind) ? sort : undefined);
   }
 
   /** Takes the item to its next step. After a delete, a TTL, or a write whose outcome is unknown, it must not be written again. */
-  write(node: string, item: Item, change: ItemChange, done: (mayGoOn: boolean) => void): void {
+  write(
+    node: string,
+    item: Item,
+    change: ItemChange,
+    done: (mayGoOn: boolean) => void,
+    own: Partial<PutCommand> = {},
+  ): void {
     const { world } = this;
     const [isDelete, ttlSeconds] = [change === "delete", change === "expire" ? TTL_SECONDS : undefined];
     const write = { isDelete, ttlSeconds, startMs: world.nowMs, endMs: Infinity, isFragile: false };
@@ -90,7 +101,14 @@ export class Collections {
       ? { value: undefined, contentType: "" }
       : { value: valueAt(step), contentType: "text/plain", ttlSeconds };
     const manner = { w: undefined, sloppy: false, ifAbsent: false, operation: undefined, hops: 0 };
-    const command = { kind: "put", id: this.keyOf(item).id, context: item.context, ...content, ...manner } as const;
+    const command = {
+      kind: "put",
+      id: this.keyOf(item).id,
+      context: item.context,
+      ...content,
+      ...manner,
+      ...own,
+    } as const;
     world.request("collector", node, command, WRITE_MS, (reply) => {
       const isRefused = reply?.kind === "failed" && reply.failure.effect === "none";
       if (isRefused) item.writes.pop();
@@ -107,29 +125,21 @@ export class Collections {
     const startMs = world.nowMs;
     const shown: Shown[] = [];
     const keys: string[] = [];
-    const page = (number: number, cursor: string | undefined): void => {
-      const { node, process } = world.member(nodes[number % nodes.length] as string);
-      if (node === undefined) return done("the member is down");
-      let isOver = false;
-      const end = (outcome: Outcome<ItemPage | KeyPage> | undefined): void => {
-        if (isOver) return;
-        isOver = true;
-        cancel();
-        if (outcome?.ok !== true)
-          return done(outcome === undefined ? "no answer" : `${outcome.failure.code}: ${outcome.failure.detail}`);
-        if ("keys" in outcome.value) keys.push(...outcome.value.keys);
-        else shown.push(...outcome.value.items.flatMap((item) => this.#shownBy(node, asked.bucket, item)));
-        const next = outcome.value.cursor;
-        const last = asked.isHead === true ? shown.at(-1)?.item.sort : undefined;
-        if (next !== null && last === undefined) return void world.after(0, () => page(number + 1, next));
-        const description = `the read ${JSON.stringify(asked)} through ${nodes.join(" ")}`;
-        this.readings.push({ ...demandsOf(asked, last), description, startMs, endMs: world.nowMs, shown, keys });
-        done(undefined);
-      };
-      const cancel = world.after(2 * PAGE_MS, () => end(undefined));
-      process?.run(() => askPage(node, asked, cursor, end));
+    const lastSort = (): string | undefined => (asked.isHead === true ? shown.at(-1)?.item.sort : undefined);
+    const paging: Paging<ItemPage | KeyPage> = {
+      ask: (node, cursor, end) => askPage(node, asked, cursor, end),
+      take: (node, page) => {
+        if ("keys" in page) keys.push(...page.keys);
+        else shown.push(...page.items.flatMap((item) => this.#shownBy(node, asked.bucket, item)));
+        return lastSort() !== undefined;
+      },
     };
-    page(0, undefined);
+    readPages(world, nodes, paging, (failure) => {
+      const description = `the read ${JSON.stringify(asked)} through ${nodes.join(" ")}`;
+      if (failure === undefined)
+        this.readings.push({ ...demandsOf(asked, lastSort()), description, startMs, endMs: world.nowMs, shown, keys });
+      done(failure);
+    });
   }
 
   judge(report: Report): void {
@@ -152,7 +162,6 @@ function askPage(
   done: (page: Outcome<ItemPage | KeyPage>) => void,
 ): void {
   const query = { ...rest, cursor };
-  const options = { door: "embedded", timeoutMs: PAGE_MS } as const;
   if (key !== undefined) node.ranges.range({ ...query, key }, options, done);
   else if (colour !== undefined) node.indexes.query({ ...query, index, equal: [colour] }, options, done);
   else if (isList === true)

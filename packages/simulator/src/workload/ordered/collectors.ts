@@ -5,6 +5,7 @@ import type { RunConfig } from "../../run/config.js";
 import { colourAt, COLOURS, type OrderedBucket } from "../../world/ordered.js";
 import type { Company } from "../company.js";
 import type { Asked, Collections, Item } from "./collections.js";
+import type { Finders } from "./finders.js";
 
 const BUCKETS: readonly OrderedBucket[] = ["orders", "ledger"];
 const KEYS = ["a", "b", "c"];
@@ -25,10 +26,11 @@ export class Collectors {
   constructor(
     readonly all: Company,
     readonly collections: Collections,
+    readonly finders: Finders,
   ) {}
 
   get finished(): boolean {
-    return this.#active === 0;
+    return this.#active === 0 && this.finders.finished;
   }
 
   start({ activeMs, readBackShare = 0, ordering }: RunConfig): void {
@@ -53,6 +55,7 @@ export class Collectors {
         });
       });
     }
+    this.finders.start(activeMs, ordering === true);
     const bucket = world.rng("collector/queue").pick(BUCKETS);
     repeat(QUEUE, (rng, left, done) =>
       rng.chance(0.5) ? this.#enqueue(rng, bucket, String(999 - left), done) : this.#dequeue(rng, bucket, done),
@@ -64,6 +67,10 @@ export class Collectors {
     const { world, lens } = this.all;
     const mayFail = (): boolean =>
       world.standing.some((name) => (world.node(name)?.healing ?? 0) > 0) && lens.ownersOf(0).length === 1;
+    const onFailure = (what: string, failure: string): void => {
+      const excuse = this.collections.ends.excuseOfRefusal(failure) || (mayFail() && "sole-copy-damaged");
+      report("ranges-recover", `after healing, ${what}: ${failure}`, excuse);
+    };
     const rng = world.rng("collector/last");
     for (const asked of BUCKETS.flatMap((bucket) => [
       { bucket },
@@ -76,14 +83,13 @@ export class Collectors {
           const ifLeapt = this.collections.ends.excuseOfRefusal(failure);
           if (failure !== undefined && !ifLeapt && left > 0)
             return void world.after(LAST_READ.pauseMs, () => attempt(left - 1));
-          const excuse = ifLeapt || (mayFail() && "sole-copy-damaged");
-          if (failure !== undefined)
-            report("ranges-recover", `after healing, ${JSON.stringify(asked)}: ${failure}`, excuse);
+          if (failure !== undefined) onFailure(JSON.stringify(asked), failure);
           isOver = true;
         });
       attempt(LAST_READ.tries);
       world.until(() => isOver, Infinity);
     }
+    this.finders.compareAtRest(onFailure);
     this.collections.judge(report);
   }
 
@@ -144,7 +150,7 @@ export class Collectors {
 
 /** Right after a write, an owner may still lack it. A read at a random time seldom meets owners that differ. */
 function drawReadBack(rng: Rng, { bucket, key, writes }: Item): Asked {
-  const page = { bucket, limit: rng.pick([2, 100]), reverse: rng.chance(0.5) };
+  const page = { bucket: bucket as OrderedBucket, limit: rng.pick([2, 100]), reverse: rng.chance(0.5) };
   // The colour that the item has just left, or taken.
   return rng.chance(0.3) ? { ...page, colour: colourAt(writes.length + rng.below(2)) } : { ...page, key };
 }
