@@ -84,3 +84,11 @@ test("growth: a table answers straight after a kill, a stop and the loss of its 
   const { stdout } = await run(process.execPath, [main, "growth", "items", "1000"]);
   expect(stdout).toMatch(/\| build to the first Query, ms \| [\d,]+ \|/);
 });
+
+test("indexes: find equals entries after a kill and a restart, and searches and updates are measured", async () => {
+  const sizes = ["--members", "1", "--documents", "1000", "--records", "100", "--reads", "10"];
+  const brief = ["--rounds", "1", "--seconds", "0.3", "--warmup", "0.05"];
+  const { stdout } = await run(process.execPath, [main, "indexes", ...sizes, ...brief]);
+  expect(stdout).toMatch(/\| documents that find and entries list alike \| [\d,]{3,} \|/);
+  expect(stdout).toMatch(/\| two indexes, a field of both \|.* 0 \|$/m);
+});

@@ -1,10 +1,10 @@
 /** The arguments of `npm run bench` and of its subcommands. Invalid ones end the process with code 2 and one line. */
-import { parseArgs } from "node:util";
+import { parseArgs, type ParseArgsConfig } from "node:util";
 import { workloadNames } from "../../packages/server/dist/cli/bench/workloads.js";
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =
-  "store client repair backups migration import growth size console overload secure consistent ordered ranges dynamodb stand-in watch links history merge requests profile".split(
+  "store client repair backups migration import growth size console overload secure consistent ordered ranges indexes dynamodb stand-in watch links history merge requests profile".split(
     " ",
   );
 
@@ -104,6 +104,25 @@ function flagsOf(args: string[]) {
     return parseArgs({ args, options }).values;
   } catch (error) {
     return refuse((error as Error).message);
+  }
+}
+
+/** The flags of a subcommand. `texts`: those that take a value, with their defaults. `--help` prints the usage and ends the process. */
+export function subcommandFlags<Text extends string, Switch extends string>(
+  usageText: string,
+  texts: Readonly<Record<Text, string>>,
+  switches: readonly Switch[],
+): Readonly<Record<Text, string> & Partial<Record<Switch, boolean>>> {
+  const options: NonNullable<ParseArgsConfig["options"]> = {};
+  for (const [name, text] of Object.entries<string>(texts)) options[name] = { type: "string", default: text };
+  for (const name of [...switches, "help"]) options[name] = { type: "boolean" };
+  try {
+    const { values } = parseArgs({ options });
+    if (values["help"] !== true) return values as Record<Text, string> & Partial<Record<Switch, boolean>>;
+    console.log(usageText);
+    return process.exit(0);
+  } catch (error) {
+    return refuse(`${(error as Error).message}\n${usageText}`);
   }
 }
 

@@ -2,10 +2,9 @@
  * `npm run bench -- ordered`: writes of new items beside those of new plain keys, on the same three members. The items go to many keys, and to one
  * key that has a million already. The three take turns in short rounds.
  */
-import { parseArgs } from "node:util";
 import { bytes } from "@kvorum/client";
 import { ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
-import { positive, refuse, whole } from "../arguments.js";
+import { positive, subcommandFlags, whole } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, measureLoad, repeat, shareOf, slowest, timed, type Measured } from "../measure.js";
 import { median } from "../median.js";
@@ -16,7 +15,10 @@ const USAGE = `usage: npm run bench -- ordered [--items 1000000] [--rounds 7] [-
 With --consistent, all three buckets are consistent. With --check, a missed goal gives exit code 1.`;
 const KEYS = 1_000;
 
-const flags = flagsOf();
+const flags = subcommandFlags(USAGE, { items: "1000000", rounds: "7", seconds: "1", "value-size": "100" }, [
+  "consistent",
+  "check",
+]);
 const items = whole("--items", flags.items);
 const rounds = whole("--rounds", flags.rounds);
 const roundMs = 1_000 * positive("--seconds", flags.seconds);
@@ -87,18 +89,4 @@ function run({ put }: Contender, durationMs: number): Promise<Measured> {
   const workload = { nextOp: () => "update" as const, nextKey: () => "" };
   const values = new ValueSource(valueBytes, 1);
   return measureLoad(cluster.pids, { target, workload, values, concurrency: IN_FLIGHT, warmupMs: 0, durationMs });
-}
-
-function flagsOf() {
-  const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
-  const flag = { type: "boolean" } as const;
-  const numbers = { items: text("1000000"), rounds: text("7"), seconds: text("1"), "value-size": text("100") };
-  try {
-    const { values } = parseArgs({ options: { ...numbers, consistent: flag, check: flag, help: flag } });
-    if (!values.help) return values;
-    console.log(USAGE);
-    return process.exit(0);
-  } catch (error) {
-    return refuse(`${(error as Error).message}\n${USAGE}`);
-  }
 }

@@ -2,10 +2,9 @@
  * `npm run bench -- ranges`: the time of a page of 100 items beside that of a single read, one request at a time, in
  * collections of several sizes. Then the members are restarted, for the first read of the largest.
  */
-import { parseArgs } from "node:util";
 import { bytes, type Kvorum } from "@kvorum/client";
 import { HttpClient } from "../../../packages/server/dist/cli/http/http-client.js";
-import { refuse, whole, wholes } from "../arguments.js";
+import { subcommandFlags, whole, wholes } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { repeat, timed } from "../measure.js";
 import { median } from "../median.js";
@@ -19,7 +18,10 @@ const PAGE = 100;
 const WARM_PAGES = 100;
 const TIMES_MAX = 5;
 
-const flags = flagsOf();
+const flags = subcommandFlags(USAGE, { items: "10000,1000000", reads: "3000", "value-size": "100" }, [
+  "consistent",
+  "check",
+]);
 const sizes = wholes("--items", flags.items).map((size) => Math.max(PAGE, size));
 const reads = whole("--reads", flags.reads);
 const value = new Uint8Array(whole("--value-size", flags["value-size"]));
@@ -122,18 +124,4 @@ function collectionOf(kvorum: Kvorum, size: number): Items {
 
 function sortAt(at: number): string {
   return String(at).padStart(20, "0");
-}
-
-function flagsOf() {
-  const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
-  const flag = { type: "boolean" } as const;
-  const numbers = { items: text("10000,1000000"), reads: text("3000"), "value-size": text("100") };
-  try {
-    const { values } = parseArgs({ options: { ...numbers, consistent: flag, check: flag, help: flag } });
-    if (!values.help) return values;
-    console.log(USAGE);
-    return process.exit(0);
-  } catch (error) {
-    return refuse(`${(error as Error).message}\n${USAGE}`);
-  }
 }
