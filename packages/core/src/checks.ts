@@ -33,4 +33,4 @@ export { partsOf } from "./merging/shapes.js";
 export type * from "./merging/types.js";
 export { bareCursor, boundCursor, KEY_CURSOR_MARK } from "./ordering/list-cursor.js";
 export { indexesToBuild, indexNameProblem, indexSettingsProblem } from "./node/api/index-settings.js";
-export { indexFilterProblem } from "./ordering/index-values.js";
+export { indexFilterProblem, indexValueOf, indexValueProblem } from "./ordering/index-values.js";

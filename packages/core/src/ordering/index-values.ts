@@ -79,13 +79,22 @@ export function indexFilterProblem({ equal = [], prefix, start, end }: IndexFilt
   const bounds = Object.entries({ prefix, start, end }).filter(([, value]) => value !== undefined);
   // Unlike `map`, `Array.from` also visits the holes of a list.
   const named = [...Array.from(equal, (value, at) => [`equal[${at}]`, value] as const), ...bounds];
-  const problem = named.map(([name, value]) => valueProblem(name, value)).find(Boolean);
+  const problem = named.map(([name, value]) => indexValueProblem(name, value)).find(Boolean);
   if (problem !== undefined || new Set(bounds.map(([, value]) => kindOf(value))).size < 2) return problem;
   const kinds = bounds.map(([name, value]) => `${name} is ${kindOf(value)}`).join(", and ");
   return `a bound matches only values of its own type, but ${kinds}`;
 }
 
-function valueProblem(name: string, value: unknown): string | undefined {
+/** A value as a person types it: JSON, or else a string. {@link indexValueProblem} refuses lists and objects. */
+export function indexValueOf(text: string): IndexValue {
+  try {
+    return JSON.parse(text) as IndexValue;
+  } catch {
+    return text;
+  }
+}
+
+export function indexValueProblem(name: string, value: unknown): string | undefined {
   if (value === null || typeof value === "boolean" || Number.isFinite(value)) return undefined;
   if (typeof value !== "string")
     return `${name} is null, true, false, a finite number or a string, not ${typeof value === "number" ? value : kindOf(value)}`;

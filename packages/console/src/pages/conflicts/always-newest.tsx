@@ -2,8 +2,10 @@
 import type { MergeRule } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { pausingUndo, tell } from "../../app/undo.js";
+import { useResource } from "../../data/resource.js";
 import { Trouble } from "../../parts/states.js";
 import { readConfig, setBucket } from "../data/actions.js";
+import { Rebuilds } from "../data/rebuilds.js";
 
 interface Props {
   readonly bucket: string;
@@ -15,6 +17,7 @@ interface Props {
 export function AlwaysNewest({ bucket, path, mayConfigure, ruled }: Props) {
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
+  const config = useResource((signal) => readConfig(bucket, signal), [bucket]).value;
   const press = (): void => {
     setBusy(true);
     setError(undefined);
@@ -32,6 +35,7 @@ export function AlwaysNewest({ bucket, path, mayConfigure, ruled }: Props) {
         Sets this bucket's rule for <code>{path}</code>.
         {!mayConfigure && " Your token lacks the right to configure this bucket."}
       </small>
+      {mayConfigure && <Rebuilds config={config} merge={{ ...config?.merge, [path]: "newest" }} />}
       {error !== undefined && <Trouble error={error} />}
     </div>
   );

@@ -1,4 +1,5 @@
 /** Reads and changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
+import type { IndexView } from "@kvorum/core";
 import type { WrittenValue } from "@kvorum/core/checks";
 import { pausingUndo, tellDecided } from "../../app/undo.js";
 import { ask, get, keyPath, path, send, type Ask } from "../../data/api.js";
@@ -74,6 +75,22 @@ export async function readEntries(
   const options = { query: { ...query, values: "true" }, signal };
   const { entries, cursor } = await get<{ entries: Entry[]; cursor: string | null }>(path("v1", "kv", bucket), options);
   return { rows: entries, cursor };
+}
+
+export async function readIndexes(bucket: string, signal: AbortSignal): Promise<readonly IndexView[]> {
+  const options = { query: { progress: "true" }, signal };
+  return (await get<{ indexes: IndexView[] }>(path("v1", "indexes", bucket), options)).indexes;
+}
+
+export async function findByIndex(
+  bucket: string,
+  index: string,
+  query: NonNullable<Ask["query"]>,
+  signal: AbortSignal,
+): Promise<Page<KeyName>> {
+  const to = path("v1", "indexes", bucket, index);
+  const { entries, cursor } = await get<{ entries: Entry[]; cursor: string | null }>(to, { query, signal });
+  return { rows: entries.map(({ key, sort }) => ({ bucket, key, sort })), cursor };
 }
 
 export async function readPreviews(

@@ -48,7 +48,7 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     await setBucket(name, { ...Object.fromEntries(edited), ...(form.has("ordered") && { ordered: true }) });
     tell({ done: bucket === undefined ? `Made the bucket ${name}.` : `Changed the bucket ${name}.` });
     changed();
-    go(link("data", [name]));
+    if (bucket === undefined) go(link("data", [name]));
   };
   const [title, action] =
     bucket === undefined ? ["New bucket", "Make it"] : [`Settings of ${bucket.name}`, "Change it"];
@@ -92,7 +92,9 @@ export function BucketSettings({ bucket, close, changed }: Props) {
           <code>consistentBucket</code>. This can't be changed later.
         </p>
       )}
-      {!isConsistent && conflicts === "siblings" && <MergeFields merge={shown.merge} changes={shown.changes} />}
+      {!isConsistent && conflicts === "siblings" && (
+        <MergeFields merge={shown.merge} changes={shown.changes} config={bucket?.config} />
+      )}
       {!isConsistent && (
         <div class="fields-row">
           <QuorumField name="r" label="A read waits for" value={shown.r} />

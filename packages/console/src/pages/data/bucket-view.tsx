@@ -1,4 +1,4 @@
-/** One bucket: its settings in a sentence, and its keys by prefix. */
+/** One bucket: its settings in a sentence, its indexes, and its keys by prefix or by an index. */
 import { useState } from "preact/hooks";
 import { route } from "../../app/router.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
@@ -6,7 +6,8 @@ import { count } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 import { BucketSettings } from "./bucket-settings.js";
 import { DeleteBucket, EmptyBucket } from "./destroy-bucket.js";
-import { useKeySearch, type KeySearch } from "./key-search.js";
+import { Indexes } from "./indexes.js";
+import { useKeySearch } from "./key-search.js";
 import { KeyTable } from "./key-table.js";
 import { MergeSummary } from "./merge-settings.js";
 import { NewKey } from "./new-key.js";
@@ -22,14 +23,15 @@ interface Props {
 }
 
 export function BucketView({ bucket, counted, config, changed }: Props) {
-  const prefix = route.value.query.get("prefix") ?? "";
+  const index = route.value.query.get("index") ?? "";
   const [open, setOpen] = useState<"settings" | "empty" | "delete" | "key">();
   const isOrdered = config.ordered === true;
-  const search = useKeySearch(bucket, prefix);
+  // A change of the bucket makes its lists start again.
+  const [changes, setChanges] = useState(0);
   const close = (): void => setOpen(undefined);
   const isChanged = (): void => {
     changed();
-    search.again();
+    setChanges((before) => before + 1);
   };
   return (
     <article>
@@ -62,20 +64,18 @@ export function BucketView({ bucket, counted, config, changed }: Props) {
       {open === "delete" && <DeleteBucket bucket={bucket} close={close} changed={changed} />}
       {open === "key" && <NewKey bucket={bucket} isOrdered={isOrdered} close={close} />}
       <Settings of={config} />
-      <QueryField name="prefix" label="Keys that begin with" />
-      <Keys bucket={bucket} isOrdered={isOrdered} prefix={prefix} search={search} />
+      {(config.indexes !== undefined || index !== "") && (
+        <Indexes key={`indexes ${changes}`} bucket={bucket} config={config} chosen={index} />
+      )}
+      {index === "" && <QueryField name="prefix" label="Keys that begin with" />}
+      {index === "" && <Keys key={changes} bucket={bucket} isOrdered={isOrdered} />}
     </article>
   );
 }
 
-interface KeysProps {
-  readonly bucket: string;
-  readonly isOrdered: boolean;
-  readonly prefix: string;
-  readonly search: KeySearch;
-}
-
-function Keys({ bucket, isOrdered, prefix, search: { keys, isSearching, hasMore, error, more } }: KeysProps) {
+function Keys({ bucket, isOrdered }: { readonly bucket: string; readonly isOrdered: boolean }) {
+  const prefix = route.value.query.get("prefix") ?? "";
+  const { keys, isSearching, hasMore, error, more } = useKeySearch(bucket, prefix);
   if (keys.length === 0 && isSearching) return <Loading what="keys" />;
   if (keys.length === 0 && error === undefined)
     return <Empty title={prefix === "" ? "This bucket has no keys" : "No key begins so"} />;

@@ -25,8 +25,6 @@ export interface KeySearch {
   readonly error: Error | undefined;
   /** Looks for more keys, or goes on after an error. */
   readonly more: () => void;
-  /** Starts anew. */
-  readonly again: () => void;
 }
 
 /** What is known of a longer beginning, while the user types: the keys that are there, and all if all were found. */
@@ -74,9 +72,5 @@ export function useKeySearch(bucket: string, prefix: string): KeySearch {
     if (error === undefined) setWanted(keys.size + PAGE);
     else setRound(round + 1);
   };
-  const again = (): void => {
-    setState({ prefix, keys: new Set(), cursor: undefined });
-    setRound(round + 1);
-  };
-  return { keys: [...keys].toSorted(byName), isSearching, hasMore: cursor !== null, error, more, again };
+  return { keys: [...keys].toSorted(byName), isSearching, hasMore: cursor !== null, error, more };
 }

@@ -1,7 +1,7 @@
 /** Keys as a table: the beginning of each value, its size, its age, and when it expires. */
 import { useRef } from "preact/hooks";
 import { linkTo } from "../../app/router.js";
-import { idOf, readableName, type KeyName } from "../../data/names.js";
+import { idOf, readableName, titleOf, type KeyName } from "../../data/names.js";
 import { SortKey } from "../../parts/key-name.js";
 import { sentence } from "../../parts/states.js";
 import { bytes } from "../../parts/text.js";
@@ -13,10 +13,13 @@ import type { Bucket, Listed, Preview } from "./types.js";
 export function KeyTable({
   names,
   buckets,
+  hasManyKeys = false,
 }: {
   readonly names: readonly Listed[];
   /** If the keys are of several buckets. */
   readonly buckets?: readonly Bucket[];
+  /** If the items are of several keys. */
+  readonly hasManyKeys?: boolean;
 }) {
   const rows = useRef<HTMLTableSectionElement>(null);
   const previewOf = usePreviews(names, rows);
@@ -25,7 +28,7 @@ export function KeyTable({
     <table class="grid keys-list">
       <thead>
         <tr>
-          <th>{names[0]?.sort === undefined ? "Key" : "Sort key"}</th>
+          <th>{names[0]?.sort === undefined ? "Key" : hasManyKeys ? "Key › sort key" : "Sort key"}</th>
           {areCollections ? (
             <th colSpan={4}>Its first sort keys</th>
           ) : (
@@ -42,10 +45,11 @@ export function KeyTable({
         {names.map((name) => (
           <tr key={idOf(name)}>
             <th scope="row" class="mono">
-              <a href={linkTo("data", name)} title={name.sort ?? name.key}>
+              <a href={linkTo("data", name)} title={hasManyKeys ? titleOf(name) : (name.sort ?? name.key)}>
                 {buckets && (
                   <span class="dim">{buckets.find((each) => each.name === name.bucket)?.table ?? name.bucket}/</span>
                 )}
+                {hasManyKeys && name.sort !== undefined && <span class="dim">{name.key} › </span>}
                 {name.sort === undefined ? name.key : <SortKey of={name.sort} />}
               </a>
             </th>

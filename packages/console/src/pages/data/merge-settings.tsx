@@ -4,6 +4,8 @@ import type { ChangesSetting, MergeRule, MergeRules } from "@kvorum/core/checks"
 import { useState } from "preact/hooks";
 import { typed } from "../../parts/dialog.js";
 import { refuse } from "../../parts/form-dialog.js";
+import { Rebuilds } from "./rebuilds.js";
+import type { BucketConfig } from "./types.js";
 
 type RuleName = Extract<MergeRule, string> | "whole:newest" | "by";
 
@@ -36,7 +38,14 @@ interface Row {
   readonly by: string;
 }
 
-export function MergeFields({ merge, changes }: { readonly merge: MergeRules; readonly changes: ChangesSetting }) {
+interface Props {
+  readonly merge: MergeRules;
+  readonly changes: ChangesSetting;
+  /** Undefined for a new bucket. */
+  readonly config: BucketConfig | undefined;
+}
+
+export function MergeFields({ merge, changes, config }: Props) {
   const [rows, setRows] = useState<readonly Row[]>(() =>
     Object.entries(merge).map(([path, rule], id) =>
       isByField(rule)
@@ -45,8 +54,9 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
     ),
   );
   const add = (): void => setRows([...rows, { id: (rows.at(-1)?.id ?? 0) + 1, path: "/", rule: "newest", by: "" }]);
-  const choose = (row: Row, rule: RuleName): void =>
-    setRows(rows.map((each) => (each === row ? { ...row, rule } : each)));
+  const edit = (row: Row, change: Partial<Row>): void =>
+    setRows(rows.map((each) => (each === row ? { ...row, ...change } : each)));
+  const entered = Object.fromEntries(rows.map(({ path, rule, by }) => [path, ruleOf(rule, by)]));
   return (
     <>
       <fieldset>
@@ -57,7 +67,8 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
               name="path"
               class="mono"
               aria-label={`Path ${at + 1}`}
-              defaultValue={row.path}
+              value={row.path}
+              onInput={(event) => edit(row, { path: event.currentTarget.value })}
               placeholder="the whole value"
               autocomplete="off"
             />
@@ -65,7 +76,7 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
               name="rule"
               aria-label={`Rule ${at + 1}`}
               value={row.rule}
-              onChange={(event) => choose(row, event.currentTarget.value as RuleName)}
+              onChange={(event) => edit(row, { rule: event.currentTarget.value as RuleName })}
             >
               <Options names={Object.keys(ruleWords) as RuleName[]} words={ruleWords} chosen={row.rule} />
             </select>
@@ -73,7 +84,8 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
               name="by"
               class="mono"
               aria-label={`Field ${at + 1}`}
-              defaultValue={row.by}
+              value={row.by}
+              onInput={(event) => edit(row, { by: event.currentTarget.value })}
               placeholder="field"
               hidden={row.rule !== "by"}
               required={row.rule === "by"}
@@ -94,6 +106,7 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
           </button>{" "}
           A path is like <code>/stock</code> or <code>/lines/*/qty</code>. Without a rule, a person decides.
         </p>
+        {mergeRulesProblem(entered) === undefined && <Rebuilds config={config} merge={entered} />}
       </fieldset>
       <label>
         Of what it changed, a version keeps
@@ -103,6 +116,11 @@ export function MergeFields({ merge, changes }: { readonly merge: MergeRules; re
       </label>
     </>
   );
+}
+
+function ruleOf(name: RuleName, by: string): MergeRule {
+  if (name === "by") return { by };
+  return name === "whole:newest" ? { whole: "newest" } : name;
 }
 
 function isByField(rule: MergeRule): rule is { readonly by: string } {
@@ -130,11 +148,7 @@ export function mergeSettingsIn(form: FormData): { readonly merge: MergeRules; r
   const [paths = [], rules = [], fields = []] = ["path", "rule", "by"].map((name) => form.getAll(name) as string[]);
   const twice = paths.find((path, at) => paths.indexOf(path) < at);
   if (twice !== undefined) refuse(`there are two rules for ${JSON.stringify(twice)}; remove one`);
-  const ruleAt = (at: number): MergeRule => {
-    if (rules[at] === "by") return { by: fields[at] ?? "" };
-    return rules[at] === "whole:newest" ? { whole: "newest" } : (rules[at] as MergeRule);
-  };
-  const merge = Object.fromEntries(paths.map((path, at) => [path, ruleAt(at)]));
+  const merge = Object.fromEntries(paths.map((path, at) => [path, ruleOf(rules[at] as RuleName, fields[at] ?? "")]));
   refuse(mergeRulesProblem(merge));
   return { merge, changes: typed(form, "changes") as ChangesSetting };
 }

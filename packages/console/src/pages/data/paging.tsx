@@ -53,11 +53,21 @@ export function Pages<T>({ load, empty, children }: Props<T>) {
 }
 
 /** Keeps what is typed in the page's address, under `name`. */
-export function QueryField({ name, label }: { readonly name: string; readonly label: string }) {
+export function QueryField(props: {
+  readonly name: string;
+  readonly label: ComponentChildren;
+  readonly isDisabled?: boolean;
+}) {
+  const { name, label, isDisabled = false } = props;
   return (
     <label class="prefix">
       <span class="dim">{label}</span>
-      <input value={route.value.query.get(name) ?? ""} onInput={(event) => setQuery(name, event.currentTarget.value)} />
+      <input
+        value={route.value.query.get(name) ?? ""}
+        disabled={isDisabled}
+        autocapitalize="off"
+        onInput={(event) => setQuery(name, event.currentTarget.value)}
+      />
     </label>
   );
 }

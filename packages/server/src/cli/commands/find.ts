@@ -1,6 +1,6 @@
 /** `find`: lists the documents that match in one of a bucket's indexes. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { indexFilterProblem, indexNameProblem, keyProblem } from "@kvorum/core/checks";
+import { indexFilterProblem, indexNameProblem, indexValueOf, keyProblem } from "@kvorum/core/checks";
 import type { IndexValue } from "@kvorum/core";
 import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
@@ -32,7 +32,7 @@ export function addFindCommand(program: Command, cli: Cli): void {
     .option(
       "--equal <value>",
       "the value at the index's first path, and when repeated at the next ones: JSON, or else a string",
-      (text, earlier: readonly IndexValue[] | undefined) => [...(earlier ?? []), valueOf(text)],
+      (text, earlier: readonly IndexValue[] | undefined) => [...(earlier ?? []), indexValueOf(text)],
     )
     .option("--prefix <prefix>", "at the next path: only strings that begin with it")
     .option("--start <value>", "at the next path: the least value, which is included")
@@ -49,7 +49,7 @@ export function addFindCommand(program: Command, cli: Cli): void {
 async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, options: FindOptions): Promise<void> {
   const { key, equal, prefix, reverse, r, timeout } = options;
   // These are read here, because commander would take a parser's null for an empty string.
-  const [start, end] = [options.start, options.end].map((text) => (text === undefined ? text : valueOf(text)));
+  const [start, end] = [options.start, options.end].map((text) => (text === undefined ? text : indexValueOf(text)));
   // JSON would turn a number that is too large into null, and the server takes an empty key for none.
   const problem =
     indexNameProblem(index) ??
@@ -68,14 +68,6 @@ async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, opt
   const { rows, cursor } = await list(cli, ask, shown);
   if (options.json === true) await printItems(cli, shown, { entries: rows, cursor });
   else if (cursor !== null) cli.say(`there may be more: go on with --cursor ${cursor}`);
-}
-
-function valueOf(text: string): IndexValue {
-  try {
-    return JSON.parse(text) as IndexValue;
-  } catch {
-    return text;
-  }
 }
 
 /** Repeats a request that is refused as `overloaded`, which is the response while the index is being built. */
