@@ -9,12 +9,13 @@ import { Rng, type IndexView } from "@kvorum/core";
 import { Cluster, until } from "../cluster.js";
 import { memoryOf } from "../cpu-time.js";
 import { repeat, timed } from "../measure.js";
+import { median } from "../median.js";
 import { markdown } from "../output.js";
 import { atLeast, type Goal } from "../summary.js";
 import { byOwner, issueKey, issueOf, PAGE, type Issue } from "./indexes-issues.js";
 
 const BUCKET = "issues";
-/** The members are killed when each has built this much. A build that starts again cannot get so far before the next look. */
+/** The members are killed when each has built this much. In a large bucket, a build that starts again cannot get so far before the next look. */
 const KILL_AT = 0.4;
 const WRITERS = 8;
 const WRITE_PAUSE_MS = 10;
@@ -63,8 +64,13 @@ export async function measureBuild({ members, documents, memory }: Options): Pro
   note("the build without the outage, s", (untilKill + (performance.now() - after.atMs) / 1_000).toFixed(1));
   note("peak memory in the rest of the build, MB", peakMb());
   await writers.stop();
-  note("writes during the build", writers.acknowledged);
-  note("writes that failed outside the outage", writers.failed);
+  note("writes during the build", writers.timesMs.length);
+  note("their median, ms", median(writers.timesMs));
+  note(
+    "the slowest, ms",
+    writers.timesMs.reduce((most, ms) => Math.max(most, ms), 0),
+  );
+  note("writes that failed", writers.failed);
 
   const expected = (await rowsOf(issues.entries({ pageSize: PAGE_SIZE }))).sort(inIndexOrder);
   compare("the whole index", await rowsOf(issues.find("byOwner", { pageSize: PAGE_SIZE })), expected);
@@ -110,8 +116,8 @@ export async function measureBuild({ members, documents, memory }: Options): Pro
 
 /** Moves documents to other owners, adds some and deletes some, until it is stopped. */
 class Writers {
-  acknowledged = 0;
-  /** Without the writes that an outage overlapped. */
+  /** How long each acknowledged write took. This and `failed` leave out the writes that overlapped the outage. */
+  readonly timesMs: number[] = [];
   failed = 0;
   readonly #rng = new Rng(1);
   readonly #running: Promise<unknown>;
@@ -144,7 +150,7 @@ class Writers {
       const beganMs = performance.now();
       try {
         await this.#write();
-        this.acknowledged++;
+        if (beganMs > this.#outageEndMs) this.timesMs.push(performance.now() - beganMs);
       } catch (error) {
         if (beganMs > this.#outageEndMs && this.failed++ === 0) console.error("the first failed write:", error);
       }
