@@ -3,12 +3,13 @@
  * whole index with the bucket's entries, and searches straight after a further restart.
  */
 import { deepStrictEqual } from "node:assert";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Documents } from "@kvorum/client";
 import { Rng, type IndexView } from "@kvorum/core";
-import { Cluster, until } from "../cluster.js";
+import { Cluster, KVORUM, runNode, until } from "../cluster.js";
 import { memoryOf } from "../cpu-time.js";
-import { repeat, timed } from "../measure.js";
+import { timed, writeLines } from "../measure.js";
 import { median } from "../median.js";
 import { markdown } from "../output.js";
 import { atLeast, type Goal } from "../summary.js";
@@ -41,12 +42,14 @@ export async function measureBuild({ members, documents, memory }: Options): Pro
   };
   const peakMb = (): number => Math.max(...cluster.pids.map((pid) => memoryOf(pid, "VmHWM"))) / 2 ** 20;
   const startAll = () => Promise.all(cluster.names.map((name) => cluster.startNode(name)));
-  let client = await cluster.connect();
-  const issues = client.documents<Issue>(BUCKET);
-  const [loading] = await timed(() => repeat(documents, (at) => issues.put(issueKey(at), issueOf(at))));
+  const file = join(cluster.folder, "lines");
+  await writeLines(file, documents, (at) => JSON.stringify({ key: issueKey(at), value: issueOf(at) }));
+  const [loading] = await timed(() => runNode(KVORUM, "import", BUCKET, file, "--url", cluster.url()));
   note("loading, documents a second", documents / loading);
   note("peak memory while loading, MB", peakMb());
 
+  let client = await cluster.connect();
+  const issues = client.documents<Issue>(BUCKET);
   const writers = new Writers(issues, documents);
   await client.configure(BUCKET, { indexes: { byOwner } });
   const [untilKill, before] = await timed(() => builtTo(cluster, KILL_AT));
