@@ -69,12 +69,14 @@ function configOf(
   seeds: readonly string[],
   members: number,
 ): ReturnType<typeof openConfigOf> {
-  return openConfigOf({
+  const config = openConfigOf({
     ...{ name, data, seeds, listen: "127.0.0.1:0", http: "127.0.0.1:0" },
     memory: defaultMemory(availableMemory(), members),
     gossipInterval: `${Math.max(100, 25 * members)}ms`,
     handoffInterval: "200ms",
   });
+  // The hints for a missing member wait for the life of a message. A short one is safe here, because no client writes and nothing is reaped.
+  return { ...config, messageLifeMs: 1_000, reapIntervalMs: 24 * 3_600_000 };
 }
 
 async function built(cli: Cli, nodes: readonly RunningNode[]): Promise<undefined> {
