@@ -104,6 +104,7 @@ export const settledWrites: readonly Scenario[] = [
       deleteBucket(scene);
       createBucket(scene.world, BUCKET, { consistency: "consistent" });
       retry("n2");
+      demandValue(scene, "consistent", "");
       write(scene, "consistent", "later");
       scene.world.run(2_000);
       cutAllPower(scene);
