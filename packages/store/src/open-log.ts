@@ -88,7 +88,8 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
     yield* reserve.close();
     return error;
   }
-  if (!isReadOnly) yield* mending.finish();
+  // The order has deleted the runs that a crash left unfinished, so there may be room now.
+  if (!isReadOnly || (yield* mending.write()) === undefined) yield* mending.finish();
   return storage;
 }
 

@@ -149,8 +149,10 @@ export class SpaceBudget {
     const freeBytes = disk.freeBytesNow();
     this.#take(freeBytes);
     this.#isMisreported = freeBytes === undefined || freeBytes > bytes + this.#startBytes;
-    if (this.#fits(rank, 0) && (rank !== "value" || !this.#isMisreported))
-      reserve.release(bytes, rank === "start", done);
+    // Other writes were admitted at their own floors. They are undone only if the room for merging is at stake.
+    const isEntitled =
+      rank === "value" ? this.#fits(rank, 0) && !this.#isMisreported : this.#leftBytes >= 0 || this.#fits(rank, 0);
+    if (isEntitled) reserve.release(bytes, rank === "start", done);
     else done(false);
   }
 
@@ -189,17 +191,18 @@ export class SpaceBudget {
   #resizeReserve(): void {
     const { reserve, reserveBytes } = this.#options;
     if (reserveBytes === 0) return;
-    const { mergeBytes, storeBytes, largestRecordBytes } = this.#use;
+    const { unflushedBytes, owedBytes, mergeBytes, storeBytes, largestRecordBytes } = this.#use;
     const isSmallDisk = this.#freeBytes < this.#stepBytes * STEPS * SMALL_DISK_MARGINS;
     const forDeletes = mergeBytes + SLACK_STEPS * this.#stepBytes + this.#above(RESERVED_FLOOR);
     const room = isSmallDisk ? Math.min(forDeletes, storeBytes * RESERVE_PER_STORE) : 0;
     const start = this.#startBytes;
     // A start after a crash also writes the last batches again, and the index file of their segment.
     const wanted = this.#owedBytesMost + Math.max(start + largestRecordBytes, room);
-    const target = Math.min(wanted, this.#freeBytes - start / 4);
+    // It must not take back what it has just released for a write that is being repeated.
+    const target = Math.min(wanted, this.#freeBytes - unflushedBytes - owedBytes - start / 4);
     reserve.startBytes = start / 2;
     const isTooLarge = reserve.bytes > wanted + (this.isShort ? this.#stepBytes : wanted / 2);
-    if (isTooLarge || target > reserve.bytes + start / 8) reserve.resize(target);
+    if (isTooLarge || target > reserve.bytes + start / 8) reserve.resize(Math.max(0, target));
   }
 
   #take(diskFreeBytes: number | undefined): void {

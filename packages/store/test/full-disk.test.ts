@@ -133,9 +133,11 @@ class Machine {
     const left = [...items];
     for (let refusals = 0; left.length > 0 && refusals < 2;) {
       const some = left.splice(0, 1 + this.rng.below(24));
+      const { restarts } = this;
       const errors = this.apply(...some.map(batchOf));
       left.push(...some.filter((_, at) => errors[at] !== undefined));
-      refusals = errors.includes(undefined) ? 0 : refusals + 1;
+      // After a restart, merging may be at work again.
+      refusals = errors.includes(undefined) ? 0 : this.restarts > restarts ? 1 : refusals + 1;
       if (refusals > 0) this.rest();
     }
     return left;
@@ -216,7 +218,8 @@ describe("a full disk", () => {
     const first = Number(process.env["KVORUM_SEED"] ?? 1);
     const seeds = Number(process.env["KVORUM_SEEDS"] ?? count(9, 1_000));
     let restarts = 0;
-    for (let seed = first; seed < first + seeds; seed++) {
+    // In seed 31, a merge begins while a group of marks waits for the reserve file.
+    for (const seed of [31, ...Array.from({ length: seeds }, (_, at) => first + at)]) {
       try {
         restarts += playSeed(seed);
       } catch (error) {
