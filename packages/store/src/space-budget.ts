@@ -46,7 +46,7 @@ const PRESSED_FLOOR = 10;
 const RESERVED_FLOOR = 12;
 /** Within this distance of the values' floor, merging frees what is cheap to free, so that values find room before they are refused. */
 const SHORT_STEPS = 32;
-/** A batch takes its own size, and as much again if the segment that it enlarges must be merged. */
+/** A batch takes its own size, and as much again when a start after a crash writes it once more, or its segment is merged. */
 const CHARGE = 2;
 
 /** With fewer free margins than this, the reserve file protects deleting and merging too. Otherwise it only protects a start. */
@@ -216,7 +216,7 @@ export class SpaceBudget {
     this.#owedBytesMost = Math.max(this.#owedBytesMost, use.owedBytes);
     this.#freeBytes = (diskFreeBytes ?? Infinity) + reserve.bytes;
     const keptBytes = use.mergeBytes + SLACK_STEPS * this.#stepBytes;
-    const measured = this.#freeBytes - use.unflushedBytes - use.owedBytes - keptBytes;
+    const measured = this.#freeBytes - CHARGE * use.unflushedBytes - use.owedBytes - keptBytes;
     this.#reservedBytes = reserve.bytes + this.#stepBytes - keptBytes;
     this.#leftBytes = Math.min(Math.max(measured, estimate), measured + use.mergeBytes);
     if (this.#squeezedFloorBytes !== undefined && !this.isPressed) this.#squeezedFloorBytes = Infinity;

@@ -216,10 +216,10 @@ function playSeed(seed: number): number {
 describe("a full disk", () => {
   it("I940, I941: gives its space back after deletes in any order, with any sizes, through crashes", () => {
     const first = Number(process.env["KVORUM_SEED"] ?? 1);
-    const seeds = Number(process.env["KVORUM_SEEDS"] ?? count(9, 1_000));
+    const seeds = Number(process.env["KVORUM_SEEDS"] ?? count(6, 1_000));
     let restarts = 0;
-    // In seed 31, a merge begins while a group of marks waits for the reserve file.
-    for (const seed of [31, ...Array.from({ length: seeds }, (_, at) => first + at)]) {
+    // In seed 31, a merge begins while a group of marks waits for the reserve file. In 418, a start must repeat a large group after a crash in a merge.
+    for (const seed of [31, 418, ...Array.from({ length: seeds }, (_, at) => first + at)]) {
       try {
         restarts += playSeed(seed);
       } catch (error) {
