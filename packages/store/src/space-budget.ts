@@ -213,7 +213,8 @@ export class SpaceBudget {
     const estimate = use.isMerging ? this.#leftBytes : -Infinity;
     this.#use = use;
     this.#stepBytes = Math.max(reserveBytes, use.storeBytes * MARGIN_SHARE) / STEPS;
-    this.#owedBytesMost = Math.max(this.#owedBytesMost, use.owedBytes);
+    // The peak spares the reserve file from shrinking with each segment, but must not cost values their room.
+    this.#owedBytesMost = Math.max(this.#refusedBytes > 0 ? 0 : this.#owedBytesMost, use.owedBytes);
     this.#freeBytes = (diskFreeBytes ?? Infinity) + reserve.bytes;
     const keptBytes = use.mergeBytes + SLACK_STEPS * this.#stepBytes;
     const measured = this.#freeBytes - CHARGE * use.unflushedBytes - use.owedBytes - keptBytes;
