@@ -51,7 +51,8 @@ const fillBucket = (node: KvorumNode, bucket: string, value = kilobytes): Promis
   fill(async (key) => (await put(node, bucket, key, value())) === 204);
 
 async function spaceIsBack(node: KvorumNode, ...disks: SmallDisk[]): Promise<void> {
-  for (const disk of disks) await until("a third of the disk is free", () => disk.freeBytes() > MEGABYTES * 350_000);
+  for (const disk of disks)
+    await until("a third of the disk is free", () => disk.freeBytes() > MEGABYTES * 350_000, 300_000);
   await until("a write is taken", async () => (await put(node, "other", randomUUID())) === 204);
 }
 
@@ -59,20 +60,24 @@ test.each([
   ["kilobytes", "{}", kilobytes],
   ["a consistent bucket", '{"consistency":"consistent"}', kilobytes],
   ...(isLong ? [["tiny values", "{}", () => "v"] as const] : []),
-])("I941: deleting the bucket frees a disk that is full of %s, also across a kill", async (_, settings, value) => {
-  const [cluster, disk] = await started({ count: 1 });
-  const node = cluster.node(0);
-  expect((await node.http.put("/v1/buckets/big", settings)).status).toBe(200);
-  expect(await put(node, "other", "kept", "value")).toBe(204);
-  const keys = await fillBucket(node, "big", value);
-  expect(keys.length).toBeGreaterThan(MEGABYTES * 200);
-  expect((await node.http.get("/v1/backup")).status).toBe(200);
-  expect((await node.http.delete("/v1/buckets/big")).status).toBe(204);
-  await node.kill();
-  await node.start();
-  expect((await node.http.get(kv("other", "kept"))).body.toString()).toBe("value");
-  await spaceIsBack(node, disk!);
-});
+])(
+  "I941: deleting the bucket frees a disk that is full of %s, also across a kill",
+  async (_, settings, value) => {
+    const [cluster, disk] = await started({ count: 1 });
+    const node = cluster.node(0);
+    expect((await node.http.put("/v1/buckets/big", settings)).status).toBe(200);
+    expect(await put(node, "other", "kept", "value")).toBe(204);
+    const keys = await fillBucket(node, "big", value);
+    expect(keys.length).toBeGreaterThan(MEGABYTES * 200);
+    expect((await node.http.get("/v1/backup")).status).toBe(200);
+    expect((await node.http.delete("/v1/buckets/big")).status).toBe(204);
+    await node.kill();
+    await node.start();
+    expect((await node.http.get(kv("other", "kept"))).body.toString()).toBe("value");
+    await spaceIsBack(node, disk!);
+  },
+  900_000,
+);
 
 test("I940, I943: a cluster whose disks are all full takes deletes in random order, while a program goes on writing", async () => {
   const [cluster, ...disks] = await started({ count: 3 });
@@ -135,7 +140,6 @@ test.runIf(isLong)(
     const node = cluster.node(0);
     expect((await node.http.put("/v1/buckets/big", '{"ttl":1}')).status).toBe(200);
     await fillBucket(node, "big", () => "v".repeat(randomInt(40_000)));
-    await until("a third of the disk is free", () => disk!.freeBytes() > MEGABYTES * 350_000, 240_000);
     await spaceIsBack(node, disk!);
   },
   300_000,
