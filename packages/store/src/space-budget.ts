@@ -46,7 +46,7 @@ const PRESSED_FLOOR = 10;
 const RESERVED_FLOOR = 12;
 /** Within this distance of the values' floor, merging frees what is cheap to free, so that values find room before they are refused. */
 const SHORT_STEPS = 32;
-/** A batch takes its own size, and as much again if the segment that it enlarges must be merged. */
+/** A batch takes its own size, and as much again when a start after a crash writes it once more, or its segment is merged. */
 const CHARGE = 2;
 
 /** With fewer free margins than this, the reserve file protects deleting and merging too. Otherwise it only protects a start. */
@@ -149,8 +149,10 @@ export class SpaceBudget {
     const freeBytes = disk.freeBytesNow();
     this.#take(freeBytes);
     this.#isMisreported = freeBytes === undefined || freeBytes > bytes + this.#startBytes;
-    if (this.#fits(rank, 0) && (rank !== "value" || !this.#isMisreported))
-      reserve.release(bytes, rank === "start", done);
+    // Other writes were admitted at their own floors. They are undone only if the room for merging is at stake.
+    const isEntitled =
+      rank === "value" ? this.#fits(rank, 0) && !this.#isMisreported : this.#leftBytes >= 0 || this.#fits(rank, 0);
+    if (isEntitled) reserve.release(bytes, rank === "start", done);
     else done(false);
   }
 
@@ -189,17 +191,18 @@ export class SpaceBudget {
   #resizeReserve(): void {
     const { reserve, reserveBytes } = this.#options;
     if (reserveBytes === 0) return;
-    const { mergeBytes, storeBytes, largestRecordBytes } = this.#use;
+    const { unflushedBytes, owedBytes, mergeBytes, storeBytes, largestRecordBytes } = this.#use;
     const isSmallDisk = this.#freeBytes < this.#stepBytes * STEPS * SMALL_DISK_MARGINS;
     const forDeletes = mergeBytes + SLACK_STEPS * this.#stepBytes + this.#above(RESERVED_FLOOR);
     const room = isSmallDisk ? Math.min(forDeletes, storeBytes * RESERVE_PER_STORE) : 0;
     const start = this.#startBytes;
     // A start after a crash also writes the last batches again, and the index file of their segment.
     const wanted = this.#owedBytesMost + Math.max(start + largestRecordBytes, room);
-    const target = Math.min(wanted, this.#freeBytes - start / 4);
+    // It must not take back what it has just released for a write that is being repeated.
+    const target = Math.min(wanted, this.#freeBytes - unflushedBytes - owedBytes - start / 4);
     reserve.startBytes = start / 2;
     const isTooLarge = reserve.bytes > wanted + (this.isShort ? this.#stepBytes : wanted / 2);
-    if (isTooLarge || target > reserve.bytes + start / 8) reserve.resize(target);
+    if (isTooLarge || target > reserve.bytes + start / 8) reserve.resize(Math.max(0, target));
   }
 
   #take(diskFreeBytes: number | undefined): void {
@@ -210,10 +213,11 @@ export class SpaceBudget {
     const estimate = use.isMerging ? this.#leftBytes : -Infinity;
     this.#use = use;
     this.#stepBytes = Math.max(reserveBytes, use.storeBytes * MARGIN_SHARE) / STEPS;
-    this.#owedBytesMost = Math.max(this.#owedBytesMost, use.owedBytes);
+    // The peak spares the reserve file from shrinking with each segment, but must not cost values their room.
+    this.#owedBytesMost = Math.max(this.#refusedBytes > 0 ? 0 : this.#owedBytesMost, use.owedBytes);
     this.#freeBytes = (diskFreeBytes ?? Infinity) + reserve.bytes;
     const keptBytes = use.mergeBytes + SLACK_STEPS * this.#stepBytes;
-    const measured = this.#freeBytes - use.unflushedBytes - use.owedBytes - keptBytes;
+    const measured = this.#freeBytes - CHARGE * use.unflushedBytes - use.owedBytes - keptBytes;
     this.#reservedBytes = reserve.bytes + this.#stepBytes - keptBytes;
     this.#leftBytes = Math.min(Math.max(measured, estimate), measured + use.mergeBytes);
     if (this.#squeezedFloorBytes !== undefined && !this.isPressed) this.#squeezedFloorBytes = Infinity;
