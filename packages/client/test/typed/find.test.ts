@@ -53,11 +53,11 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
       const { key, ...options } = { ...search, pageSize: pick([1, 3, 100]) };
       const source = key === undefined ? bucket : bucket.collection(key);
       const [all, expected] = [await collect(source.find(index, options)), plainFind(entries, paths, search)];
-      // A spread keeps the cursor of a find, and leaves that of an entry out.
+      // A copy keeps the cursor of a find, and leaves that of an entry out.
       expect(
-        all.map((each) => ({ ...each })),
+        all.map((each) => Object.assign({}, each)),
         JSON.stringify([index, search]),
-      ).toEqual(expected.map((each) => ({ ...each, cursor: expect.any(String) })));
+      ).toEqual(expected.map((each) => Object.assign({ cursor: expect.any(String) }, each)));
       const at = rng.below(all.length + 1);
       const next = await collect(source.find(index, { ...options, cursor: all[at - 1]?.cursor, limit: 2 }));
       expect(next).toEqual(all.slice(at, at + 2));

@@ -46,7 +46,7 @@ test("a result serves as the options of a write, for its context", async () => {
     expect(await items.put("s", "w", (await result()) as object)).toMatchObject({ siblings: 1 });
   const [item] = await collect(items.range());
   await expect(bucket.put("k", "w", item)).rejects.toThrow("no option sort");
-  await items.delete("s", { ...item, tll: 1 } as object);
+  await items.delete("s", { ...(item as object), tll: 1 } as object);
   expect([await items.get("s"), warnings]).toEqual([undefined, [expect.stringContaining("ignores tll")]]);
 });
 
