@@ -10,8 +10,8 @@ import type { Item } from "./collections.js";
 import type { Find, Library } from "./library.js";
 import { listDocuments, type Listing } from "./pages.js";
 
-const CLIENTS = 2;
-const STEPS = { usual: 20, ordering: 45 };
+const CLIENTS = 3;
+const STEPS = { usual: 32, ordering: 40 };
 const WRITES_AT_BUILD = 3;
 const CONFIGURE_TRIES = 3;
 /** After the healing, members need some seconds to notice broken connections, and to build an index. */
