@@ -10,6 +10,8 @@ import { byOwner, byState, issueKey, issueOf, ISSUES_OF_OWNER, PAGE, type Issue 
 
 const TIMES_MAX = 5;
 const SHARE_MIN = 0.8;
+/** On a busy machine, members that have just started can take longer than the default. */
+const TIMEOUT_MS = 60_000;
 
 interface Options {
   readonly members: number;
@@ -25,7 +27,8 @@ export async function measureCost(asked: Options): Promise<Goal[]> {
   const cluster = await Cluster.start(options.members);
   const client = await cluster.connect();
   await client.configure("indexed", { indexes: { byOwner, byState } });
-  const [plain, indexed] = [client.documents<Issue>("plain"), client.documents<Issue>("indexed")];
+  const plain = client.documents<Issue>("plain", { timeout: TIMEOUT_MS });
+  const indexed = client.documents<Issue>("indexed", { timeout: TIMEOUT_MS });
   for (const issues of [plain, indexed]) await repeat(options.records, (at) => issues.put(issueKey(at), issueOf(at)));
   const goals = [await comparePages(indexed, options), ...(await compareUpdates(cluster, plain, indexed, options))];
   await client.close();
