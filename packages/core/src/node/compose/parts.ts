@@ -260,6 +260,7 @@ export class NodeParts {
     this.receipts = composeReceipts({
       ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
       ...{ buckets, replica, states, journal, suffrage: this.suffrage },
+      scope: this.jobs.scope("journal"),
     });
     const { journalCopies } = this.receipts;
     const onExpired = (id: Uint8Array): void => this.upkeep.expired(id);

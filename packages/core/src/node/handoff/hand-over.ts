@@ -1,7 +1,7 @@
 /** Sends this node's state of a key to an owner. A node that is no owner sends its receipts first (I590). */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { waitFor, type Task } from "../../base/task.js";
+import type { Task } from "../../base/task.js";
 import type { Message } from "../../wire/messages.js";
 import type { Placements } from "../membership/placements.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
@@ -29,10 +29,7 @@ export function* handOver(
   body: Uint8Array,
 ): Task<HandedOver> {
   const { epoch, phase } = placements.of(key.partition);
-  if (!placements.isOwner(key.partition)) {
-    const what = `${to} to store the deduplication records`;
-    if (!(yield* waitFor<boolean>(what, (done) => journalCopies.send(to, key.partition, done)))) return "full";
-  }
+  if (!placements.isOwner(key.partition) && !(yield* journalCopies.send(to, key.partition))) return "full";
   const message: Message = { kind: "store", id: key.id, body, complete: false, epoch, phase };
   const reply = yield* ask(peers, to, message, limits.handoffTimeoutMs);
   // If the partition has begun to change owners in the meantime, the new owners may not get this state.

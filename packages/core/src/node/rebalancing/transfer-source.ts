@@ -157,9 +157,7 @@ export class TransferSource {
   *#copyReceipts({ entries }: Page): Task<boolean> {
     const { journalCopies } = this.options;
     if (journalCopies === undefined || (entries.length === 0 && this.fromHash === 0n)) return true;
-    return yield* waitFor<boolean>(`${this.from}'s receipts`, (done) =>
-      journalCopies.pull(this.from, this.partition, done),
-    );
+    return yield* journalCopies.pull(this.from, this.partition);
   }
 
   /** A source with another assignment refuses. The two nodes then agree on the newer one, so that the next run can succeed. */

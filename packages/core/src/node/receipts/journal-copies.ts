@@ -2,6 +2,8 @@
 import { MalformedError } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";
+import type { Scope } from "../../base/scope.js";
+import { wait, waitFor, type Task } from "../../base/task.js";
 import { entriesIn } from "../../receipts/entries.js";
 import { addExcerpt, readExcerpt } from "../../receipts/excerpts.js";
 import type { Journal } from "../../receipts/journal.js";
@@ -11,11 +13,13 @@ import type { Environment } from "../environment.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { Budget } from "../rpc/budget.js";
 import type { Peers } from "../rpc/peers.js";
+import { ask, spend } from "../rpc/waits.js";
 import { isReceipt } from "./receipt-service.js";
 import type { SecondDots } from "./second-dots.js";
 
 export interface JournalCopiesOptions {
   readonly environment: Environment;
+  readonly scope: Scope;
   readonly peers: Peers;
   readonly budget: Budget;
   readonly memberTable: Pick<MemberTable, "instanceOf">;
@@ -54,32 +58,42 @@ export class JournalCopies {
       );
   }
 
-  /** Call it after the states are merged: until a state is read, its receipts may move to the source's journal. */
-  pull(from: string, partition: number, done: Done, after = 0): void {
+  /**
+   * Call it after the states are merged: until a state is read, its receipts may move to the source's journal. The copy is a
+   * task of its own, and goes on if the transfer is cancelled.
+   */
+  pull(from: string, partition: number): Task<boolean> {
+    const { scope } = this.#options;
+    return waitFor(`${from}'s deduplication records`, (done) => void scope.start(this.#pull(from, partition), done));
+  }
+
+  *#pull(from: string, partition: number): Task<boolean> {
     const { environment, peers, budget } = this.#options;
-    if (environment.injectedBugs.has("operations-stay-behind")) return done(true);
-    peers.askWithin(from, { kind: "pull-excerpt", partition, after }, TIMEOUT_MS, (reply) => {
-      if (reply.kind !== "excerpt-reply" || (reply.more && reply.last <= after)) return done(false);
+    if (environment.injectedBugs.has("operations-stay-behind")) return true;
+    for (let after = 0; ;) {
+      const reply = yield* ask(peers, from, { kind: "pull-excerpt", partition, after }, TIMEOUT_MS);
+      if (reply.kind !== "excerpt-reply" || (reply.more && reply.last <= after)) return false;
       const horizons = environment.injectedBugs.has("refill-leaves-horizon") ? [] : reply.horizons;
-      budget.spend("transfers", bytesOf(reply), () =>
-        this.add(partition, { ...reply, horizons }, (isKept) =>
-          isKept && reply.more ? this.pull(from, partition, done, reply.last) : done(isKept),
-        ),
-      );
-    });
+      yield* spend(budget, "transfers", bytesOf(reply));
+      const isKept = yield* wait<boolean>((done) => this.add(partition, { ...reply, horizons }, done));
+      if (!isKept || !reply.more) return isKept;
+      after = reply.last;
+    }
   }
 
   /** Brings the partition's receipts to the member's disk. Call it after a state is read, and before it is sent. */
-  send(to: string, partition: number, done: Done): void {
-    const { environment, memberTable, journal } = this.#options;
+  *send(to: string, partition: number): Task<boolean> {
+    const { environment, scope, memberTable, journal } = this.#options;
     const changes = journal.dot.changesIn(partition);
-    if (changes === 0 || environment.injectedBugs.has("fallback-keeps-what-it-knows")) return done(true);
+    if (changes === 0 || environment.injectedBugs.has("fallback-keeps-what-it-knows")) return true;
     const name = `${memberTable.instanceOf(to)} ${partition}`;
     const sent = this.#sent.get(name) ?? { after: 0, changes: 0, waiting: undefined };
     this.#sent.set(name, sent);
-    if (sent.changes === changes) done(true);
-    else if (sent.waiting === undefined) this.#sendFor([done], to, partition, sent);
-    else sent.waiting.push(done);
+    if (sent.changes === changes) return true;
+    return yield* waitFor<boolean>(`${to} to store the deduplication records`, (done) => {
+      if (sent.waiting === undefined) scope.start(this.#sendFor([done], to, partition, sent));
+      else sent.waiting.push(done);
+    });
   }
 
   /** An excerpt that cannot be read is not kept. */
@@ -96,28 +110,32 @@ export class JournalCopies {
     });
   }
 
-  #sendFor(callers: readonly Done[], to: string, partition: number, sent: Sent): void {
+  /** All hand-overs of the partition to this member share one copy. Those that come meanwhile need another if receipts were added. */
+  *#sendFor(callers: readonly Done[], to: string, partition: number, sent: Sent): Task {
+    const { scope, journal } = this.#options;
+    const waiting: Done[] = (sent.waiting = []);
+    const isKept = yield* this.#sendExcerpts(to, partition, sent);
+    sent.waiting = undefined;
+    const isBehind = isKept && waiting.length > 0 && journal.dot.changesIn(partition) !== sent.changes;
+    if (isBehind) scope.start(this.#sendFor(waiting, to, partition, sent));
+    for (const done of isBehind ? callers : [...callers, ...waiting]) done(isKept);
+  }
+
+  *#sendExcerpts(to: string, partition: number, sent: Sent): Task<boolean> {
     const { peers, budget, journal } = this.#options;
-    const waiting = (sent.waiting ??= []);
-    const changes = journal.dot.changesIn(partition);
-    const take = (isKept: boolean, { last, more }: Excerpt): void => {
-      if (isKept) sent.after = last;
-      if (isKept && more) return this.#sendFor(callers, to, partition, sent);
-      if (isKept) sent.changes = changes;
-      sent.waiting = undefined;
-      const isBehind = isKept && waiting.length > 0 && journal.dot.changesIn(partition) !== changes;
-      if (isBehind) this.#sendFor(waiting, to, partition, sent);
-      for (const done of isBehind ? callers : [...callers, ...waiting]) done(isKept);
-    };
-    readExcerpt(journal, partition, sent.after, (excerpt) => {
+    for (;;) {
+      const changes = journal.dot.changesIn(partition);
+      const excerpt = yield* wait<Excerpt>((done) => readExcerpt(journal, partition, sent.after, done));
       // A fallback has no part in registers, so the owner's horizons for them stay as they are.
       const horizons = excerpt.horizons.filter(({ of }) => of === "dot");
-      budget.spend("hints", bytesOf(excerpt), () =>
-        peers.askWithin(to, { kind: "store-excerpt", partition, ...excerpt, horizons }, TIMEOUT_MS, (reply) =>
-          take(reply.kind === "stored" && reply.status === "durable", excerpt),
-        ),
-      );
-    });
+      yield* spend(budget, "hints", bytesOf(excerpt));
+      const reply = yield* ask(peers, to, { kind: "store-excerpt", partition, ...excerpt, horizons }, TIMEOUT_MS);
+      if (reply.kind !== "stored" || reply.status !== "durable") return false;
+      sent.after = excerpt.last;
+      if (excerpt.more) continue;
+      sent.changes = changes;
+      return true;
+    }
   }
 
   #isSound(partition: number, { pages }: Excerpt): boolean {
