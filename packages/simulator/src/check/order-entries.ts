@@ -54,7 +54,7 @@ export function compareOrder(
       const entries =
         build.counted === ""
           ? entriesOf(states, { partition, hash, id }, record)
-          : indexEntries(states, kept, id, valuesToIndex(states, kept, record.body));
+          : indexEntries(states, kept, id, valuesToIndex(states, kept, record));
       const isDue = build.isBuilt || hash < build.nextHash;
       for (const entry of new Set(entries.map(textOf)))
         if (!unexplained.delete(entry) && isDue)

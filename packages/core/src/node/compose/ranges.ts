@@ -32,7 +32,7 @@ export function composeRanges(
   const tombstones = new ChosenTombstones(parts);
   const expired = new ExpiredValues(parts, parts.jobs.scope("expired keys in the sorted index"));
   replica.writer.onTombstone = () => tombstones.expect();
-  const own = new OwnIndexes(parts);
+  const own = new OwnIndexes(parts, expired);
   const service = new RangeService({
     environment,
     placements,

@@ -1,5 +1,6 @@
 /** Names candidates from this node's indexes of its own records, which are a part of its order on disk (decision 73). */
 import { partitionOf } from "../../base/key-id.js";
+import { run } from "../../base/task.js";
 import { BITS_PER_LEVEL } from "../../merkle/prefix.js";
 import { Sum } from "../../merkle/sum.js";
 import { indexKeyAt, partBytes, partsBytes } from "../../ordering/index-positions.js";
@@ -11,17 +12,21 @@ import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import type { IndexQuery, OwnIndexEntries } from "../api/ranges.js";
 import type { Suffrage } from "../consensus/api.js";
 import type { Build } from "../order/builds.js";
+import type { ConfiguredIndexes } from "../order/configured-indexes.js";
 import type { EntryWriter } from "../order/entry-writer.js";
+import type { ExpiredValues } from "../ranges/expired-values.js";
 import { boundsOf } from "../ranges/page-intake.js";
 import type { Replica } from "../replica/replica.js";
 import type { OwnOrder } from "../order/own-order.js";
 import { EntryAudit, type EntryAuditParts } from "./entry-audit.js";
+import { withoutExpired, type ExpiredCandidatesParts } from "./expired-candidates.js";
 
-export interface OwnIndexesOptions extends EntryAuditParts {
+export interface OwnIndexesOptions extends EntryAuditParts, Omit<ExpiredCandidatesParts, "placements"> {
+  readonly configuredIndexes: Pick<ConfiguredIndexes, "named">;
   readonly order: OwnOrder;
   readonly entries: Pick<EntryWriter, "indexListeners">;
   readonly storage: Storage;
-  readonly replica: Pick<Replica, "writer">;
+  readonly replica: Pick<Replica, "writer" | "read">;
   readonly suffrage: Suffrage;
   readonly trees: Pick<TreeKeeper, "forest">;
 }
@@ -35,7 +40,10 @@ export class OwnIndexes implements OwnIndexEntries {
   readonly #options: OwnIndexesOptions;
   readonly #audit: EntryAudit;
 
-  constructor(options: OwnIndexesOptions) {
+  constructor(
+    options: OwnIndexesOptions,
+    private readonly expired: ExpiredValues,
+  ) {
     this.#options = options;
     this.#audit = new EntryAudit(options);
   }
@@ -43,9 +51,9 @@ export class OwnIndexes implements OwnIndexEntries {
   /** If the index is not built yet, or not known here, the answer waits for that briefly. */
   handle(ask: AskCandidates, answer: (said: CandidatesSaid) => void): void {
     if (ask.group !== undefined) return this.#witness(ask, ask.group, answer);
-    this.#candidates(ask, (said) => {
+    this.#liveCandidates(ask, (said) => {
       if (said !== NOT_BUILT) answer(said);
-      else this.#options.order.waitBriefly(() => this.#candidates(ask, answer));
+      else this.#options.order.waitBriefly(() => this.#liveCandidates(ask, answer));
     });
   }
 
@@ -98,6 +106,16 @@ export class OwnIndexes implements OwnIndexEntries {
     const level = Math.min(GROUP_LEVEL, tree.levelAt({ level: GROUP_LEVEL, path: group }));
     tree.addTo(sum, { level, path: group >>> ((GROUP_LEVEL - level) * BITS_PER_LEVEL) });
     return sum.value;
+  }
+
+  #liveCandidates(ask: AskCandidates, done: (said: CandidatesSaid) => void): void {
+    const [{ configuredIndexes }, { expired }] = [this.#options, this];
+    // A table's items have no expiry in their records: DynamoDB's API deletes them.
+    if (configuredIndexes.named(ask.bucket).length === 0) return this.#candidates(ask, done);
+    expired.check((isListed) => {
+      if (!isListed) return done(NOT_BUILT);
+      this.#candidates(ask, (said) => void run(withoutExpired(this.#options, expired, ask.bucket, said), done));
+    });
   }
 
   #candidates(ask: AskCandidates, done: (said: CandidatesSaid) => void): void {

@@ -55,7 +55,7 @@ export class EntryWriter implements EntriesToKeep {
     let now = after === undefined ? [] : isSame ? feedEntries(key, after) : entriesOf(states, key, after);
     if (indexes.builds.length > 0) {
       const kept = this.#keptFor(key, indexes);
-      const [oldValues, values] = [valuesToIndex(states, kept, before?.body), valuesToIndex(states, kept, after?.body)];
+      const [oldValues, values] = [valuesToIndex(states, kept, before), valuesToIndex(states, kept, after)];
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
         if (!this.injectedBugs.has("candidate-not-checked"))
@@ -79,7 +79,7 @@ export class EntryWriter implements EntriesToKeep {
     const kept = this.#keptFor(key, builds.of(this.#names.of(key.id))).filter(
       ({ build }) => only?.includes(build) ?? true,
     );
-    const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record.body), this.#onCut);
+    const indexed = indexEntries(states, kept, key.id, valuesToIndex(states, kept, record), this.#onCut);
     if (only === undefined) indexed.push(...this.#firstMarks(kept));
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
   }

@@ -5,6 +5,7 @@ import { decodeIntent } from "../../consensus/transactions/intent.js";
 import { indexPosition } from "../../ordering/index-positions.js";
 import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
 import { indexedValues } from "./indexed-values.js";
+import type { EnteredRecord } from "../replica/entries-to-keep.js";
 import type { States } from "../replica/states.js";
 
 export interface KeptIndex {
@@ -12,15 +13,22 @@ export interface KeptIndex {
   readonly definition: IndexDefinition;
 }
 
-/** A transaction is acknowledged before its intents are applied, so their values are candidates too. */
+/**
+ * A transaction is acknowledged before its intents are applied, so their values are candidates too. Expired values have
+ * no entries while they are unlisted, as in `listingEntries`.
+ */
 export function valuesToIndex(
   states: States,
   indexes: readonly KeptIndex[],
-  body: Uint8Array | undefined,
+  record: EnteredRecord | undefined,
 ): readonly IndexedValue[] {
   const { primitives } = states;
-  if (body === undefined || indexes.length === 0) return [];
-  if (!isRegisterBody(body)) return indexedValues(primitives, states.decode(body), indexes[0]?.definition);
+  if (record === undefined || indexes.length === 0) return [];
+  const { body, unlisted, incomplete } = record;
+  if (!isRegisterBody(body)) {
+    if (unlisted === true && incomplete !== true) return [];
+    return indexedValues(primitives, states.decode(body), indexes[0]?.definition);
+  }
   const { value, intent } = decodeRegister(primitives.text, body).content;
   const change = intent && decodeIntent(primitives.text, intent).change;
   return [value, change]

@@ -6,6 +6,7 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { all, sleep, wait, type Task } from "../../base/task.js";
+import { isRegisterBody } from "../../consensus/register.js";
 import type { Storage } from "../../ports/storage.js";
 import { itemEntries } from "../../ordering/item-entries.js";
 import { restOf, spanUnder } from "../../ordering/span.js";
@@ -64,6 +65,16 @@ export class ExpiredValues {
       else if (entries !== undefined && !this.#isPaused) this.scope.start(this.#relistAll(entries, from.length));
       for (const each of waiting) each(entries?.length === 0);
     });
+  }
+
+  /** Returns whether all values of the record have expired. As in a range, a node that has heard no other clock leaves that to a read. */
+  unlistIfExpired(key: KeyId, body: Uint8Array): boolean {
+    const { membership, states } = this.parts;
+    if (isRegisterBody(body) || membership.clockDoubt?.isAlone === true) return false;
+    const outline = states.outline(body);
+    if (lastExpiryMs(outline) > this.#earliestMs) return false;
+    this.met(key, outline, body.length);
+    return true;
   }
 
   /** A reader has passed the record, whose values have all expired. */

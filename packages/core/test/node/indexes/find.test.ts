@@ -284,6 +284,8 @@ test("I1009: a page reads as much of a bucket that is ten times as large", () =>
     const library = indexed({ indexes: { byN } }, "plain", { members: 1 });
     for (let at = 0; at < documents; at++) library.save(`k${at}`, { n: at % 2 });
     library.cluster.timeline.run(2_000);
+    // The first find after a start also looks for documents that a wrong clock has unlisted.
+    expect(withN(library, 2)).toEqual([]);
     const { storage } = library.cluster.member("n1");
     const [range, get, scan] = [vi.spyOn(storage, "range"), vi.spyOn(storage, "get"), vi.spyOn(storage, "scan")];
     expect(valueOf(library.findPage({ index: "byN", equal: [1], limit: 20 })).items).toHaveLength(20);
@@ -293,6 +295,49 @@ test("I1009: a page reads as much of a bucket that is ten times as large", () =>
   const small = costWith(60);
   expect([small <= 45, costWith(600)]).toEqual([true, small]);
 });
+
+test.each(["plain", "ordered"] as const)("I1009: only the first find passes expired documents: %s", (kind) => {
+  const library = indexed({ indexes: { byN } }, kind, { readDelayMs: 1 });
+  const { cluster } = library;
+  const names = (key: string) => ({ key, sort: kind === "ordered" ? "s" : undefined });
+  for (let n = 0; n < 120; n++) library.save(names(`k${n}`), { n }, n % 40 === 39 ? {} : { ttlSeconds: 3 });
+  // Reaping waits for this member.
+  library.without("n3", () => {
+    cluster.timeline.run(4_000);
+    expect(library.found({ index: "byN", limit: 2 })).toEqual(["k39", "k79", "k119"]);
+    cluster.timeline.run(100);
+    expect(library.storedEntries().length).toBeLessThan(10);
+    const get = vi.spyOn(cluster.member("n1").storage, "get");
+    expect(library.found({ index: "byN" })).toEqual(["k39", "k79", "k119"]);
+    expect(get.mock.calls.length).toBeLessThan(20);
+    library.save(names("k5"), { n: 5 });
+  });
+  expect(library.found({ index: "byN", end: 40 }, "n3")).toEqual(["k5", "k39"]);
+});
+
+test("a find goes on behind more expired bytes than a member reads for one answer", () => {
+  const library = indexed({ indexes: { byN } }, "plain", { members: 1 });
+  for (let n = 0; n < 20; n++) library.save(`k${n}`, { n, text: "x".repeat(260_000) }, { ttlSeconds: 3 });
+  library.save("kept", { n: 20 });
+  library.cluster.timeline.run(4_000);
+  expect(library.found({ index: "byN" })).toEqual(["kept"]);
+});
+
+test.each([false, true])(
+  "I564: documents that a wrong clock has taken out of an index return; restart: %s",
+  (restarts) => {
+    const library = indexed({ indexes: { byN } }, "plain", { members: 1 });
+    const { cluster } = library;
+    for (let n = 0; n < 100; n++) library.save(`k${n}`, { n }, { ttlSeconds: 3_600 });
+    cluster.member("n1").skewMs = 7_200_000;
+    expect(library.found({ index: "byN" })).toEqual([]);
+    cluster.timeline.run(10);
+    expect(library.storedEntries()).toHaveLength(0);
+    cluster.member("n1").skewMs = 0;
+    if (restarts) library.without("n1", () => {});
+    expect(library.found({ index: "byN" })).toHaveLength(100);
+  },
+);
 
 test("I1005: indexes are refused while a member runs release 0.3, and can still be removed", () => {
   const library = new Library("plain");
