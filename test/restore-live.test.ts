@@ -116,6 +116,7 @@ beforeAll(async () => {
   const settings = {
     carts: { merge: { "/n": "sum" }, ttl: 86_400, changes: "values" },
     many: { merge: { "/n": "sum" } },
+    notes: { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] }, byOwner: { paths: ["/owner"] } } },
     prices: { conflicts: "lww", r: 1 },
     sales: { ordered: true },
     seats: { consistency: "consistent", ordered: true, ttl: 86_400 },
@@ -129,6 +130,13 @@ beforeAll(async () => {
   }
   await http().put(kv("carts", "a/ü"), Buffer.from([0, 255]), { "content-type": "image/x-test" });
   for (const bucket of ["carts", "many"]) for (const key of ["raced", "raced too"]) await race(bucket, key);
+  await race("notes", "summed");
+  for (const key of ["deleted", "deleted too"]) {
+    await set(http(), kv("notes", key), { n: 1 });
+    const context = { "kvorum-context": (await http().envelope(kv("notes", key))).context };
+    await http().send("DELETE", kv("notes", key), context);
+    await set(http(), kv("notes", key), { n: 2 }, context);
+  }
   const lines = range(MANY).map((n) => `${JSON.stringify({ key: `k${n}`, value: { n } })}\n`);
   expectDone(await kvorum(["import", "many", "-", "--concurrency", "32"], { env: env(), stdin: lines.join("") }));
 
@@ -253,6 +261,16 @@ it.each([
   expect(await contentOf(http(), bucket)).toEqual(saved[bucket]);
 });
 
+it("indexes find the restored values, and a conflict with a delete that is not restored is named", async () => {
+  await configure(http(), "notes", { indexes: { byN: { paths: ["/other"] }, byOwner: { paths: ["/owner"] } } });
+  for (const key of ["summed", "deleted"]) await set(http(), kv("notes", key), { n: 500 });
+  const said = await restore("--bucket", "notes", ...REPLACE);
+  expectDone(said, { overwritten: 2, racedDeletes: [{ key: "deleted" }] });
+  expect(said["stderr"]).toMatch(/set +index byN: .*other.* → .*\n +overwrite[^]*with an edit at 1 key: deleted\./);
+  const found = await run(["find", "notes", "byN", "--equal", "13"], env());
+  expectDone(found, { entries: [{ key: "summed" }] });
+});
+
 it("a consistent bucket comes back with whole transactions", async () => {
   await set(http(), kv("ledger", "new"), 1);
   expectDone(await restore("--bucket", "ledger", ...REPLACE), { deleted: 1 });
@@ -367,7 +385,7 @@ it("with a member down, a backup that lacks it is restored under another name", 
   expect(await run(["backup", "--to", path("partial")], env())).toMatchObject({ code: 6, state: "partial" });
   const from = ["restore", "--from", path("partial")];
   const said = await run([...from, "--bucket", "sales", "--as", "sales-copy"], env());
-  expectDone(said, { state: "partial", stderr: expect.stringContaining("lacks n3") });
+  expectDone(said, { state: "partial", stderr: expect.stringMatching(/lacks n3.*have every write/) });
   expect(await contentOf(http(), "sales-copy")).toEqual(saved["sales"]);
   expectDone(await run([...from, "--table", "Orders", "--as", "Copy"], env()));
   expect(await tableContent("Copy")).toEqual(saved["Orders"]);

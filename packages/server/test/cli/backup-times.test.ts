@@ -45,6 +45,18 @@ describe.each([
       expect(await restore(...at), at.join()).toEqual([14, ""]);
   });
 
+  it("a backup's time or name that has lost its Z means that backup", async () => {
+    vi.stubEnv("TZ", zone);
+    for (const at of [["2026-12-24T14:00:00.123"], ["2026-12-24", "14:00:00.123"], ["2026-12-24T14-00-00.123"]])
+      expect(await restore(...at), at.join()).toEqual([14, ""]);
+    expect(await restore("2026-12-24T14:00:00.124")).toEqual([hour, expect.stringContaining("local time")]);
+  });
+
+  it("a time without a zone that lies in the future is pointed out", async () => {
+    vi.stubEnv("TZ", zone);
+    expect(await restore("2999-01-01T14:30")).toEqual([19, expect.stringContaining("in the future")]);
+  });
+
   it("a time without a zone is local, and the command says so", async () => {
     vi.stubEnv("TZ", zone);
     expect(await restore("2026-12-24T14:30")).toEqual([

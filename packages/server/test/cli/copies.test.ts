@@ -73,3 +73,21 @@ test("a line of release 0.2 and an edited line give questions", async () => {
   for (const bucket of ["old", "edited"])
     expect(await read(bucket, "sum")).toMatchObject({ merged: { n: 1001 }, paths: [{ path: "/n" }, { path: "/old" }] });
 });
+
+test("an exact export names the keys whose conflict with a delete it can't carry", async () => {
+  const send = (method: string, key: string, more = {}) =>
+    fetch(url(`/v1/kv/notes/${key}`), {
+      method,
+      headers: { ...JSON_TYPE, ...more },
+      ...(method === "PUT" && { body: "{}" }),
+    });
+  for (const key of ["raced", "other"]) {
+    const context = { "kvorum-context": (await send("PUT", key)).headers.get("kvorum-context") };
+    for (const method of ["DELETE", "PUT"]) await send(method, key, context);
+  }
+  await send("PUT", "rare");
+  expect(await kvorum("export notes --siblings all --prefix ra")).toMatchObject({
+    exit: 0,
+    err: expect.stringContaining("a delete was in conflict with an edit at 1 key: raced. The export has the edit"),
+  });
+});

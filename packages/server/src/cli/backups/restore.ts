@@ -44,9 +44,11 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
 export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;
   const identities = await readKeys(key);
-  const time = at === undefined ? {} : timeWished(cli, at);
   const store = await openStore(from, cli.io.env);
-  const choice = await findBackup(await Place.read(store), { ...wish, ...time, cluster });
+  const place = await Place.read(store);
+  const listed = [...place.backups, ...place.unreadable].map(({ name }) => name);
+  const time = at === undefined ? {} : timeWished(cli, at, listed);
+  const choice = await findBackup(place, { ...wish, ...time, cluster });
   const { found, skipped, others } = choice;
   for (const { name, why } of skipped) cli.say(printable(`passing over ${name}: ${why}`));
   if (others.length > 0) {

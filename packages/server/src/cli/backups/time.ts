@@ -8,11 +8,23 @@ import { printable } from "../output.js";
 /** A text that ends with a time of day, so that no zone follows. */
 const WITHOUT_ZONE = /(?:^|[T\s])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:[AP]M)?$/i;
 
-/** @throws ConfigError if `given` is neither a time nor the name of a backup */
-export function timeWished(cli: Pick<Cli, "say">, given: string): Pick<Wish, "at" | "isExact"> {
+/** A backup's time or name, as commands print it, with or without the `Z`. */
+const PRINTED = /^(\d{4}-\d\d-\d\d)[T ](\d\d)[:-](\d\d)[:-](\d\d\.\d{3})Z?$/;
+
+/**
+ * `listed`: the names of the backups that the destination has.
+ * @throws ConfigError if `given` is neither a time nor the name of a backup
+ */
+export function timeWished(
+  cli: Pick<Cli, "say">,
+  given: string,
+  listed: readonly string[],
+): Pick<Wish, "at" | "isExact"> {
   // In the lines that commands print, a colon or a comma may follow a time.
   const text = given.trim().replace(/(?<=Z)[:,;]$/, "");
-  const named = timeOf(text.replace(/\.json$/, ""));
+  // A local time does not equal a backup's to the millisecond by chance, so such a text was copied without its Z.
+  const copied = text.replace(PRINTED, "$1T$2-$3-$4Z");
+  const named = timeOf(listed.includes(copied) ? copied : text.replace(/\.json$/, ""));
   if (named !== undefined) return { at: named, isExact: true };
   // `backup --json` gives the time in milliseconds.
   const at = /^\d{13}$/.test(text) ? Number(text) : Date.parse(text);
@@ -23,8 +35,9 @@ export function timeWished(cli: Pick<Cli, "say">, given: string): Pick<Wish, "at
   }
   if (WITHOUT_ZONE.test(text) && new Date(at).getTimezoneOffset() !== 0) {
     const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+    const future = at > Date.now() ? ", which is in the future, so it chooses the newest backup" : "";
     cli.say(
-      `--at ${printable(text)} has no time zone, so it is local time (${timeZone}) and means ${new Date(at).toISOString()}. Kvorum prints times in UTC: for one of those, add Z`,
+      `--at ${printable(text)} has no time zone, so it is local time (${timeZone}) and means ${new Date(at).toISOString()}${future}. Kvorum prints times in UTC: for one of those, add Z`,
     );
   }
   return { at };

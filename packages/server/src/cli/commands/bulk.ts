@@ -13,11 +13,12 @@ import { InputError } from "../bulk/input/input-error.js";
 import type { NumberColumns } from "../bulk/input/numbers.js";
 import { jsonLine, settingsLine } from "../bulk/json-lines.js";
 import { progressBar } from "../bulk/progress.js";
+import { racedDeletesIn, tellRacedDeletes } from "../bulk/raced-deletes.js";
 import type { BulkStore, StoredValue } from "../bulk/store.js";
 import { TableStore } from "../bulk/tables/table-store.js";
 import { walk } from "../bulk/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
+import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { formatBytes, keyLine, plural, printable } from "../output.js";
 import { refuseTable } from "../table-names.js";
 
@@ -351,7 +352,17 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
     await cli.print(
       `{"bucket":${JSON.stringify(bucket)},"entries":[${entries.join()}],"conflicts":${JSON.stringify(conflicts)}}\n`,
     );
+  if (siblings === "all" && !kind.isConsistent) {
+    const raced = await racedDeletesIn(api, bucket, ({ key }) => key.startsWith(prefix ?? "")).catch(unlessRefused);
+    tellRacedDeletes(cli, raced, "The export");
+  }
   return tellExport(cli, summary, siblings);
+}
+
+/** A node of an early release can't list the conflicts with deletes, and the export is complete without that list. */
+function unlessRefused(error: unknown): [] {
+  if (error instanceof CliError && error.problem.status === 400) return [];
+  throw error;
 }
 
 function tellExport(cli: Cli, { exported, merged, conflicts }: ExportSummary, rule: SiblingRule): ExitCode {

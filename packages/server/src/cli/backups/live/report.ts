@@ -1,4 +1,5 @@
 /** What a restore into a running cluster tells the operator. */
+import { isDeepStrictEqual } from "node:util";
 import { plural, printable } from "../../output.js";
 import type { Collection } from "./collection.js";
 import { sizeOf, type Counts, type Plan, type SettingChange } from "./sync.js";
@@ -37,13 +38,28 @@ export function planLines(target: Collection, plan: Plan, replaces: boolean): st
   return [
     ...row("create", plan.target === undefined ? [`the ${noun}, with its indexes, TTL, stream and tags`] : []),
     ...row("recreate", isRemade ? [why] : []),
-    ...row("set", plan.target === undefined ? [] : plan.settings.map(settingText)),
+    ...row("set", plan.target === undefined ? [] : plan.settings.flatMap(changedParts).map(settingText)),
     ...row("add", count(plan.added, isRemade || sizeOf(plan) === 0 ? "from the backup" : "that only the backup has")),
     ...row(replaces ? "overwrite" : "keep", count(plan.overwritten, "whose value differs from the backup")),
     ...row(replaces ? "delete" : "keep", count(plan.deleted, isRemade ? "that it has now" : "that the backup lacks")),
     ...row("keep", count(plan.unchanged, "with the same value as in the backup")),
     ...row("skip", count(plan.expired, "that expired since the backup", unit === "key" ? "value" : unit)),
   ];
+}
+
+/** Each rule and index gets its own line, because a long value is cut short, which could hide the difference. */
+function changedParts(change: SettingChange): readonly SettingChange[] {
+  const { name } = change;
+  if (name !== "merge" && name !== "indexes") return [change];
+  const partsOf = (setting: unknown): Map<string, unknown> => new Map(Object.entries(setting ?? {}));
+  const [now, backup] = [partsOf(change.now), partsOf(change.backup)];
+  return [...new Set([...now.keys(), ...backup.keys()])]
+    .filter((part) => !isDeepStrictEqual(now.get(part), backup.get(part)))
+    .map((part) => ({
+      name: `${name === "merge" ? "merge rule" : "index"} ${printable(part)}`,
+      now: now.get(part) ?? null,
+      backup: backup.get(part) ?? null,
+    }));
 }
 
 function settingText({ name, now, backup }: SettingChange): string {

@@ -6,14 +6,16 @@ import { isTableBucket, SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { DataFolderError } from "../../../data-folder/errors.js";
 import { isName } from "../../../dynamodb/limits.js";
 import { bytesOf } from "../../../tools/backups/catalogue.js";
-import { lackOf } from "../../../tools/backups/choose.js";
+import { lackOf, verdictOf } from "../../../tools/backups/choose.js";
 import { isGood } from "../../../tools/backups/coverage.js";
 import type { KvorumApi } from "../../api.js";
+import { tellRacedDeletes } from "../../bulk/raced-deletes.js";
 import type { Cli, ClientOptions } from "../../cli.js";
 import { CliError, exitCodes, failedError, usageError, type ExitCode } from "../../exit.js";
 import { bucketSegment } from "../../http/paths.js";
 import { Answers } from "../../inbox/answers.js";
 import { keyLine, plural, printable } from "../../output.js";
+import { readableName } from "../../table-names.js";
 import { chosen, fetchedMembers, type Choice, type ChoiceOptions } from "../restore.js";
 import { patiently, withScratchCluster } from "../scratch-cluster.js";
 import { inScratch } from "../scratch.js";
@@ -69,9 +71,9 @@ class LiveRestore {
     // This is checked again later. Here it spares the user the wait for the backup.
     const standing = await target.describe();
     if (!this.#mayHaveKeys && standing !== undefined && (await hasKeys(target.api, standing))) throw this.#notEmpty();
-    const { backup, name } = choice.found;
+    const { backup, state } = choice.found;
     cli.say(`restoring ${titleOf(options)} from the backup of ${timeText(backup.at)}`);
-    if (choice.found.state !== "whole") cli.say(printable(`warning: ${name} is not whole: ${lackOf(choice.found)}`));
+    if (state !== "whole") cli.say(printable(`warning: the backup is ${verdictOf(choice.found)}. ${riskOf(state)}`));
     const tellUnfinished = (): void => {
       if (this.#howToFinish !== undefined)
         cli.say(`the restore of ${titleOf(target)} is unfinished: ${this.#howToFinish}`);
@@ -107,11 +109,8 @@ class LiveRestore {
     if (skipped[0] !== undefined)
       throw refusal(`the backup ${skipped[0].name} can't be used. To restore the older one, give --at ${found.name}`);
     if ((found.isDamaged || !isGood(found.state)) && options.allowIncomplete !== true) {
-      const risk = isGood(found.state)
-        ? "The other members have all but writes with w=1 or to fallbacks"
-        : "So keys may be missing or old";
       throw refusal(
-        `the backup ${found.name} is ${found.isDamaged ? "damaged" : "incomplete"}: ${lackOf(found)}. ${risk}. Choose another backup with --at, or accept this one with --allow-incomplete`,
+        `the backup ${found.name} is ${found.isDamaged ? "damaged" : "incomplete"}: ${lackOf(found)}. ${riskOf(found.state)}. Choose another backup with --at, or accept this one with --allow-incomplete`,
       );
     }
     return choice;
@@ -178,6 +177,7 @@ class LiveRestore {
       cli.say(`${titleOf(target)} at ${target.api.http.url} already equals the backup${advice}`);
     } else cli.say(`changes to ${titleOf(target)} at ${target.api.http.url}:`);
     for (const line of lines) cli.say(line);
+    tellRacedDeletes(cli, plan.raced, `The restored ${target.noun}`);
     const view = await target.api.cluster().catch(unlessForbidden);
     if (view !== undefined && view.cluster !== found.backup.cluster)
       cli.say(
@@ -211,6 +211,7 @@ class LiveRestore {
       ...{ backup: found.name, at: new Date(found.backup.at).toISOString(), state: found.state },
       ...{ added, overwritten, deleted, unchanged, expired: plan.expired },
       ...{ settings: plan.settings, recreated: plan.fixed.length > 0, links },
+      racedDeletes: plan.raced.map(readableName).map(({ key, sort }) => ({ key, sort })),
     });
   }
 
@@ -219,6 +220,13 @@ class LiveRestore {
     const detail = `${titleOf(this.target)} has ${unit}s. --replace makes it equal to the backup, which deletes newer ${unit}s; --as NAME restores beside it; --dry-run counts what would change`;
     return failedError("not-empty", "The target is not empty", detail);
   }
+}
+
+/** What the user may lose by restoring a backup that is not whole. */
+function riskOf(state: Choice["found"]["state"]): string {
+  return isGood(state)
+    ? "The other members have every write, except some with w=1 or that fallbacks took"
+    : "So keys may be missing or old";
 }
 
 function collectionOf(api: KvorumApi, noun: Collection["noun"], name: string): Collection {

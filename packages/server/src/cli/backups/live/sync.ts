@@ -1,10 +1,13 @@
 /** Compares a bucket or table with its copy in a backup, and writes what differs (I971). */
 import { isDeepStrictEqual } from "node:util";
+import type { ConflictView } from "@kvorum/core";
 import type { Rejected } from "../../bulk/entry.js";
 import { Progress } from "../../bulk/progress.js";
+import { racedDeletesIn } from "../../bulk/raced-deletes.js";
 import type { Cli } from "../../cli.js";
 import { plural } from "../../output.js";
-import { hasKeys, pagesOf, type Collection, type Described, type Stored, type WriteOptions } from "./collection.js";
+import { hasKeys, pagesOf, persistently } from "./collection.js";
+import type { Collection, Described, Stored, WriteOptions } from "./collection.js";
 import { Fingerprints, standings } from "./fingerprints.js";
 
 export interface Counts {
@@ -27,6 +30,8 @@ export interface SettingChange {
 export interface Plan extends Counts {
   /** The backup's values that have expired since. They are not restored. */
   readonly expired: number;
+  /** The keys to write whose value is in conflict with a delete in the backup. They are restored without the delete. */
+  readonly raced: readonly ConflictView[];
   readonly settings: readonly SettingChange[];
   /** The settings for which the target must be deleted and created again. */
   readonly fixed: readonly string[];
@@ -66,9 +71,15 @@ export class Sync {
         for await (const _ of this.#surplus(target, counts, advance));
       });
     }
-    if (fixed.length === 0) return { ...counts, expired, settings, fixed, target };
+    const raced = await persistently(() =>
+      racedDeletesIn(this.source.api, this.original.bucket, (key) => {
+        const standing = this.#fingerprints.standingOf(key);
+        return standing !== undefined && (standing !== standings.equal || fixed.length > 0);
+      }),
+    );
+    if (fixed.length === 0) return { ...counts, expired, raced, settings, fixed, target };
     const deleted = counts.deleted + counts.overwritten + counts.unchanged;
-    return { ...this.#noCounts(), deleted, expired, settings, fixed, target };
+    return { ...this.#noCounts(), deleted, expired, raced, settings, fixed, target };
   }
 
   /** `isStale`: the plan has waited for the user, while clients may have written. */
