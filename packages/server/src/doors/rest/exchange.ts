@@ -7,6 +7,7 @@ import {
   withoutPause,
   type AccessControl,
   type Caller,
+  type Right,
   type TokenAdmin,
 } from "@kvorum/core";
 import type { NodeApi, Primitives, Reply } from "@kvorum/core";
@@ -100,7 +101,7 @@ export class Exchange extends HttpExchange<DoorContext> {
   }
 
   /** For a right that the route at `path` needs only with certain parameters. @throws ProblemError */
-  needs(right: "list" | "read", bucket: string, path: string): void {
+  needs(right: Right, bucket: string, path: string): void {
     const why = refusalOf(this.caller, right, bucket);
     if (why === undefined) return;
     const { method, socket } = this.request;

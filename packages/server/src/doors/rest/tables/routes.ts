@@ -2,7 +2,7 @@
  * The stored names of a table, its items for `import` and `export`, and its definition and items for `restore`. These run DynamoDB's own operations, so the
  * same rules hold. A token is enough for them, and DynamoDB's door need not be open.
  */
-import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome } from "@kvorum/core";
+import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome, type Right } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/errors.js";
 import { namesOfTyped } from "../../../dynamodb/items/keys.js";
 import type { Table } from "../../../dynamodb/table.js";
@@ -83,26 +83,26 @@ function parsedItems(body: Uint8Array): Promise<unknown> {
 }
 
 function getDefinition(exchange: Exchange, target: Target): void {
-  const table = restoredOf(exchange, target);
+  const table = restoredOf(exchange, target, "read");
   answer(exchange, () => table.describe());
 }
 
 function putDefinition(exchange: Exchange, target: Target): void {
-  const table = restoredOf(exchange, target);
+  const table = restoredOf(exchange, target, "configure");
   readBody(exchange, DEFINITION_BYTES_MAX, (body) => {
     answer(exchange, async () => table.define(checkDocument(tableDocuments.TableDefinition, await parsedItems(body))));
   });
 }
 
 function drop(exchange: Exchange, target: Target): void {
-  const table = restoredOf(exchange, target);
+  const table = restoredOf(exchange, target, "configure");
   answer(exchange, () => table.drop().then(() => ({ deleted: true })));
 }
 
 function restoreItems(exchange: Exchange, target: Target): void {
   const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
-  const table = restoredOf(exchange, target);
-  // This checks the caller's rights before the body is read.
+  const table = restoredOf(exchange, target, "write");
+  // This refuses an unknown table before the body is read.
   tableOf(exchange, target, "PutItem");
   readBody(exchange, batchBytesMax, (body) => {
     answer(exchange, async () => {
@@ -114,7 +114,9 @@ function restoreItems(exchange: Exchange, target: Target): void {
   });
 }
 
-function restoredOf(exchange: Exchange, target: Target): RestoredTable {
+/** A caller without the `right` is refused before its body is read. The operation itself may need further rights. */
+function restoredOf(exchange: Exchange, target: Target, right: Right): RestoredTable {
+  exchange.needs(right, nameOf(target), "/v1/tables/:name");
   parseQuery(target.query, []);
   const { tables } = exchange.door;
   if (tables === undefined) throw noTable(nameOf(target));
