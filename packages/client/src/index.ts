@@ -37,7 +37,7 @@ export type { Codec, InputOf, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text } from "./codecs/codecs.js";
 export type * from "./codecs/options.js";
 export { SchemaIssues } from "./codecs/schema.js";
-export type { ConsistentCollection, ConsistentItemCalls } from "./consistent/collection.js";
+export type { ConsistentCollection, ConsistentItems, ConsistentItemCalls } from "./consistent/collection.js";
 export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";
 export type { DocumentCalls, DocumentCollection } from "./documents/collection.js";

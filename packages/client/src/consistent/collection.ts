@@ -34,14 +34,18 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
   touch(sort: Sort, ttl: Duration, options?: Omit<ConsistentUpdateOptions, "ttl">): Promise<VersionWritten | undefined>;
 }
 
-/** `bucket.collection(key)` gives it, and sends nothing. Each item has its own version and expiry. */
-export interface ConsistentCollection<T, In = never> extends ConsistentItemCalls<string, T, In> {
+/** What a transaction needs of a collection. It does not search, so a collection that a program has wrapped needs no `find`. */
+export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;
   /**
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It shows every write that was answered before it began, but is
    * no snapshot: an item that is written meanwhile may or may not appear.
    */
   range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
+}
+
+/** `bucket.collection(key)` gives it, and sends nothing. Each item has its own version and expiry. */
+export interface ConsistentCollection<T, In = never> extends ConsistentItems<T, In> {
   /** As `ConsistentBucket.find`, for an index with `local: true`. It lists only this key's items, and asks only its owners. */
   find(index: string, options?: ConsistentFindOptions): AsyncGenerator<Sorted<Listed<Versioned<T>>> & WithCursor, void>;
 }

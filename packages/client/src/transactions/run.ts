@@ -11,7 +11,7 @@ import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
 import type { Source } from "../codecs/edits/source.js";
 import { expiryOf } from "../commands.js";
-import type { ConsistentCollection } from "../consistent/collection.js";
+import type { ConsistentItems } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { heldFrom, type Expiry, type Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
@@ -20,7 +20,7 @@ import type { Deadline } from "../waits/deadline.js";
 import type { Transaction, TransactionPutOptions } from "./transaction.js";
 
 export type Names = Pick<Operation, "bucket" | "key" | "sort">;
-type Place<T> = ConsistentBucket<T> | ConsistentCollection<T>;
+type Place<T> = ConsistentBucket<T> | ConsistentItems<T>;
 /** A key, and what a read has found. */
 type Found = Names & OperationResult;
 

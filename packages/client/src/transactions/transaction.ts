@@ -1,7 +1,7 @@
 /** What the function of `kv.transaction` works with. */
 import type { Duration } from "../buckets/durations.js";
 import type { CallOptions } from "../buckets/options.js";
-import type { ConsistentCollection } from "../consistent/collection.js";
+import type { ConsistentItems } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import type { Key } from "../key.js";
 
@@ -12,7 +12,7 @@ export interface Transaction {
    * as in `Promise.all`, share one request.
    */
   get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
-  get<T>(collection: ConsistentCollection<T>, sort: string): Promise<T | undefined>;
+  get<T>(collection: ConsistentItems<T>, sort: string): Promise<T | undefined>;
   /**
    * Writes the value when the function has ended. Without `ttl` and `expires`, a value that the function has read or written keeps its
    * expiry, as in `update`, and any other gets the bucket's.
@@ -24,14 +24,14 @@ export interface Transaction {
     options?: TransactionPutOptions,
   ): void;
   put<T, In = never>(
-    collection: ConsistentCollection<T, In>,
+    collection: ConsistentItems<T, In>,
     sort: string,
     value: NoInfer<T | In>,
     options?: TransactionPutOptions,
   ): void;
   /** Deletes the key when the function has ended. */
   delete<T>(bucket: ConsistentBucket<T>, key: Key): void;
-  delete<T>(collection: ConsistentCollection<T>, sort: string): void;
+  delete<T>(collection: ConsistentItems<T>, sort: string): void;
 }
 
 export interface TransactionPutOptions {
