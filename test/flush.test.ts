@@ -126,10 +126,12 @@ describe("a node alone, on LMDB", () => {
       // If the answer had not waited for the root page, that write would follow the answer.
       const commit = await until("the root is written", async () => {
         const calls = (await callsOf(node)).slice(before);
-        return calls.slice(-2).join() === "fdatasync,pwrite64" && calls;
+        // A commit of the node's background work may follow the put's.
+        const root = calls.findIndex((name, at) => name === "pwrite64" && calls[at - 1] === "fdatasync");
+        return root > 0 && calls.slice(0, root + 1);
       });
       expect(time).toBeGreaterThanOrEqual(commit.length * delayMs);
-      expect(await wasSynchronous(node)).toBe(true);
+      await until("the last write is that of a root", () => wasSynchronous(node));
     }
   });
 });
