@@ -1,6 +1,6 @@
 /**
  * Runs the members of a backup in this process, as a cluster that is only read (I970). Reading through a cluster gives
- * the same answers as the original gave: it merges the replicas, and finishes transactions that were under way.
+ * the same answers as the original gave: it merges the replicas, and finishes the transactions that the backup interrupted.
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
