@@ -45,6 +45,7 @@ const sources = {
       "@kvorum/client/tls": source("packages/client/src/tls.ts"),
       "@kvorum/client/testing": source("packages/client/src/testing.ts"),
       "@kvorum/client": source("packages/client/src/index.ts"),
+      "kvorum/client": source("packages/server/src/client.ts"),
       "kvorum/internal": source("packages/server/src/internal.ts"),
       "kvorum/testing": source("packages/server/src/testing.ts"),
       kvorum: source("packages/server/src/index.ts"),

@@ -1,0 +1,2 @@
+/** `kvorum/client`: the client alone, for projects that install only this package. */
+export * from "@kvorum/client";
