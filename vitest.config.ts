@@ -34,6 +34,7 @@ const computing = {
 const sources = {
   resolve: {
     alias: {
+      "#platform": source("packages/client/src/platform/node.ts"),
       "@kvorum/core/client": source("packages/core/src/client.ts"),
       "@kvorum/core/checks": source("packages/core/src/checks.ts"),
       "@kvorum/core": source("packages/core/src/index.ts"),

@@ -1,9 +1,10 @@
 /** `@kvorum/client/express-session`: a store for express-session (docs/guide/adapters.md). */
 import { PlainStore, warn } from "@kvorum/client/internal";
 import session, { type SessionData } from "express-session";
+import { utf8 } from "#platform";
 import { lasting, until, type Draft, type Expiry, type Stored } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
-import { strictText, utf8 } from "./codecs/utf8.js";
+import { strictText } from "./codecs/utf8.js";
 
 export interface KvorumStoreOptions extends AdapterOptions {
   /** Stands before each session's id, so that several applications can share a bucket. Default: `sess:`. */

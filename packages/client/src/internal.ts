@@ -32,7 +32,7 @@ export { KeepAlive, keptAlive } from "./waits/keep-alive.js";
 export { RawSibling } from "./read-result.js";
 export { RetryingTransport } from "./transports/retrying.js";
 export { NodeTransport, type EmbeddedApi, type NodeTransportOptions } from "./transports/node-transport.js";
-export { warn } from "./warnings.js";
+export { warn } from "#platform";
 export { contextText } from "./context-text.js";
 export { mergeText, textHunks, type TextHunk } from "./merging/text.js";
 export { NodeEndedError, untilAnswered } from "./passing.js";

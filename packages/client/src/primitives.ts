@@ -1,16 +1,10 @@
-/** The synchronous functions that the core needs, on Node.js: XXH64 in WebAssembly, a keyed SHA-256, UTF-8. */
-import * as crypto from "node:crypto";
-import xxhash from "xxhash-wasm";
+/** The synchronous functions that the core needs: XXH64, a keyed SHA-256, UTF-8. */
 import type { Primitives, TextCodec } from "@kvorum/core/client";
+import { base64url, loadHash64, randomUUID, sha256, utf8 } from "#platform";
 
-/** Up to this length, a JavaScript loop over ASCII is faster than calling Node's native decoder (measured). */
+/** Up to this length, a JavaScript loop over ASCII is faster than calling the native decoder (measured). */
 const SHORT_TEXT = 24;
 const KEYED_HASH_BYTES = 16;
-/**
- * So much fits into the first page of the WebAssembly's memory, beside a hasher's state. A longer input would grow the memory, which
- * detaches its buffer. V8 then throws away all compiled code of the process that uses a typed array, and compiles it with further checks.
- */
-const PIECE_BYTES = 60 * 1024;
 /** Reused buffer for the input of a hash. Contexts and names are short. */
 const hashed = new Uint8Array(512);
 /** Names of buckets, fields and content types come again and again. Comparing bytes is cheaper than making a string. */
@@ -47,16 +41,14 @@ export const nodeText: TextCodec = {
   },
 };
 
+export function textOf(bytes: Uint8Array): string {
+  return nodeText.decode(bytes, 0, bytes.length);
+}
+
 function isAsciiAt(source: Uint8Array, start: number, text: string): boolean {
   for (let i = 0; i < text.length; i++) if (source[start + i] !== text.charCodeAt(i)) return false;
   return true;
 }
-
-/**
- * Returns the hash as a string with one character per byte. `crypto.hash` costs a fifth of creating a hash
- * object, and a string a third of a Buffer, whose memory is outside V8's heap.
- */
-const sha256 = (bytes: Uint8Array): string => crypto.hash("sha256", bytes, "binary");
 
 /** SHA-256 of key, bytes, key. With the key on both sides and only 16 of 32 bytes published, an attacker cannot extend a known hash. */
 export function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
@@ -65,20 +57,21 @@ export function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
   joined.set(key, 0);
   joined.set(bytes, key.length);
   joined.set(key, key.length + bytes.length);
-  const text = sha256(joined);
-  const hash = new Uint8Array(KEYED_HASH_BYTES);
-  for (let i = 0; i < KEYED_HASH_BYTES; i++) hash[i] = text.charCodeAt(i);
-  return hash;
+  return sha256(joined, KEYED_HASH_BYTES);
 }
 
-/** Asynchronous because it compiles the WebAssembly; the returned functions are synchronous. */
+/** A text of 43 characters that stands for `text`, however long that is. */
+export function hashOfText(text: string): string {
+  return base64url(sha256(utf8(text)));
+}
+
+/** Gives the same random name at each call. It is drawn at the first, because edge workers refuse random numbers while modules load. */
+export function drawnOnce(): () => string {
+  let name: string | undefined;
+  return () => (name ??= randomUUID());
+}
+
+/** The returned functions are synchronous. */
 export async function createPrimitives(): Promise<Primitives> {
-  const hashes = await xxhash();
-  const hash64 = (bytes: Uint8Array, seed = 0n): bigint => {
-    if (bytes.length <= PIECE_BYTES) return hashes.h64Raw(bytes, seed);
-    const hasher = hashes.create64(seed);
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) hasher.update(bytes.subarray(at, at + PIECE_BYTES));
-    return hasher.digest();
-  };
-  return { text: nodeText, hash64, keyedHash };
+  return { text: nodeText, hash64: await loadHash64(), keyedHash };
 }

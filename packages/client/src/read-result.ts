@@ -21,7 +21,7 @@ import {
   type TextCodec,
   type Trace,
 } from "@kvorum/core/client";
-import { copyOf } from "./codecs/utf8.js";
+import { copyOf } from "#platform";
 import { contextText } from "./context-text.js";
 import type { Sibling } from "./sibling.js";
 

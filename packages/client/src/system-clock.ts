@@ -1,7 +1,7 @@
-/** Implements the core's clock with Node's clocks and timers. */
-// The global `performance` is a getter, which costs as much as reading the time.
-import { performance } from "node:perf_hooks";
+/** Implements the core's clock with the system's clocks and timers. */
 import type { Clock } from "@kvorum/core/client";
+import { nextTurn, performance } from "#platform";
+import { unref } from "./waits/keep-alive.js";
 
 /**
  * Its timers do not keep the process alive. Work that must finish keeps a socket or file open.
@@ -17,8 +17,7 @@ export const systemClock: Clock = {
     const runUnlessCancelled = (): void => {
       if (!isCancelled) run();
     };
-    // Node runs timers first, then reads sockets, and then runs immediates.
-    const timer = setTimeout(() => setImmediate(runUnlessCancelled), delayMs).unref();
+    const timer = unref(setTimeout(() => nextTurn(runUnlessCancelled), delayMs));
     return () => {
       isCancelled = true;
       clearTimeout(timer);

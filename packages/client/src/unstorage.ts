@@ -1,9 +1,9 @@
 /** `@kvorum/client/unstorage`: a driver for unstorage (docs/guide/adapters.md). */
 import { PlainStore } from "@kvorum/client/internal";
 import type { Driver } from "unstorage";
+import { utf8 } from "#platform";
 import { lasting } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
-import { utf8 } from "./codecs/utf8.js";
 
 export interface KvorumDriverOptions extends AdapterOptions {
   /** Keys are stored as `base:key`, so that several storages can share a bucket. */

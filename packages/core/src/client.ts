@@ -4,6 +4,7 @@
  */
 export * from "./access/rights.js";
 export * from "./access/token.js";
+export * from "./base/base64url.js";
 export * from "./base/bytes.js";
 export type * from "./base/document-action.js";
 export * from "./base/document-size.js";

@@ -1,6 +1,7 @@
 /** How Keyv's values are stored, and when they end. */
 import { deserialize, serialize } from "node:v8";
-import { strictText, utf8 } from "../codecs/utf8.js";
+import { utf8 } from "#platform";
+import { strictText } from "../codecs/utf8.js";
 import { lasting, until, type Draft, type Stored } from "./changes.js";
 
 const TEXT_TYPE = "text/plain; charset=utf-8";

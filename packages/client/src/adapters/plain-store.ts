@@ -2,11 +2,11 @@
  * A bucket of either kind as other libraries expect a store: a key has one value, and its calls take effect in their order.
  * The adapters import it by the package's name. A project may hold two copies of the client, and only so do they get the one whose errors they meet.
  */
+import { warn } from "#platform";
 import { at, errorAt } from "../buckets/error-at.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { shownKey } from "../key.js";
 import { untilAnswered } from "../passing.js";
-import { warn } from "../warnings.js";
 import { Burst, type Pace } from "./burst.js";
 import type { Change, Stored } from "./changes.js";
 import { clientFrom, type AdapterOptions } from "./client-source.js";

@@ -14,7 +14,8 @@ export function errorAt(place: string, error: unknown, timeoutMs?: number): unkn
   const isOfPart = error instanceof TimeoutError && timeoutMs !== undefined && error.timeoutMs !== timeoutMs;
   const told = isOfPart ? new TimeoutError(error.waitedFor, timeoutMs, { effect, cause, trace }) : error;
   told.message = `${place}: ${told.message}`;
-  Error.captureStackTrace(told, errorAt);
+  // Older browsers lack it.
+  Error.captureStackTrace?.(told, errorAt);
   located.add(told);
   return told;
 }

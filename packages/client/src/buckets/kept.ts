@@ -1,5 +1,5 @@
 /** What a value keeps if it is read and written back: its content type and its expiry time. */
-import { isDeepStrictEqual } from "node:util";
+import { isDeepStrictEqual } from "#platform";
 import type { Codec } from "../codecs/codec.js";
 import { DEFAULT_CONTENT_TYPE } from "../commands.js";
 import type { PutOptions as RawPutOptions } from "../request-options.js";

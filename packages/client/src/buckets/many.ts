@@ -1,9 +1,9 @@
 /** Calls for many keys. Each key has a result of its own, and one that fails does not reject the whole call. */
-import { createHash } from "node:crypto";
 import { sharedLimits } from "@kvorum/core/client";
 import { checkIdempotencyKey } from "../commands.js";
 import { ValidationError } from "../errors.js";
 import { itemKeyOf, nameOf, type ItemKey, type Key } from "../key.js";
+import { hashOfText } from "../primitives.js";
 import type { Duration } from "./durations.js";
 import type { Written } from "./found.js";
 import { inLanes } from "./lanes.js";
@@ -108,8 +108,7 @@ export function keyedByEntry<O extends { readonly idempotencyKey?: string | unde
     const name = nameOf(bucket, entry);
     const mention = (mentions.get(name) ?? 0) + 1;
     mentions.set(name, mention);
-    const hash = createHash("sha256").update(JSON.stringify([idempotencyKey, name, mention]));
-    return { ...options, idempotencyKey: hash.digest("base64url") };
+    return { ...options, idempotencyKey: hashOfText(JSON.stringify([idempotencyKey, name, mention])) };
   };
 }
 

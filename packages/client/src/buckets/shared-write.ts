@@ -1,4 +1,5 @@
 /** One write for several updates of a key, each of which was made from the value of the one before. */
+import { nextTurn } from "#platform";
 import type { Basis } from "../merging/recent-reads.js";
 import type { WriteResult } from "../request-options.js";
 
@@ -26,7 +27,6 @@ export class SharedWrite {
   #timeoutMs = 0;
   #settle: (result: Promise<WriteResult>) => void = () => {};
   readonly #send: Send;
-  readonly #latest: NodeJS.Immediate;
 
   constructor(
     public draft: Draft,
@@ -35,7 +35,7 @@ export class SharedWrite {
     this.#send = send;
     this.result = new Promise((settle) => (this.#settle = settle));
     // A later update may wait for something, even for an earlier one's result. That must not hold the earlier ones up.
-    this.#latest = setImmediate(() => this.send());
+    nextTurn(() => this.send());
   }
 
   /** The write lasts as long as any of its updates waits. No single one of them can abort it. */
@@ -47,7 +47,6 @@ export class SharedWrite {
   send(): void {
     if (this.isSent) return;
     this.isSent = true;
-    clearImmediate(this.#latest);
     this.#settle(this.#send(this.draft, this.draft.context, { timeoutMs: this.#timeoutMs, signal: undefined }));
   }
 }

@@ -1,5 +1,6 @@
 /** Finds the stored value that a put through a schema has edited, by its context or version (SPEC, I631). */
 import { compareAge, mergeVersions, peekContext, printJson, RulesAt, sharedLimits } from "@kvorum/core/client";
+import { copyOf, utf8 } from "#platform";
 import type { Codec } from "../codecs/codec.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import type { Part } from "../codecs/edits/rebuild.js";
@@ -7,7 +8,6 @@ import type { Source } from "../codecs/edits/source.js";
 import { run, tried } from "../codecs/edits/steps.js";
 import { isList, namesIn, printOf } from "../codecs/edits/trees.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { copyOf, utf8 } from "../codecs/utf8.js";
 import { contextBytes } from "../context-text.js";
 import { ConditionFailedError, KvorumError, QuorumNotMetError } from "../errors.js";
 import { MERGING } from "../merging/conflicted.js";

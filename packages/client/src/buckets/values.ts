@@ -2,12 +2,12 @@
  * Applies a bucket's codec and resolver. If either fails, the error carries the key and the siblings, so that the program can recover
  * them.
  */
+import { copyOf } from "#platform";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { schemaOf } from "../codecs/merge-aids.js";
 import { givesOwnBytes } from "../codecs/own-bytes.js";
 import { encodeWith, readWith } from "../codecs/rounded.js";
-import { copyOf } from "../codecs/utf8.js";
 import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../errors.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";

@@ -3,6 +3,7 @@
  * last step before the connection, so each value still has its own operation id, retries, trace and result (SPEC, I141).
  */
 import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core/client";
+import { nextTurn } from "#platform";
 import type { ClientSession } from "../client-session.js";
 import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
 import type { PutGroup, PutOptions, WriteResult } from "../request-options.js";
@@ -56,7 +57,7 @@ export class GatheredPuts {
     if (open !== undefined && open.bytes < BATCH_BYTES_MAX) return open;
     const batch = { group, entries: [], bytes: 0 };
     this.#open.set(group, ofGroup.set(owner, batch));
-    setImmediate(() => {
+    nextTurn(() => {
       this.#open.delete(group);
       void this.#send(batch, bucket, partition, options);
     });

@@ -1,5 +1,6 @@
 /** The codecs of this client: json, text, bytes and msgpack. json and msgpack accept a schema. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { utf8 } from "#platform";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Codec, InputOf } from "./codec.js";
 import { jsonCodec } from "./json-codec.js";
@@ -7,7 +8,7 @@ import { msgpackCodec } from "./msgpack-codec.js";
 import type { NumberOptions, SchemaOptions } from "./options.js";
 import { withOwnBytes } from "./own-bytes.js";
 import { isSchema, withSchema } from "./schema.js";
-import { strictText, utf8 } from "./utf8.js";
+import { strictText } from "./utf8.js";
 
 /** One half of a surrogate pair. UTF-8 cannot encode it; `TextEncoder` would silently replace it and so change the value. */
 const LONE_SURROGATE = /\p{Surrogate}/u;

@@ -1,18 +1,18 @@
 /** Values as JSON, in which no number changes on its way through a program. */
-import { randomUUID } from "node:crypto";
 import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
+import { utf8 } from "#platform";
+import { drawnOnce } from "../primitives.js";
 import type { Codec } from "./codec.js";
 import { Digits, withoutDigits } from "./edits/trees.js";
 import { withAids, type ExactFormat } from "./merge-aids.js";
 import { digitsFor, remember, type ReadNumbers } from "./rounded.js";
-import { strictText, utf8 } from "./utf8.js";
+import { strictText } from "./utf8.js";
 import { jsonFormat, refuseChange } from "./value-check.js";
 
 export const JSON_TYPE = "application/json";
 
 /** `JSON` knows no bigints, so they pass through it as strings that begin with this mark. No stored text can guess it. */
-const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}([^"]+)"`, "g");
+const mark = drawnOnce();
 
 /** `takesToJson`: whether a schema can read what `toJSON` has written, such as a date as text. */
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
@@ -32,7 +32,7 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
     if (text === undefined) throw new TypeError(`${typeof value} has no JSON`);
     refuseChange(format, value, read);
     if (read instanceof Map) text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
-    return utf8(isMarked ? text.replace(MARKED, "$1") : text);
+    return utf8(isMarked ? text.replace(new RegExp(`"${mark()}([^"]+)"`, "g"), "$1") : text);
   };
   const exact: ExactFormat = {
     decode: (bytes) =>
@@ -43,7 +43,7 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
       ),
     encode: (value, read) =>
       encode(
-        withoutDigits(value, (text) => MARK + text),
+        withoutDigits(value, (text) => mark() + text),
         read,
         true,
       ),
@@ -61,16 +61,16 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
 /** Parses JSON, and makes the numbers that `isSpecial` picks from their text. */
 function parseMarked(text: string, isSpecial: (token: string) => boolean, make: (token: string) => unknown): unknown {
   const marked = text.replace(STRING_OR_NUMBER, (token) =>
-    !token.startsWith('"') && isSpecial(token) ? `"${MARK}${token}"` : token,
+    !token.startsWith('"') && isSpecial(token) ? `"${mark()}${token}"` : token,
   );
   if (marked.length === text.length) return JSON.parse(text);
   return JSON.parse(marked, (_name, part: unknown) =>
-    typeof part === "string" && part.startsWith(MARK) ? make(part.slice(MARK.length)) : part,
+    typeof part === "string" && part.startsWith(mark()) ? make(part.slice(mark().length)) : part,
   );
 }
 
 /** Looks at the field itself, because `part` is already a string in a program that gave `BigInt` a `toJSON`. */
 function markBigint(this: Record<string, unknown>, name: string, part: unknown): unknown {
   const field = this[name];
-  return typeof field === "bigint" ? `${MARK}${field}` : part;
+  return typeof field === "bigint" ? `${mark()}${field}` : part;
 }

@@ -3,8 +3,8 @@
  * of an older shape.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { copyOf, warn } from "#platform";
 import { after } from "../waits/after.js";
-import { warn } from "../warnings.js";
 import type { Codec, StoredForm } from "./codec.js";
 import { edited } from "./edits/edit.js";
 import { normalForm, type Form } from "./edits/normal-form.js";
@@ -16,7 +16,6 @@ import { isObject, same, valueAt, withoutDigits, type Path } from "./edits/trees
 import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
 import type { SchemaOptions } from "./options.js";
 import { encodeWith, type ReadNumbers } from "./rounded.js";
-import { copyOf } from "./utf8.js";
 
 /** The issues that a schema found, in one readable line. */
 export class SchemaIssues extends Error {

@@ -1,13 +1,14 @@
 /** The answers of a decision under a schema (SPEC, I631 and I632). */
 import { applyAnswers, parseJson, printJson, valueAt } from "@kvorum/core/client";
 import type { Json } from "@kvorum/core/client";
+import { utf8 } from "#platform";
 import { accepted } from "../buckets/checked-patch.js";
 import type { Codec } from "../codecs/codec.js";
 import { Part, Rebuilt } from "../codecs/edits/rebuild.js";
 import { run, tried } from "../codecs/edits/steps.js";
 import { same } from "../codecs/edits/trees.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { strictText, utf8 } from "../codecs/utf8.js";
+import { strictText } from "../codecs/utf8.js";
 import type { ReadResult } from "../read-result.js";
 import type { Deadline } from "../waits/deadline.js";
 import { shownBy, type View } from "./view.js";

@@ -3,9 +3,9 @@
  * would let a put undo the later updates, and that of the read would count the earlier ones twice. So this process remembers such a
  * draft, and moves an edit of it onto what was written.
  */
-import { randomUUID } from "node:crypto";
 import { mergeVersions, recordChanges, sharedLimits, stampAt, VersionVector } from "@kvorum/core/client";
 import type { MergeRules, MergeVersion } from "@kvorum/core/client";
+import { randomUUID } from "#platform";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { ConditionFailedError } from "../errors.js";
 import { listed, MERGING } from "../merging/conflicted.js";

@@ -1,8 +1,10 @@
 /** The requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
 import { MERGE_PATCH_TYPE } from "@kvorum/core/client";
+import { utf8 } from "#platform";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { ConditionFailedError, KvorumError, type KvorumErrorCode } from "../errors.js";
 import { isPassing, NodeEndedError } from "../passing.js";
+import { textOf } from "../primitives.js";
 
 /** The consistent bucket of locks that name none. */
 export const LOCKS_BUCKET = "_locks";
@@ -46,16 +48,16 @@ export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
     closed: registers.transport.closed,
     async get(name, signal) {
       const found = await bucket.get(name, { signal });
-      return found && { holder: Buffer.from(found.value).toString(), version: found.version };
+      return found && { holder: textOf(found.value), version: found.version };
     },
     async put(name, holder, write) {
       const options = { ...write, ifAbsent: write.ifVersion === undefined };
-      return bucket.put(name, Buffer.from(holder), options).then(({ version }) => version, unlessFailed);
+      return bucket.put(name, utf8(holder), options).then(({ version }) => version, unlessFailed);
     },
     async patch(name, json, ttl) {
       const options = { ttl, patch: { r: undefined } };
-      const written = await registers.write(name, Buffer.from(json), MERGE_PATCH_TYPE, options, registers.deadline({}));
-      return { holder: Buffer.from(written.value as Uint8Array).toString(), version: written.version as string };
+      const written = await registers.write(name, utf8(json), MERGE_PATCH_TYPE, options, registers.deadline({}));
+      return { holder: textOf(written.value as Uint8Array), version: written.version as string };
     },
     delete: async (name, ifVersion) =>
       (await bucket.delete(name, { ifVersion }).then(() => true, unlessFailed)) ?? false,

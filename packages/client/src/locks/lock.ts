@@ -3,6 +3,7 @@
 import { errorAt } from "../buckets/error-at.js";
 import { KvorumError, reasonOf } from "../errors.js";
 import { onEnd } from "../waits/aborts.js";
+import { unref, type Timer } from "../waits/keep-alive.js";
 import type { LockKeys } from "./lock-keys.js";
 
 /** @internal The write that has taken or renewed a lock. */
@@ -36,8 +37,8 @@ export class Lock implements AsyncDisposable {
   readonly token: string;
   readonly #lost = new AbortController();
   #lease: Lease;
-  #renewal: NodeJS.Timeout | undefined;
-  #lapse: NodeJS.Timeout | undefined;
+  #renewal: Timer | undefined;
+  #lapse: Timer | undefined;
   /** The renewal that is running, or the last one. It never rejects. */
   #renewing: Promise<void> = Promise.resolve();
   #trouble = "";
@@ -81,12 +82,12 @@ export class Lock implements AsyncDisposable {
 
   #hold(lease: Lease): void {
     clearTimeout(this.#lapse);
-    this.#lapse = setTimeout(() => this.#lose(), leftOf(lease)).unref();
+    this.#lapse = unref(setTimeout(() => this.#lose(), leftOf(lease)));
     this.#renewAfter(lease.sinceMs + lease.ttl * 1000 * RENEW - performance.now());
   }
 
   #renewAfter(ms: number): void {
-    this.#renewal = setTimeout(() => void (this.#renewing = this.#renew()), Math.max(0, ms)).unref();
+    this.#renewal = unref(setTimeout(() => void (this.#renewing = this.#renew()), Math.max(0, ms)));
   }
 
   async #renew(): Promise<void> {

@@ -1,6 +1,6 @@
 /** Takes a lock by creating its key, and waits while another holder has it. */
-import { randomUUID } from "node:crypto";
 import { sharedLimits } from "@kvorum/core/client";
+import { randomUUID } from "#platform";
 import { msOf, secondsOf, type Duration } from "../buckets/durations.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import { onEnd, pause } from "../waits/aborts.js";

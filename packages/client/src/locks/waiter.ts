@@ -3,7 +3,8 @@
  * waiters enter their names in a second key, the lock's *queue*, and leave the free lock to the first. No guarantee depends on the queue, so its
  * errors are ignored.
  */
-import { createHash } from "node:crypto";
+import { hashOfText } from "../primitives.js";
+import type { Timer } from "../waits/keep-alive.js";
 import type { Found, LockKeys } from "./lock-keys.js";
 
 /** A waiter asks again after a random pause, which lies between these. */
@@ -50,7 +51,7 @@ export class Waiter {
     readonly endMs: number,
   ) {
     // A hash, because the lock's name may be as long as a key can be.
-    this.#key = `_queue/${createHash("sha256").update(String(name)).digest("base64url")}`;
+    this.#key = `_queue/${hashOfText(String(name))}`;
   }
 
   get pauseMs(): number {
@@ -173,7 +174,7 @@ function entriesIn(queue: Found | undefined): Entry[] {
 }
 
 async function atMost(ms: number, work: Promise<void>): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
+  let timer: Timer | undefined;
   await Promise.race([work, new Promise((wake) => (timer = setTimeout(wake, Math.max(0, ms))))]);
   clearTimeout(timer);
 }

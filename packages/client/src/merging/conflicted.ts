@@ -9,8 +9,8 @@ import {
   type Sibling as StoredSibling,
   type OpenPath,
 } from "@kvorum/core/client";
+import { base64url, utf8 } from "#platform";
 import type { Codec } from "../codecs/codec.js";
-import { utf8 } from "../codecs/utf8.js";
 import type { KeyTrouble, Unmerged } from "../errors.js";
 import { keyedHash, nodeText } from "../primitives.js";
 import type { History } from "../resolvers/resolver.js";
@@ -88,7 +88,7 @@ export class Conflicted<T> {
 
   /** The result of a call of the codec, whose `input` names it. Throws if the result is not there yet: see {@link run}. */
   now(input: Uint8Array, call: () => T | Promise<T>): T {
-    const name = (): string => Buffer.from(input).toString("latin1");
+    const name = (): string => base64url(input);
     const known = this.#answers.size > 0 ? this.#answers.get(name()) : undefined;
     if (known !== undefined) return known();
     const given = call();

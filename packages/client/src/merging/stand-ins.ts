@@ -11,7 +11,7 @@ import {
   type Json,
   type MergeVersion,
 } from "@kvorum/core/client";
-import { utf8 } from "../codecs/utf8.js";
+import { utf8 } from "#platform";
 import { canonical, checkDepth } from "../resolvers/canonical.js";
 import type { Sibling } from "../sibling.js";
 

@@ -2,7 +2,7 @@
  * A counter that loses no increment: each process counts in an entry of its own, and merging takes the higher value of
  * each entry (a PN-counter; Shapiro et al. 2011, §3.1.3).
  */
-import { randomUUID } from "node:crypto";
+import { drawnOnce } from "../primitives.js";
 
 /** Increments and decrements of each counting process. It is plain JSON, so that any codec can store it. */
 export interface Counter {
@@ -11,7 +11,7 @@ export interface Counter {
 }
 
 /** A name for each process: if two processes counted under one name, merging would lose increments. */
-const processName = randomUUID().slice(0, 13);
+const processName = drawnOnce();
 
 export const counter = {
   /** The current value; 0 if the counter was never written. */
@@ -25,7 +25,7 @@ export const counter = {
    * after the other. Pass a name only if no other process uses it. The read before the write must contain the latest
    * count under this name; with sloppy quorums it may miss it during a network partition, so use a session there.
    */
-  add(to: Counter | undefined, by: number, who: string = processName): Counter {
+  add(to: Counter | undefined, by: number, who: string = processName().slice(0, 13)): Counter {
     if (!Number.isSafeInteger(by)) throw new RangeError(`a counter counts whole numbers, not ${by}`);
     const { up, down } = to ?? { up: {}, down: {} };
     return by >= 0 ? { up: counted(up, who, by), down } : { up, down: counted(down, who, -by) };

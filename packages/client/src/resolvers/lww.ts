@@ -2,9 +2,9 @@
  * The resolver that keeps the newest value, and the warning to a program that uses it where the cluster keeps siblings.
  */
 import { compareAge, type Sibling as StoredSibling } from "@kvorum/core/client";
+import { warn } from "#platform";
 import { Conflicted } from "../merging/conflicted.js";
 import type { Transport } from "../transports/transport.js";
-import { warn } from "../warnings.js";
 import { newest, type AnyResolver } from "./resolver.js";
 
 /** One function for all buckets, so that it can be recognised. */

@@ -2,7 +2,7 @@
  * Checks whether a resolver is safe: clients that see the same siblings in another order, in other groups or repeatedly must get the
  * same value. If not, it reports a counter-example.
  */
-import { inspect } from "node:util";
+import { inFull } from "#platform";
 import { ConflictError } from "../errors.js";
 import type { Sibling } from "../read-result.js";
 import { same } from "../resolvers/canonical.js";
@@ -68,7 +68,7 @@ function brokenLaw<T>(resolver: Resolver<T>, triple: readonly T[]): ResolverLawE
   // Two equal changes of a counter must count twice, so with an ancestor the other laws need not hold.
   const value = triple[2] as T;
   const found = firstBroken([breaksTotal, breaksPair], resolver, siblings.slice(0, 2), { ancestor: { value } });
-  return found && new ResolverLawError(found.law, `with the ancestor ${shown(value)}, ${found.counterExample}`);
+  return found && new ResolverLawError(found.law, `with the ancestor ${inFull(value)}, ${found.counterExample}`);
 }
 
 function firstBroken<T>(
@@ -91,19 +91,19 @@ function firstBroken<T>(
 }
 
 function breaksTotal<T>(resolver: Resolver<T>, siblings: readonly Sibling<T>[]): ResolverLawError | undefined {
-  const before = inspect(siblings, { depth: Infinity });
+  const before = inFull(siblings);
   const [first, second] = [resolver(siblings), resolver(siblings)];
   if (first === undefined || isThenable(first)) {
     const gave = first === undefined ? "undefined" : "a promise";
     return new ResolverLawError("total", `for ${listed(siblings)} it gives ${gave}`);
   }
-  if (inspect(siblings, { depth: Infinity }) !== before) {
+  if (inFull(siblings) !== before) {
     return new ResolverLawError("total", `it changes its siblings: they were ${before}`);
   }
   if (same(first, second)) return undefined;
   return new ResolverLawError(
     "deterministic",
-    `for ${listed(siblings)} it gives ${shown(first)} once and ${shown(second)} then`,
+    `for ${listed(siblings)} it gives ${inFull(first)} once and ${inFull(second)} then`,
   );
 }
 
@@ -130,7 +130,7 @@ function breaksOrderOf<T>(
   for (const order of orders) {
     const otherwise = resolver(order);
     if (same(asGiven, otherwise)) continue;
-    const story = `${listed(siblings)} gives ${shown(asGiven)}, and ${listed(order)} gives ${shown(otherwise)}`;
+    const story = `${listed(siblings)} gives ${inFull(asGiven)}, and ${listed(order)} gives ${inFull(otherwise)}`;
     return new ResolverLawError("commutative", story);
   }
   return undefined;
@@ -146,7 +146,7 @@ function breaksTwin<T>(resolver: Resolver<T>, siblings: readonly Sibling<T>[]): 
     { ...again, value: once },
   ]);
   if (same(once, twice)) return undefined;
-  const story = `${shown(a.value)} twice gives ${shown(once)}, and that twice gives ${shown(twice)}`;
+  const story = `${inFull(a.value)} twice gives ${inFull(once)}, and that twice gives ${inFull(twice)}`;
   return new ResolverLawError("idempotent", story);
 }
 
@@ -155,7 +155,7 @@ function breaksRepetition<T>(resolver: Resolver<T>, siblings: readonly Sibling<T
   const asGiven = resolver(siblings);
   const oneMore = resolver([...siblings, twinOf(a)]);
   if (same(oneMore, asGiven)) return undefined;
-  const story = `${listed(siblings)} gives ${shown(asGiven)}, and with ${shown(a.value)} once more it gives ${shown(oneMore)}`;
+  const story = `${listed(siblings)} gives ${inFull(asGiven)}, and with ${inFull(a.value)} once more it gives ${inFull(oneMore)}`;
   return new ResolverLawError("idempotent", story);
 }
 
@@ -176,8 +176,8 @@ function breaksGroups<T>(resolver: Resolver<T>, siblings: readonly Sibling<T>[])
     const inSteps = resolver([{ ...newest([x, y]), value: pair }, z]);
     if (same(together, inSteps)) continue;
     const story =
-      `${listed(siblings)} at once gives ${shown(together)}; ${listed([x, y])} first gives ${shown(pair)}, ` +
-      `and that with ${shown(z.value)} gives ${shown(inSteps)}`;
+      `${listed(siblings)} at once gives ${inFull(together)}; ${listed([x, y])} first gives ${inFull(pair)}, ` +
+      `and that with ${inFull(z.value)} gives ${inFull(inSteps)}`;
     return new ResolverLawError("associative", story);
   }
   return undefined;
@@ -188,9 +188,5 @@ function isThenable(value: unknown): boolean {
 }
 
 function listed(siblings: readonly Sibling<unknown>[]): string {
-  return `[${siblings.map(({ value }) => shown(value)).join(", ")}]`;
-}
-
-function shown(value: unknown): string {
-  return inspect(value, { depth: 6, breakLength: Infinity });
+  return `[${siblings.map(({ value }) => inFull(value)).join(", ")}]`;
 }

@@ -1,5 +1,4 @@
 /** A complete node in memory: the real core with a store that keeps nothing on disk and a network without other members. */
-import { getRandomValues, randomInt } from "node:crypto";
 import {
   defaultSettings,
   limits,
@@ -11,6 +10,7 @@ import {
   type Node,
   type Primitives,
 } from "@kvorum/core";
+import { nextTurn } from "#platform";
 import { NodeTransport } from "../transports/node-transport.js";
 import { mergeText } from "../merging/text.js";
 import { createPrimitives } from "../primitives.js";
@@ -31,13 +31,13 @@ export async function memoryNode(clock: Clock = systemClock): Promise<{
   readonly close: () => Promise<void>;
 }> {
   const primitives = { ...(await createPrimitives()), mergeText };
-  const storage = new MemoryStorage((run) => void setImmediate(run));
+  const storage = new MemoryStorage(nextTurn);
   const node = await new Promise<Node>((resolve, reject) => {
     const starter = new Starter({
       ...{ primitives, clock, storage, network: noNetwork, name: "memory", settings: defaultSettings },
       ...{ partitions: PARTITIONS, replicas: undefined },
-      rng: new Rng(randomInt(2 ** 32)),
-      entropy: (count) => getRandomValues(new Uint8Array(count)),
+      rng: new Rng(Math.floor(Math.random() * 2 ** 32)),
+      entropy: (count) => crypto.getRandomValues(new Uint8Array(count)),
       log: () => {},
       onNode: (started, begin) => {
         begin({ address: "", http: "" });

@@ -2,7 +2,7 @@
  * An idempotency key that the client draws for a transaction. It decides which members hold the transaction's record, and these may be down while the
  * keys' owners are up. So after a missed quorum the client draws another one, unless a request with the first may have taken effect (SPEC, I553).
  */
-import { randomUUID } from "node:crypto";
+import { randomUUID } from "#platform";
 import { KvorumError } from "../errors.js";
 
 export class DrawnKey {

@@ -2,6 +2,7 @@
  * Lets the transactions of one client that need the same keys take turns, first come first served. Running at once, all but one would lose again. No
  * guarantee depends on a turn, so it lapses when its holder is slow: a function that hangs delays the others only briefly.
  */
+import { unref } from "../waits/keep-alive.js";
 
 const TURN_MS = 500;
 
@@ -31,7 +32,7 @@ export class KeyTurns {
     const given = new Promise<void>((resolve) => (end = resolve));
     const begun = Promise.all(names.flatMap((name) => this.#last.get(name) ?? [])).then(() => {});
     const ended = begun.then(async () => {
-      const lapse = setTimeout(end, TURN_MS).unref();
+      const lapse = unref(setTimeout(end, TURN_MS));
       await given;
       clearTimeout(lapse);
       for (const ends of [this.#last, this.#lastWrite])

@@ -1,6 +1,6 @@
 /** Keeps other writers from the keys of a read until the write that follows it, for up to a second (decision 70). */
-import { createHash } from "node:crypto";
-import { isWrite, type Operation } from "@kvorum/core/client";
+import { isWrite, u32At, type Operation } from "@kvorum/core/client";
+import { sha256, utf8 } from "#platform";
 import type { TransactOptions } from "../request-options.js";
 import type { Transport } from "../transports/transport.js";
 import { DrawnKey } from "./drawn-key.js";
@@ -28,7 +28,7 @@ export class Reservation {
   ) {
     // Only every other time, or a function that is too slow to win would keep the head of the line to itself.
     this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
-    this.affinity = createHash("sha256").update(contested).digest().readUInt32BE() / 2 ** 32;
+    this.affinity = u32At(sha256(utf8(contested)), 0) / 2 ** 32;
   }
 
   /** The options of a request that is about to be sent: reads make the reservation, and writes use it. */

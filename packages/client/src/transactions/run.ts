@@ -2,9 +2,9 @@
  * One run of a transaction's function. It notes the version of each key that it reads, and keeps the writes for the commit. Each request for
  * further keys also checks those that were read before, so the function never sees values of different moments (SPEC, I379).
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyNamesProblem, sharedLimits, valueBytesOf } from "@kvorum/core/client";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
+import { nextTurn } from "#platform";
 import { secondsOf } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { contentTypeOf, keeping } from "../buckets/kept.js";
@@ -188,7 +188,7 @@ export class Run implements Transaction {
     this.#hasReturned = true;
     do {
       await Promise.all(this.#getting);
-      await nextTurn();
+      await new Promise<void>(nextTurn);
     } while (this.#getting.size > 0);
     this.end();
     if (this.#isUsedLate) refuse(ENDED);

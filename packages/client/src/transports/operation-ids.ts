@@ -1,5 +1,4 @@
 /** Names a client's writes, so that members recognise a retry (SPEC, I72). */
-import { getRandomValues } from "node:crypto";
 
 const ID_BYTES = 16;
 /** Seven bytes count more writes than a JavaScript number can. */
@@ -7,7 +6,7 @@ const COUNTER_BYTES = 7;
 
 /** Returns a function that gives unique ids: random bytes that are drawn once, and a counter. */
 export function operationIds(): () => Uint8Array {
-  const name = getRandomValues(new Uint8Array(ID_BYTES - COUNTER_BYTES));
+  const name = crypto.getRandomValues(new Uint8Array(ID_BYTES - COUNTER_BYTES));
   let count = 0;
   return () => {
     const id = new Uint8Array(ID_BYTES);

@@ -1,12 +1,12 @@
 /** The option `ordered` of available buckets: the first request for a bucket waits until that is ordered (I992). */
 import { bucketCommand, sharedLimits, type KeyPage, type WatchQuery } from "@kvorum/core/client";
+import { warn } from "#platform";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
 import { KvorumError } from "../errors.js";
 import type { Key } from "../key.js";
 import type { ReadResult } from "../read-result.js";
 import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import { Deadline } from "../waits/deadline.js";
-import { warn } from "../warnings.js";
 import { TransportAround } from "./around.js";
 import type { ChangePage, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
 

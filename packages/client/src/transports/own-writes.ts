@@ -3,10 +3,10 @@
  * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers and documents need none of this.
  */
 import { sharedLimits } from "@kvorum/core/client";
+import { warn } from "#platform";
 import { nameOf, shownKey, type Key } from "../key.js";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
-import { warn } from "../warnings.js";
 import { TransportAround } from "./around.js";
 import { LastReads } from "./last-reads.js";
 import { Recent } from "./recent.js";

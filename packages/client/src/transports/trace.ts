@@ -2,8 +2,8 @@
  * Publishes each request on a `diagnostics_channel`, at its start and at its end. Without a subscriber this costs nothing
  * (docs/guide/observability.md).
  */
-import { tracingChannel } from "node:diagnostics_channel";
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
+import { tracer } from "#platform";
 import { itemKeyOf, type Key } from "../key.js";
 import type {
   CallOptions,
@@ -58,15 +58,8 @@ export interface RequestTrace {
   error?: unknown;
 }
 
-const channel = tracingChannel<string, RequestTrace>(REQUEST_CHANNEL);
-// Separate channels, because `hasSubscribers` of a whole tracing channel does not exist in all versions of Node 20.
-const { start, end, asyncStart, asyncEnd, error } = channel;
-const isWatched = (): boolean =>
-  start.hasSubscribers ||
-  asyncEnd.hasSubscribers ||
-  error.hasSubscribers ||
-  end.hasSubscribers ||
-  asyncStart.hasSubscribers;
+const channel = tracer<RequestTrace>(REQUEST_CHANNEL);
+const { isWatched } = channel;
 
 type Traced<T> = (trace: RequestTrace | undefined) => Promise<T>;
 
@@ -172,7 +165,7 @@ function traced<T>(
     durationMs: 0,
   };
   const startedMs = performance.now();
-  return channel.tracePromise(async () => {
+  return channel.trace(async () => {
     try {
       return await run(trace);
     } finally {

@@ -3,7 +3,8 @@
  * their changes one after the other, and one write on the condition that the key still has the version of the read. Between clients,
  * the member that answers the reads keeps the order (core's key-lines.ts).
  */
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { equalBytes } from "@kvorum/core/client";
+import { nextTurn } from "#platform";
 import { ConditionFailedError, ValidationError } from "../errors.js";
 import { hasSort, nameOf } from "../key.js";
 import { Outdated, type Base } from "./target.js";
@@ -85,11 +86,11 @@ async function change(base: Base, updates: Line): Promise<void> {
       // A change that waits for something must not hold up the earlier ones: it may be waiting for their result.
       // Nor may it spend its call's time on an outdated value.
       const isOpen = !batch.isEmpty || batch.base.confirm !== undefined;
-      if (isOpen && (await Promise.race([tried, nextTurn()])) === undefined) {
+      if (isOpen && (await Promise.race([tried, new Promise<void>(nextTurn)])) === undefined) {
         const { held } = batch;
         batch = await (batch.isEmpty ? batch.confirm(updates) : batch.write());
         // In a fault, the write was merged with others, which this change has not seen.
-        if (!held || !batch.held || Buffer.compare(held.bytes, batch.held.bytes) !== 0) return;
+        if (!held || !batch.held || !equalBytes(held.bytes, batch.held.bytes)) return;
       }
       tried = await tried;
     }

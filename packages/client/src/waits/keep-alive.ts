@@ -7,8 +7,15 @@
 /** How long the process may be kept alive after the last answer. */
 const LOOK_MS = 20;
 
+export type Timer = ReturnType<typeof setTimeout>;
+
+/** Lets the process end before the timer. In a page, a timer is only a number. */
+export function unref(timer: Timer): Timer {
+  return (timer as { unref?(): Timer }).unref?.() ?? timer;
+}
+
 export class KeepAlive {
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
 
   /** `isNeeded` tells whether a call still waits. */
   constructor(readonly isNeeded: () => boolean) {}

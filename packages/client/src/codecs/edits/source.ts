@@ -1,4 +1,5 @@
 /** What a write through a schema was made from. */
+import { equalBytes } from "@kvorum/core/client";
 import { originOf, type Reading } from "./origins.js";
 import { Part, type Basis } from "./rebuild.js";
 import { tried, type Steps } from "./steps.js";
@@ -27,7 +28,7 @@ export function* basisOf(
   }
   if (parts.size === 0) return undefined;
   const isOf = (reading: Reading, stored: Uint8Array | undefined): boolean =>
-    reading.schema === schema && stored !== undefined && Buffer.compare(reading.bytes, stored) === 0;
+    reading.schema === schema && stored !== undefined && equalBytes(reading.bytes, stored);
   const known = new Map<Reading, Part | undefined>();
   const rootOf = (reading: Reading): Part | undefined => {
     if (!known.has(reading)) {

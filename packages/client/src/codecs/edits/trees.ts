@@ -1,5 +1,5 @@
 /** Compares and walks the values of programs, which may hold more than JSON does. */
-import { inspect } from "node:util";
+import { base64url, inFull } from "#platform";
 
 export type Fields = Readonly<Record<string, unknown>>;
 export type Path = readonly (string | number)[];
@@ -69,7 +69,7 @@ export function printOf(value: unknown): string {
   if (!isObject(value)) return typeof value === "string" ? JSON.stringify(value) : String(value);
   if (value instanceof Frozen) return value.print;
   if (value instanceof Digits) return String(value.toJSON());
-  if (value instanceof Uint8Array) return `<${Buffer.from(value).toString("base64")}>`;
+  if (value instanceof Uint8Array) return `<${base64url(value)}>`;
   if (isList(value)) return `[${value.map(printOf).join()}]`;
   if (hasFields(value)) {
     const names = Object.keys(value).filter((name) => value[name] !== undefined);
@@ -79,7 +79,7 @@ export function printOf(value: unknown): string {
       .join()}}`;
   }
   if ("toJSON" in value) return printOf((value as { toJSON(): unknown }).toJSON());
-  return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null });
+  return inFull(value);
 }
 
 /** Copies only the parts that hold {@link Digits}. */

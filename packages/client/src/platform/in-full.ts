@@ -1,0 +1,26 @@
+/** Any value as text, where Node's `inspect` is missing. Values that a program can tell apart by their contents get different texts. */
+
+/** `around`: the objects that contain `value`. */
+export function inFull(value: unknown, around: readonly object[] = []): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value !== "object" || value === null) return Object.is(value, -0) ? "-0" : String(value);
+  if (around.includes(value)) return `[Circular ${around.indexOf(value)}]`;
+  const inner = (part: unknown): string => inFull(part, [...around, value]);
+  if (Array.isArray(value)) return `[${value.map(inner).join(", ")}]`;
+  const kind = (Object.getPrototypeOf(value) as object | null)?.constructor?.name ?? "[null prototype]";
+  const fields = ArrayBuffer.isView(value) ? [] : Object.entries(value);
+  const parts = [...contentsOf(value).map(inner), ...fields.map(([name, part]) => `${inner(name)}: ${inner(part)}`)];
+  return `${kind === "Object" ? "" : `${kind} `}{ ${parts.join(", ")} }`;
+}
+
+/** What an object keeps outside of its fields. */
+function contentsOf(value: object): unknown[] {
+  if (value instanceof Date) return [value.getTime()];
+  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)];
+  if (ArrayBuffer.isView(value)) return [...new Uint8Array(value.buffer, value.byteOffset, value.byteLength)];
+  if (value instanceof Map || value instanceof Set) return [...value];
+  // Such as a URL, a regular expression or an error.
+  const { toString } = value as { readonly toString?: unknown };
+  return typeof toString === "function" && toString !== Object.prototype.toString ? [toString.call(value)] : [];
+}

@@ -1,0 +1,109 @@
+/**
+ * `#platform` for Node.js, Bun and Deno: all that the client takes from Node's own modules and globals. web.ts has the same exports for
+ * pages and edge workers, and `imports` in package.json chooses between them.
+ */
+import * as crypto from "node:crypto";
+import { tracingChannel } from "node:diagnostics_channel";
+import { inspect } from "node:util";
+import xxhash from "xxhash-wasm";
+import type { Hash64, Tracer } from "./types.js";
+
+export { randomUUID } from "node:crypto";
+// The global `performance` is a getter, which costs as much as reading the time.
+export { performance } from "node:perf_hooks";
+export { isDeepStrictEqual } from "node:util";
+
+/** Calls `run` when the sockets that are ready have been read. */
+export function nextTurn(run: () => void): void {
+  setImmediate(run);
+}
+
+/** Calls `run` when the current callback has returned, before any socket is read. */
+export function nextTick(run: () => void): void {
+  process.nextTick(run);
+}
+
+/** `Buffer` writes into memory that is already allocated. `TextEncoder` allocates each time and took twice as long (measured on 1 KiB). */
+export function utf8(text: string): Uint8Array {
+  return plain(Buffer.from(text, "utf8"));
+}
+
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  return plain(Buffer.from(bytes));
+}
+
+function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
+/** V8 keeps small arrays in its heap. To ask one for its `buffer` moves it out, which costs more than a copy to here. */
+const room = Buffer.alloc(256);
+
+export function base64url(bytes: Uint8Array): string {
+  if (bytes.length > room.length) return Buffer.from(bytes).toString("base64url");
+  room.set(bytes);
+  return room.toString("base64url", 0, bytes.length);
+}
+
+export function hex(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("hex");
+}
+
+/** `text` must have only the letters of base64url. Bits that fill no byte are ignored. */
+export function fromBase64url(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64url"));
+}
+
+/**
+ * The first `length` bytes of the hash. `crypto.hash` costs a fifth of creating a hash object, and a string a third of a Buffer, whose
+ * memory is outside V8's heap.
+ */
+export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
+  const text = crypto.hash("sha256", bytes, "binary");
+  const hash = new Uint8Array(length);
+  for (let i = 0; i < length; i++) hash[i] = text.charCodeAt(i);
+  return hash;
+}
+
+/**
+ * So much fits into the first page of the WebAssembly's memory, beside a hasher's state. A longer input would grow the memory, which
+ * detaches its buffer. V8 then throws away all compiled code of the process that uses a typed array, and compiles it with further checks.
+ */
+const PIECE_BYTES = 60 * 1024;
+
+/** Asynchronous because it compiles the WebAssembly. */
+export async function loadHash64(): Promise<Hash64> {
+  const hashes = await xxhash();
+  return (bytes, seed = 0n) => {
+    if (bytes.length <= PIECE_BYTES) return hashes.h64Raw(bytes, seed);
+    const hasher = hashes.create64(seed);
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) hasher.update(bytes.subarray(at, at + PIECE_BYTES));
+    return hasher.digest();
+  };
+}
+
+/** Any value as text, with nothing left out. */
+export function inFull(value: unknown): string {
+  return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity });
+}
+
+/** Tells of a likely mistake of the program. `node --no-warnings` silences it, and `--trace-warnings` shows the call. */
+export function warn(code: string, text: string): void {
+  process.emitWarning(text, { type: "KvorumWarning", code });
+}
+
+/** Publishes on the tracing channel with this name. */
+export function tracer<Context extends object>(name: string): Tracer<Context> {
+  const channel = tracingChannel<string, Context>(name);
+  // Separate channels, because `hasSubscribers` of a whole tracing channel does not exist in all versions of Node 20.
+  const { start, end, asyncStart, asyncEnd, error } = channel;
+  return {
+    isWatched: () =>
+      start.hasSubscribers ||
+      asyncEnd.hasSubscribers ||
+      error.hasSubscribers ||
+      end.hasSubscribers ||
+      asyncStart.hasSubscribers,
+    trace: (run, context) => channel.tracePromise(run, context),
+  };
+}

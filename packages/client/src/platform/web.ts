@@ -1,0 +1,72 @@
+/** `#platform` for pages and edge workers: the exports of node.ts, which says what they do, made of standard APIs. */
+import { encodeBase64url } from "@kvorum/core/client";
+import { sha256 as wholeSha256 } from "@noble/hashes/sha2.js";
+import { inFull } from "./in-full.js";
+import type { Hash64, Tracer } from "./types.js";
+import { xxh64 } from "./xxh64.js";
+
+export { encodeBase64url as base64url, inFull };
+
+export const performance = { now: (): number => globalThis.performance.now() };
+
+/** Pages that were loaded without TLS have no `crypto.randomUUID`. */
+export function randomUUID(): string {
+  return hex(crypto.getRandomValues(new Uint8Array(16))).replace(/(.{8})(.{4}).(.{3}).(.{3})/, "$1-$2-4$3-8$4-");
+}
+
+export function isDeepStrictEqual(a: unknown, b: unknown): boolean {
+  return inFull(a) === inFull(b);
+}
+
+/** By a message, because hidden tabs delay timers by up to a minute. Cloudflare's workerd delivers messages within the same turn. */
+export function nextTurn(run: () => void): void {
+  if (typeof MessageChannel === "undefined" || "WebSocketPair" in globalThis) return void setTimeout(run);
+  const { port1, port2 } = new MessageChannel();
+  port1.addEventListener("message", () => {
+    port1.close();
+    run();
+  });
+  port1.start();
+  port2.postMessage(null);
+}
+
+export function nextTick(run: () => void): void {
+  queueMicrotask(run);
+}
+
+const encoder = new TextEncoder();
+
+export function utf8(text: string): Uint8Array {
+  return encoder.encode(text);
+}
+
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes);
+}
+
+export function hex(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+export function fromBase64url(text: string): Uint8Array {
+  const whole = text.length % 4 === 1 ? text.slice(0, -1) : text;
+  return Uint8Array.from(atob(whole.replaceAll("-", "+").replaceAll("_", "/")), (byte) => byte.charCodeAt(0));
+}
+
+/** The browser's own SHA-256 is asynchronous, and merging is not. */
+export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
+  return wholeSha256(bytes).slice(0, length);
+}
+
+export function loadHash64(): Promise<Hash64> {
+  return Promise.resolve(xxh64);
+}
+
+export function warn(code: string, text: string): void {
+  console.warn(`[${code}] KvorumWarning: ${text}`);
+}
+
+/** There is no `diagnostics_channel`, and so no subscriber. */
+export function tracer<Context extends object>(_name: string): Tracer<Context> {
+  return { isWatched: () => false, trace: (run) => run() };
+}
