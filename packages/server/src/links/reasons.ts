@@ -38,8 +38,7 @@ export function endingOfError(to: string, { code = "", message, syscall }: NodeJ
 /** For an answer that does not open the connection. `body` may be only its beginning. */
 export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: IncomingMessage, body: string): Ending {
   const [said, detail] = [`${to} answers ${status}`, detailOf(body)];
-  if (status >= 500 || status === 408 || status === 429)
-    return offline(`${said}: ${detail ?? "a proxy there reaches no member, or is overloaded"}`);
+  if (isPassing(status)) return offline(`${said}: ${detail ?? "a proxy there reaches no member, or is overloaded"}`);
   if (status >= 300 && status < 400)
     return refused(`${said}, and a link follows no redirect; it leads to ${shown(headers.location ?? "no address")}`);
   if (detail === undefined) return refused(`${said}, but not as Kvorum does; check the address, and any proxy there`);
@@ -47,6 +46,18 @@ export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: 
   if ((status === 401 || status === 404) && headers[LINK_HEADER.toLowerCase()] === undefined)
     return refused(`${said}: it runs a release before 0.3, which has no links, or the address has a wrong path`);
   return refused(`${said}: ${detail}`);
+}
+
+/** For a forward proxy that opens no tunnel. */
+export function endingOfTunnel(to: string, proxy: string, status: number): Ending {
+  const said = `the proxy ${proxy} answers ${status}`;
+  if (isPassing(status)) return offline(`${said}: it can't reach ${to}`);
+  if (status === 407) return refused(`${said}: its URL needs the right login, as in http://USER:PASSWORD@HOST:PORT`);
+  return refused(`${said}: it allows no CONNECT to ${to}; allow that there, or add the host to NO_PROXY`);
+}
+
+function isPassing(status: number): boolean {
+  return status >= 500 || status === 408 || status === 429;
 }
 
 function detailOf(body: string): string | undefined {

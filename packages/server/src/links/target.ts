@@ -30,8 +30,13 @@ export function checkLinkTarget({ to, token, ca, insecure }: LinkTarget, isNodeI
   return ok({ to: [...addresses].join(), token, ca: certificates.value, insecure: insecure === true });
 }
 
-export function isOnLoopback({ hostname }: URL): boolean {
-  return isLoopback({ host: hostname.replace(/^\[|\]$/g, ""), port: 0 });
+export function isOnLoopback(url: URL): boolean {
+  return isLoopback({ host: hostOf(url), port: 0 });
+}
+
+/** Without the brackets of an IPv6 address. */
+export function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, "");
 }
 
 function urlOf(text: string, hasCa: boolean): URL | undefined {

@@ -5,8 +5,10 @@ import type { LookupFunction } from "node:net";
 import { LINK_PROTOCOL } from "@kvorum/core";
 import type { LinkApi, LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "@kvorum/core";
 import { Line, SOCKET_OPTIONS, type LineContext } from "./line.js";
+import { proxyFor, Tunnel } from "./proxy.js";
 import { endingOfAnswer, endingOfError, offline, refused } from "./reasons.js";
 import { checkLinkTarget, isOnLoopback, LINK_PATH } from "./target.js";
+import { trustFor } from "./trust.js";
 
 export interface LinkTransportOptions extends Pick<LineContext, "clock" | "faults"> {
   /** The node's `--insecure`. */
@@ -72,23 +74,27 @@ export class LinkTransport {
     const { WebSocket } = await import("ws");
     const checked = this.#check(target);
     if (!checked.ok) return line.end(refused(checked.failure.detail));
-    if (line.isEnded) return;
     const { to, token, ca } = checked.value;
     const url = new URL(to + LINK_PATH);
+    const proxy = proxyFor(url, process.env);
+    if (!proxy.ok) return line.end(refused(proxy.failure.detail));
+    const tunnel = proxy.value && (await Tunnel.through(proxy.value, ca));
+    if (line.isEnded) return;
     const socket = new WebSocket(url, LINK_PROTOCOL, {
       ...SOCKET_OPTIONS,
-      ...(ca !== undefined && { ca, allowPartialTrustChain: true }),
+      ...trustFor(url, ca),
       ...(isOnLoopback(url) && { lookup: lookUpLoopback }),
+      agent: tunnel?.agent,
       headers: { Authorization: `Bearer ${token}` },
       followRedirects: false,
-      rejectUnauthorized: true,
       // A program whose embedded node is idle ends without `close`, also with a link.
       finishRequest: (request) => void request.once("socket", (opened) => opened.unref()).end(),
     });
-    line.attach(socket, (error) => endingOfError(to, error));
+    line.attach(socket, (error) => tunnel?.ending(to, error) ?? endingOfError(to, error));
+    socket.on("close", () => tunnel?.close());
     socket.on("unexpected-response", (_, answer) => {
       let body = "";
-      const end = (): void => line.end(endingOfAnswer(to, answer, body));
+      const end = (): void => line.end(tunnel?.ending(to) ?? endingOfAnswer(to, answer, body));
       answer.setEncoding("utf8").on("end", end).on("error", end);
       answer.on("data", (piece: string) => {
         body += piece;

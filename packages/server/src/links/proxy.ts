@@ -1,0 +1,73 @@
+/** A link's way through the forward proxy that HTTPS_PROXY or HTTP_PROXY names. */
+import type { Agent } from "node:http";
+import { BlockList, isIP } from "node:net";
+import { fail, ok, type Outcome } from "@kvorum/core";
+import { endingOfError, endingOfTunnel, type Ending } from "./reasons.js";
+import { hostOf, isOnLoopback } from "./target.js";
+import { trustFor } from "./trust.js";
+
+/** One CONNECT. TLS runs inside it, so the proxy sees neither the token nor the data. */
+export class Tunnel {
+  /** Of the proxy's response, once it has come. */
+  #status: number | undefined;
+
+  private constructor(
+    readonly agent: Agent,
+    /** Without user and password, because it is shown. */
+    private readonly origin: string,
+    /** The agent alone would go on waiting for a silent proxy. */
+    readonly close: () => void,
+  ) {
+    agent.on("proxyConnect", ({ statusCode }: { readonly statusCode: number }) => (this.#status = statusCode));
+  }
+
+  static async through(proxy: URL, ca: string | undefined): Promise<Tunnel> {
+    const { HttpsProxyAgent } = await import("https-proxy-agent");
+    const closing = new AbortController();
+    const agent = new HttpsProxyAgent(proxy, { ...trustFor(proxy, ca), signal: closing.signal });
+    return new Tunnel(agent, proxy.origin, () => closing.abort());
+  }
+
+  /** Why the call has failed at the proxy; undefined if it has reached the other site. */
+  ending(to: string, error?: Error): Ending | undefined {
+    if (this.#status === undefined) return error && endingOfError(`the proxy ${this.origin}`, error);
+    return this.#status === 200 ? undefined : endingOfTunnel(to, this.origin, this.#status);
+  }
+}
+
+/** The variables mean what they mean to curl. Undefined for a direct call. A failure never quotes the variable, which may hold a password. */
+export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Outcome<URL | undefined> {
+  const valueOf = (name: string): string => (env[name.toLowerCase()] || env[name] || "").trim();
+  const variable = target.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
+  const given = valueOf(variable);
+  const exceptions = valueOf("NO_PROXY")
+    .toLowerCase()
+    .split(/[,\s]+/);
+  if (given === "" || exceptions.some((exception) => covers(exception, target))) return ok(undefined);
+  const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
+  // Another machine would call its own loopback, and could read a token that travels without TLS.
+  if (isOnLoopback(target) && (proxy === null || !isOnLoopback(proxy))) return ok(undefined);
+  if (proxy !== null && /^https?:$/.test(proxy.protocol)) return ok(proxy);
+  const remedy = `correct it, or add ${target.hostname} to NO_PROXY`;
+  return fail("link-refused", `${variable} is no HTTP proxy's URL, such as http://proxy.example:3128; ${remedy}`);
+}
+
+/** An entry of NO_PROXY is `*`, a domain with its subdomains, an address or a CIDR range, and may have a port. */
+function covers(exception: string, target: URL): boolean {
+  if (exception === "*") return true;
+  const [, place = exception, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(exception) ?? [];
+  if (port !== undefined && port !== (target.port || (target.protocol === "https:" ? "443" : "80"))) return false;
+  const host = hostOf(target);
+  if (isIP(host) !== 0) return isInRange(host, place.replace(/[[\]]/g, ""));
+  const domain = place.replace(/^\*?\./, "");
+  return domain !== "" && (host === domain || host.endsWith(`.${domain}`));
+}
+
+function isInRange(address: string, range: string): boolean {
+  const [family, bitsMax] = isIP(address) === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
+  const [, network = "", bits = bitsMax] = /^([^/]*)(?:\/(\d+))?$/.exec(range) ?? [];
+  if (isIP(network) !== isIP(address) || Number(bits) > bitsMax) return false;
+  const addresses = new BlockList();
+  addresses.addSubnet(network, Number(bits), family);
+  return addresses.check(address, family);
+}
