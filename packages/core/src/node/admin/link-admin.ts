@@ -114,7 +114,7 @@ export class LinkAdmin implements LinkAdminApi {
     order: LinkOrder & Pick<LinkTerms, "name" | "buckets">,
     greeting: Greeting | undefined,
   ): Task<Outcome<true>> {
-    const { links, linkFacts, adoption } = this.options;
+    const { links, linkFacts, adoption, reports } = this.options;
     const { name, buckets, to, token, ca = "", insecure = false, merge = false } = order;
     const refusal = yield* this.#checks.refusalOf({ name, buckets, calls: true, merge: merge !== false }, known);
     if (refusal !== undefined) return refusal;
@@ -125,7 +125,9 @@ export class LinkAdmin implements LinkAdminApi {
       ...(merge === true && { mergeAt: tokenAt }),
       ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
-    const hasNewTerms = !known || !this.#callsAs(known, order) || merge === true;
+    // New terms also end the long pause that follows refused calls.
+    const hasNewTerms =
+      !known || !this.#callsAs(known, order) || merge === true || reports.view(known).state === "blocked";
     let made: Outcome<true> = ok(true);
     // A paired link adopts in its handshake, which first checks that the other site is still the same.
     if (greeting && !known?.pairing) made = yield* adoption.adopt({ ...known, id, terms }, greeting);

@@ -24,6 +24,8 @@ export class Channel implements LinkListener {
   #isOpen = true;
   heardAtMs: number;
   bytesHeard = 0;
+  /** The transport has refused the connection, as for a wrong token or certificate. */
+  isRefused = false;
   /** The room that was granted for states. A message may be so much longer. */
   grantedBytes = 0;
   /** Gets the messages that no task waits for. Throws a MalformedError for one that a correct site would not send now. */
@@ -83,6 +85,7 @@ export class Channel implements LinkListener {
   }
 
   closed(reason: string, isRefused = false): void {
+    this.isRefused = isRefused;
     this.#end({ state: isRefused ? "blocked" : "offline", reason });
   }
 

@@ -54,12 +54,15 @@ interface Running {
   /** Counts through the link's addresses. One that has worked is tried first. */
   address: number;
   failures: number;
+  /** How many calls in a row were refused. */
+  refusals: number;
   /** When the saved times may be read next; Infinity once they are. */
   loadAtMs: number;
 }
 
 const TICK_MS = 250;
-const REDIAL_MS = { first: 100, last: 3_000 };
+/** A refusal lasts until an operator acts, and each one is a line in the other site's audit log. So its pauses grow further. */
+const REDIAL_MS = { first: 100, last: 3_000, lastAfterRefusals: 300_000 };
 /** A member that is up may be unable to call. The next ones try too, each after this time. */
 const STAND_IN = { afterMs: 10_000, count: 2 };
 /** A further connection ends the oldest. */
@@ -149,7 +152,7 @@ export class Links implements LinkApi {
     for (const [id, running] of this.#running) if (linkFacts.get(id) === undefined) this.#drop(running, REMOVED);
     for (const link of linkFacts.all()) {
       const running = this.#runningOf(link);
-      if (running.link.terms !== link.terms) running.dialAtMs = running.failures = 0;
+      if (running.link.terms !== link.terms) running.dialAtMs = running.failures = running.refusals = 0;
       running.link = link;
       for (const connection of running.connections) this.#tend(link, connection);
       this.#report(running);
@@ -181,6 +184,7 @@ export class Links implements LinkApi {
     const unheldSinceMs = this.#options.environment.clock.monotonicMs();
     const running = this.#running.get(link.id) ?? {
       ...{ link, connections: new Set(), unheldSinceMs, dialAtMs: 0, address: 0, failures: 0, loadAtMs: 0 },
+      refusals: 0,
       scope: this.#options.jobs.scope(jobOf(link)).child(),
       calls: new Allowance(linkLimits.callRate),
     };
@@ -275,6 +279,7 @@ export class Links implements LinkApi {
     channel.onEnd = (halt) => {
       running.connections.delete(connection);
       if (connection.exchange?.isFlowing !== true) running.address++;
+      running.refusals = channel.isRefused ? running.refusals + 1 : 0;
       // A probe says nothing about the link.
       if (isCalling(link) || handshake.isGreeted) this.#ended(running, link, halt);
     };
@@ -297,7 +302,10 @@ export class Links implements LinkApi {
 
   #ended(running: Running, link: SiteLink, halt: Halt): void {
     const { environment, reports } = this.#options;
-    const pauseMs = Math.min(REDIAL_MS.last, REDIAL_MS.first * 2 ** running.failures++);
+    const pauseMs = Math.max(
+      Math.min(REDIAL_MS.last, REDIAL_MS.first * 2 ** running.failures++),
+      Math.min(REDIAL_MS.lastAfterRefusals, REDIAL_MS.first * 3 ** running.refusals),
+    );
     running.dialAtMs = environment.clock.monotonicMs() + pauseMs;
     running.scope.noteFailure(plainText(halt.reason));
     if ([...running.connections].some(({ exchange }) => exchange?.isFlowing)) return;

@@ -1,5 +1,5 @@
 /** What operators can do with links and linked buckets (I663). */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Reader, Writer } from "../../../src/base/bytes.js";
 import { fail, failureCodes } from "../../../src/base/failure.js";
 import { tableBucket } from "../../../src/base/names.js";
@@ -137,6 +137,33 @@ test("a token serves one cluster, and renewing or revoking it ends the connectio
   expect(sites.status("hq", "till").state).toBe("live");
   ask("hq", (node, done) => node.linkAdmin.remove("till", done));
   expectCut("revoked");
+});
+
+test("the caller of a removed link calls less and less often", () => {
+  const { sites, ask } = world("hq", "till");
+  sites.link("till", "hq");
+  sites.wait("till", "hq");
+  ask("hq", (node, done) => node.linkAdmin.remove("till", done));
+  const dial = vi.spyOn(sites, "dial");
+  sites.timeline.run(60_000);
+  expect(dial.mock.calls.length).toBeLessThan(8);
+  sites.timeline.run(600_000);
+  expect(dial.mock.calls.length).toBeLessThan(12);
+  expect(sites.status("till", "hq")).toMatchObject({ state: "blocked" });
+});
+
+test("after many refusals, repeating the same add calls at once", () => {
+  const { sites } = world("hq", "till");
+  const token = sites.invite("hq", "till");
+  const refusing = vi.spyOn(sites.node("hq").links, "admit").mockReturnValue(undefined);
+  sites.add("till", "hq", token, { buckets: ["b"] });
+  sites.timeline.run(50_000);
+  refusing.mockRestore();
+  sites.timeline.run(5_000);
+  expect(sites.status("till", "hq").state).toBe("blocked");
+  sites.add("till", "hq", token, { buckets: ["b"] });
+  sites.timeline.run(5_000);
+  expect(sites.status("till", "hq").state).toBe("live");
 });
 
 test("members that add one link at once make it once, while another is down", () => {
