@@ -262,7 +262,7 @@ export class KvorumApi {
   }
 
   /** By its name or id. */
-  async revokeToken(name: string): Promise<{ readonly revoked: number }> {
+  async revokeToken(name: string): Promise<{ readonly revoked: number; readonly link?: string }> {
     const path = `/v1/tokens/${encodeURIComponent(name)}`;
     return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 200)) as { revoked: number };
   }

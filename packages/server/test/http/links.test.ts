@@ -49,6 +49,20 @@ test("an administrator of some buckets changes only their links", async () => {
   expect(await link(shop, "list")).toMatchObject({ links: [{ name: "narrow" }] });
 });
 
+test("the commands for tokens point to the link that has one", async () => {
+  const env = { KVORUM_URL: urlOf(hq), KVORUM_TOKEN: hq.token };
+  const token = (words: string) => runCli(["token", ...words.split(" ")], { env });
+  await link(hq, "invite kiosk --bucket menu,sold");
+  const listed = await token("list");
+  expect(listed.out).toMatch(/^kiosk +- +link +menu sold +never/m);
+  expect(listed.err).toContain("kvorum link remove NAME");
+  expect((await token("revoke kiosk")).err).toContain("`kvorum link remove kiosk` revokes it");
+  await token("create kiosk --right read");
+  expect((await token("revoke kiosk")).err).toMatch(/revoked 1 token.*the link kiosk still has its own token/s);
+  await link(hq, "remove kiosk");
+  expect((await token("list")).out).not.toContain("kiosk");
+});
+
 test("keepDeletes is seconds or a duration, and other bodies are refused", async () => {
   for (const keepDeletes of [3_600, "3600", "1h"]) {
     lines.length = 0;

@@ -31,6 +31,13 @@ interface TokenView {
   readonly secretAccessKey?: string;
 }
 
+interface TokenList {
+  readonly required: boolean;
+  readonly tokens: readonly TokenView[];
+  /** Missing from members of 0.3. */
+  readonly links?: readonly { readonly name: string; readonly buckets: readonly string[] }[];
+}
+
 const TOKEN_BYTES = 26;
 const TABLE_RIGHTS = "read,list,write,configure";
 
@@ -117,14 +124,17 @@ async function create(cli: Cli, api: KvorumApi, path: string, order: object, opt
 
 async function list(cli: Cli, options: ClientOptions): Promise<void> {
   await cli.client(options, async (api) => {
-    const found = await api.json<{ required: boolean; tokens: readonly TokenView[] }>("/v1/tokens");
+    const found = await api.json<TokenList>("/v1/tokens");
     warnIfPartial(cli, found);
     if (options.json === true) return await cli.printJson(found);
     const rows = found.tokens.map(({ name, id, kind, rights, buckets, expires }) => [
       ...[printable(name), id, kind === "join" ? "join" : rights.join(" ")],
       ...[buckets === null ? "all" : buckets.join(" "), expires === null ? "never" : formatTime(expires)],
     ]);
+    const { links = [] } = found;
+    for (const { name, buckets } of links) rows.push([printable(name), "-", "link", buckets.join(" "), "never"]);
     await cli.print(columns(cli.colours, ["name", "id", "rights", "buckets", "expires"], rows));
+    if (links.length > 0) cli.say("kvorum link remove NAME revokes the token of a link; kvorum link list shows more");
     if (!found.required) cli.say("this cluster asks for no tokens; start its members with --auth to change that");
   });
 }
@@ -134,6 +144,8 @@ async function revoke(cli: Cli, name: string, options: ClientOptions): Promise<v
     const done = await api.revokeToken(name);
     if (options.json === true) return await cli.printJson(done);
     cli.say(`revoked ${plural(done.revoked, "token")}; the other members know it within seconds`);
+    if (done.link !== undefined)
+      cli.say(`the link ${printable(done.link)} still has its own token, which kvorum link remove revokes`);
   });
 }
 

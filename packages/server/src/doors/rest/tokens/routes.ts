@@ -1,10 +1,12 @@
 /** Tokens over HTTP, for administrators: list, create and revoke them, and admit new members (decision 50). */
 import { randomBytes } from "node:crypto";
 import {
+  fail,
   hashOfToken,
   TOKEN_BYTES,
   tokenIdOf,
   tokenText,
+  type LinkView,
   type Primitives,
   type TokenAdmin,
   type TokenRecord,
@@ -47,8 +49,14 @@ function list(exchange: Exchange, { query }: Target): void {
   whenHeard(exchange, (heard) => {
     const tokens = access.tokens().map(documentOf);
     if (!heard.ok && tokens.length === 0) return exchange.fail(heard.failure);
-    exchange.json(200, { required: access.isRequired, tokens, partial: !heard.ok || undefined });
+    const links = invitedLinks(exchange);
+    exchange.json(200, { required: access.isRequired, tokens, links, partial: !heard.ok || undefined });
   });
+}
+
+/** Each has a token, which belongs to the link and ends with it. */
+function invitedLinks({ door }: Exchange): Pick<LinkView, "name" | "buckets">[] {
+  return door.node.links.list().flatMap(({ name, buckets, to }) => (to === "" ? [{ name, buckets }] : []));
 }
 
 function create(exchange: Exchange, target: Target): void {
@@ -93,9 +101,16 @@ function order<S extends z.ZodType>(
 function revoke(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const name = decodeSegment(target.path[PLACE_OF_NAME] ?? "", "the token's name");
+  const isOfLink = (): boolean => invitedLinks(exchange).some((link) => link.name === name);
+  const pointer =
+    `${name} is the token of a link: \`kvorum link remove ${name}\` revokes it, ` +
+    `and \`kvorum link invite ${name}\` replaces it`;
   exchange.ask<number>(
-    (reply) => exchange.door.access.revokeTokens(name, reply),
-    (revoked) => exchange.json(200, { revoked }),
+    (reply) =>
+      exchange.door.access.revokeTokens(name, (outcome) =>
+        reply(!outcome.ok && outcome.failure.code === "not-found" && isOfLink() ? fail("not-found", pointer) : outcome),
+      ),
+    (revoked) => exchange.json(200, { revoked, link: isOfLink() ? name : undefined }),
   );
 }
 

@@ -50,10 +50,16 @@ const newToken = token.extend({
 export const tokenDocuments = {
   JoinTokenOrder: joinTokenOrder,
   NewToken: newToken,
-  RevokedTokens: z.object({ revoked: time.meta({ description: "How many" }) }),
+  RevokedTokens: z.object({
+    revoked: time.meta({ description: "How many" }),
+    link: z.string().optional().meta({ description: "A link of the same name, whose token is still valid" }),
+  }),
   TokenList: z.object({
     required: z.boolean().meta({ description: "Whether this cluster asks for tokens" }),
     tokens: z.array(token),
+    links: z
+      .array(z.object({ name: z.string(), buckets: z.array(z.string()) }))
+      .meta({ description: "The links to which this site has invited. Each has a token, until the link is removed" }),
     partial: z.literal(true).optional().meta({ description: "Too few members have answered, so there may be more" }),
   }),
   TokenOrder: tokenOrder,
