@@ -2,6 +2,7 @@
  * What the typed client needs: names, versions, merging and the protocol. An entry of its own, because a program that
  * only talks to a cluster must not load a whole node for them.
  */
+export * from "./access/grant.js";
 export * from "./access/rights.js";
 export * from "./access/token.js";
 export * from "./base/base64url.js";
@@ -76,6 +77,7 @@ export type * from "./wire/messages.js";
 export * from "./wire/operation-tag.js";
 export type { DocumentWrite } from "./wire/put-messages.js";
 export {
+  keysToWatch,
   rightsToWatch,
   type ClientWatch,
   type ClientWatched,

@@ -103,7 +103,7 @@ export { operationsOf } from "./versions/retries.js";
 export { withSharedExpiry } from "./versions/shared-expiry.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
-export { rightsToFind } from "./wire/range-messages.js";
+export { keysToFind, rightsToFind } from "./wire/range-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
 export { OVERTAKEN } from "./node/transactions/first-attempts.js";
 export { linkBucketsProblem, linkNameProblem } from "./links/link.js";

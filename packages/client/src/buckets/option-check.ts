@@ -7,6 +7,7 @@ import {
   expiresProblem,
   sharedLimits,
   quorumArgProblem,
+  isGrant,
   tokenIdOf,
   ttlProblem,
   writerProblem,
@@ -61,7 +62,12 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["name", (value) => writerProblem(value as string)],
   [
     "token",
-    (value) => (tokenIdOf(String(value).trim()) === undefined ? "token is a text that begins with kvorum_" : undefined),
+    (value) => {
+      const text = String(value).trim();
+      return tokenIdOf(text) !== undefined || isGrant(text)
+        ? undefined
+        : "token is a text that begins with kvorum_, or a grant";
+    },
   ],
   ["mergePatch", isFlag],
   ["start", isText],

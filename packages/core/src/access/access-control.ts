@@ -20,10 +20,14 @@ export interface AccessControl extends Authorizer {
   /** The members, each with the address that it has published. The node sets this when it is composed. */
   members: () => readonly { readonly instance: number; readonly address: string | undefined }[];
   /**
-   * Makes a change of tokens on a majority of the members; an urgent one also without. The node sets this when it is
-   * composed.
+   * Makes a change of tokens on a majority of the members; an urgent one also without. `novelty` names what it
+   * introduces, if all members must know that. The node sets this when it is composed.
    */
-  onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) => void;
+  onQuorum: <T>(
+    make: (done: Reply<T>) => void,
+    reply: Reply<T>,
+    rules: { readonly isUrgent?: boolean; readonly novelty?: string | undefined },
+  ) => void;
   /** Whether this member may have missed a new token. The node sets this when it is composed. */
   seemsCutOff: () => boolean;
   /** Whether the credential could be that of a token which this member has not heard of. */
@@ -45,6 +49,8 @@ export interface TokenAdmin {
   /** All that can still be used, by name. */
   tokens(): readonly TokenRecord[];
   addToken(token: Omit<TokenRecord, "createdAtMs" | "revokedAtMs" | "usedBy">, reply: Reply<TokenRecord>): void;
+  /** With which applications sign grants of this token; undefined if this node has no key to derive it from. */
+  grantKeyOf(token: Pick<TokenRecord, "id" | "hash">): string | undefined;
   /** Revokes all tokens of this name, or the one with this id. Returns how many. */
   revokeTokens(name: string, reply: Reply<number>): void;
 }
@@ -61,11 +67,13 @@ export const openAccess: AccessControl & TokenAdmin = {
   isUnheardOf: () => false,
   memberKey: undefined,
   identify: () => everyone,
+  grantProblem: () => undefined,
   holderOf: () => undefined,
   joinProblem: () => undefined,
   useJoinToken: (_joiner, done) => done(true),
   denied: () => {},
   tokens: () => [],
   addToken: (_token, reply) => reply(isOpen()),
+  grantKeyOf: () => undefined,
   revokeTokens: (_name, reply) => reply(isOpen()),
 };

@@ -1,5 +1,5 @@
 /** Who may do what: rights, the callers that have them, and the question that every door asks (decision 50). */
-import { isTableBucket, quote } from "../base/names.js";
+import { isTableBucket, quote, type Keys } from "../base/names.js";
 import { isWrite, type Operation } from "../base/transaction.js";
 
 /** All rights. Stored tokens encode a right by its position here, so new ones must be added at the end. */
@@ -24,28 +24,34 @@ export function entryCovers(entry: string, name: string): boolean {
 }
 
 /**
- * What a request needs. `nothing`: anybody may send it. `credential`: any valid credential. A right on buckets is
- * needed for the bucket that the request names. If it names none, the right is needed for at least one, and the answer
- * shows only what it covers.
+ * What a request needs. `nothing`: anybody may send it. `credential`: any valid credential. `token`: any but a grant. A
+ * right on buckets is needed for the bucket that the request names. If it names none, the right is needed for at least
+ * one, and the answer shows only what it covers.
  */
-export type Needs = "nothing" | "credential" | Right | readonly Right[];
+export type Needs = "nothing" | "credential" | "token" | Right | readonly Right[];
 
 /** A program or person whose credential was checked. */
 export interface Caller {
-  /** The name of the credential; empty if the cluster asks for none. */
+  /** The name of the token, or `TOKEN/USER` for a grant; empty if the cluster asks for no credentials. */
   readonly name: string;
+  /** Only a grant's rights depend on keys, so a door need not decode them for other callers. */
+  readonly isGrant?: boolean;
   /** False once the credential was revoked or has expired, also on connections that are open. */
   readonly isValid: boolean;
   /** The only buckets that it has rights on, by name or prefix; undefined for all. */
   readonly buckets: readonly string[] | undefined;
-  /** Whether it has a right. `bucket`: a name, or {@link ALL_BUCKETS}; undefined: at least one bucket. */
-  may(right: Right, bucket?: string): boolean;
+  /**
+   * Whether it has a right. `bucket`: a name, or {@link ALL_BUCKETS}; undefined: at least one bucket. Without `keys` the whole
+   * bucket is meant, and without `bucket` a grant has no right. So a door that forgets to name them refuses (I1021).
+   */
+  may(right: Right, bucket?: string, keys?: Keys): boolean;
   /** The bucket with the items of the table that has this name, if there is one. */
   bucketOfTable?(name: string): string | undefined;
 }
 
 /** What a caller shows to prove who it is. */
 export interface Credential {
+  /** A token or a grant. */
   readonly token?: string | undefined;
   /** The name in its client certificate, which TLS has checked. Such a client has the rights of the token of that name. */
   readonly certificate?: string | undefined;
@@ -54,6 +60,8 @@ export interface Credential {
 export interface Authorizer {
   /** The caller that a credential belongs to; undefined if it is missing, wrong, revoked or expired. */
   identify(credential: Credential): Caller | undefined;
+  /** For people: why {@link identify} refuses a grant. Undefined for other credentials. */
+  grantProblem(credential: Credential): string | undefined;
 }
 
 /** Every caller of a cluster that asks for no credentials. */
@@ -62,16 +70,17 @@ export const everyone: Caller = { name: "", isValid: true, buckets: undefined, m
 export type Refusal = "unauthorized" | "forbidden";
 
 /** Why a caller may not do what a request needs; undefined if it may. */
-export function refusalOf(caller: Caller | undefined, needs: Needs, bucket?: string): Refusal | undefined {
+export function refusalOf(caller: Caller | undefined, needs: Needs, bucket?: string, keys?: Keys): Refusal | undefined {
   if (needs === "nothing" || caller === everyone) return undefined;
   if (caller === undefined || !caller.isValid) return "unauthorized";
   if (needs === "credential") return undefined;
+  if (needs === "token") return caller.isGrant === true ? "forbidden" : undefined;
   const all = typeof needs === "string" ? [needs] : needs;
-  return all.every((right) => caller.may(right, bucket)) ? undefined : "forbidden";
+  return all.every((right) => caller.may(right, bucket, keys)) ? undefined : "forbidden";
 }
 
 /**
- * Why a caller may not run a transaction: each operation needs `write` or `read` on its own bucket. The detail names the first bucket that lacks its right.
+ * Why a caller may not run a transaction: each operation needs `write` or `read` on its own key. The detail names the first bucket that lacks its right.
  * It repeats what the caller has sent, and so does not tell whether that bucket exists.
  */
 export function refusalOfTransaction(
@@ -79,11 +88,13 @@ export function refusalOfTransaction(
   operations: readonly Operation[],
 ): { readonly code: Refusal; readonly detail: string } | undefined {
   const code = refusalOf(caller, "credential");
-  if (code !== undefined) return { code, detail: refusalTexts[code] };
+  if (code !== undefined) return { code, detail: refusalText(code, "credential", caller) };
   for (const [index, operation] of operations.entries()) {
     const right = isWrite(operation) ? "write" : "read";
-    if (refusalOf(caller, right, operation.bucket) === undefined) continue;
-    const detail = `operation ${index}: the token lacks the right ${right} on the bucket ${quote(operation.bucket)}`;
+    const { bucket, key } = operation;
+    if (refusalOf(caller, right, bucket, { key }) === undefined) continue;
+    const [who, where] = caller?.isGrant === true ? ["grant", `the key ${quote(key)} of `] : ["token", ""];
+    const detail = `operation ${index}: the ${who} lacks the right ${right} on ${where}the bucket ${quote(bucket)}`;
     return { code: "forbidden", detail };
   }
   return undefined;
@@ -123,7 +134,9 @@ export function scopeOf(caller: Caller, needs: readonly Right[], named: string |
 /** Why {@link scopeOf} has found none. */
 export function noScopeText(caller: Caller, needs: readonly Right[], named: string | undefined): string {
   const lacksName = named === undefined && refusalOf(caller, needs) === undefined;
-  return lacksName ? `${refusalTexts.forbidden} in all buckets: name one of its own` : refusalText("forbidden", needs);
+  return lacksName
+    ? `${refusalTexts.forbidden} in all buckets: name one of its own`
+    : refusalText("forbidden", needs, caller);
 }
 
 /** For people. The texts are the same whether or not the bucket, the key or the path exists. */
@@ -134,8 +147,19 @@ export const refusalTexts: Readonly<Record<Refusal, string>> = {
 };
 
 /** The same for a request that has these `needs`, which it names. */
-export function refusalText(refusal: Refusal, needs: Needs): string {
-  if (refusal === "unauthorized") return refusalTexts.unauthorized;
+export function refusalText(refusal: Refusal, needs: Needs, caller?: Caller): string {
+  const isGrant = caller?.isGrant === true;
+  if (refusal === "unauthorized") return isGrant ? invalidGrantText(GRANT_ENDED) : refusalTexts.unauthorized;
+  if (needs === "token") return "this needs a token: grants reach no tables, traces or progress of members";
   const all = typeof needs === "string" ? [needs] : needs;
-  return `${refusalTexts.forbidden}: it needs the ${all.length === 1 ? "right" : "rights"} ${all.join(" and ")}`;
+  const needed = `it needs the ${all.length === 1 ? "right" : "rights"} ${all.join(" and ")}`;
+  return isGrant
+    ? `the grant that came with the request has no right to do this: ${needed} on all keys that it can reach, in the grant and in its token`
+    : `${refusalTexts.forbidden}: ${needed}`;
+}
+
+export const GRANT_ENDED = "it has expired, or its token was revoked; get a new one";
+
+export function invalidGrantText(why: string): string {
+  return `the grant that came with the request is not valid: ${why}`;
 }

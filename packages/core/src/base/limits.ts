@@ -35,6 +35,10 @@ export const sharedLimits = {
   expiresAtMsMin: 315_532_800_000,
   /** The latest moment at which a value can expire, in milliseconds since the epoch. */
   expiresAtMsMax: 4_000_000_000_000_000,
+  /** The length of a grant and of its user's name, and how far ahead its expiry may be. */
+  grantCharsMax: 3_000,
+  grantUserCharsMax: 255,
+  grantSecondsMax: 86_400,
   /** The length of an idempotency key. */
   idempotencyKeyBytesMax: 255,
   /** The length of a context in its base64url form. */
@@ -114,6 +118,8 @@ export const sharedLimits = {
   /** How many keys one request for previews may name, and how much of each value it shows. */
   previewKeysMax: 100,
   previewBytesMax: 240,
+  /** How far the clock of a server that signs grants may be ahead. */
+  grantClockAheadMs: 30_000,
   /** How long a watcher's request waits for a change, before it is answered with an empty page. */
   watchWaitMs: 5_000,
   /** How deeply JSON may be nested where Kvorum looks into it: to import, compare or merge it. A put stores any bytes. */

@@ -6,6 +6,9 @@ export const SYSTEM_BUCKET = "_kvorum";
 /** In that bucket, the register that orders the changes of a table has this prefix and the table's name as its key. */
 export const TABLE_KEY_PREFIX = "table/";
 
+/** Which keys of a bucket a request can show or change. A key stands for all its items. `none`: it reads the bucket's settings. */
+export type Keys = { readonly key: string } | { readonly prefix: string } | "none";
+
 const TABLE_BUCKET = /^_table\.[\w.-]{3,32}\.[0-9a-f]{12}(?=$|\.)/;
 
 /** The bucket of a table's items. `unique`: twelve random hex digits, so that a name used again inherits nothing. */

@@ -1,4 +1,5 @@
 /** Reading many items at once: what a client asks of any node, and what that node asks of the owners. */
+import type { Keys } from "../base/names.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import {
@@ -78,6 +79,10 @@ export interface ClientFindSaid {
 /** A search with a key shows only that key's items, as a range does. The node refuses a key for an index that is not local. */
 export function rightsToFind({ key }: { readonly key?: string | undefined }): readonly ("list" | "read")[] {
   return key === undefined ? ["list", "read"] : ["read"];
+}
+
+export function keysToFind({ key }: { readonly key?: string | undefined }): Keys {
+  return key === undefined ? { prefix: "" } : { key };
 }
 
 /** The first `limit` positions from `from` up to `to`, or in reverse (docs/formats/range.md). */

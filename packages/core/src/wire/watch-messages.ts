@@ -1,4 +1,5 @@
 /** Watching a bucket (decision 74): the serving node asks each member for its changes, and a client asks the serving node for a page. */
+import type { Keys } from "../base/names.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { readBallot, writeBallot, type Ballot } from "../consensus/ballot.js";
 import { readFlags, readList, writeFlags, writeList } from "./codec-parts.js";
@@ -79,6 +80,10 @@ export interface ClientWatched {
 /** What a caller needs to watch. Without a key it learns which keys there are. */
 export function rightsToWatch({ key }: Pick<WatchScope, "key">): readonly ("read" | "list")[] {
   return key === "" ? ["read", "list"] : ["read"];
+}
+
+export function keysToWatch({ key, prefix }: Pick<WatchScope, "key" | "prefix">): Keys {
+  return key === "" ? { prefix } : { key };
 }
 
 function writeNotice(writer: Writer, { number, id, bytes, digest, version, isDeleted, expiredAtMs }: Notice): void {

@@ -2,6 +2,7 @@
  * A whole cluster in one process: real nodes with memory networks and stores. Virtual time passes only while a test
  * calls `run`, `until` or `wait`.
  */
+import { createHmac } from "node:crypto";
 import { HybridClock, stampAt, type Stamp } from "../../src/base/hlc.js";
 import type { Outcome } from "../../src/base/failure.js";
 import { Rng } from "../../src/base/rng.js";
@@ -198,6 +199,7 @@ export class TestCluster {
         access: {
           ...this.access(member.name),
           memberKey: this.memberKeys.get(member.name),
+          hmac: (key, text) => createHmac("sha256", key).update(text).digest(),
           keepMemberKey: (key, done) => {
             this.memberKeys.set(member.name, key);
             done(true);

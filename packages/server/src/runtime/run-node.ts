@@ -2,7 +2,7 @@
  * Starts a real node from its configuration. Only here do the ports of the core get their implementations: TCP, files,
  * clock and random numbers.
  */
-import { getRandomValues, randomInt } from "node:crypto";
+import { createHmac, getRandomValues, randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -235,6 +235,7 @@ async function startOn(
     settings: settingsOf(config, memory.limits, disk?.size),
     access: {
       ...{ isWanted: config.auth, joinToken: config.joinToken, memberKey },
+      hmac: (key, text) => createHmac("sha256", key).update(text).digest(),
       keepMemberKey: (key, done) => {
         writeMemberKey(folder.path, key).then(
           () => done(true),

@@ -29,7 +29,10 @@ test.each(Object.entries(calls))("I156: an embedded program's %s needs its right
   const indexes = { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } };
   await new Promise((reply) => node.setBucketConfig("c", { ordered: true, indexes }, reply));
   const withRights = (rights: string[]) => {
-    const access = { identify: () => ({ name: "app", isValid: true, may: (right) => rights.includes(right) }) };
+    const access = {
+      grantProblem: () => undefined,
+      identify: () => ({ name: "app", isValid: true, may: (right) => rights.includes(right) }),
+    };
     const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
     return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
   };
@@ -44,7 +47,7 @@ test("I348: an embedded program's idempotency keys belong to its token", async (
   const { node, primitives, close } = await memoryNode();
   onTestFinished(close);
   const of = (name: string) => {
-    const access = { identify: () => ({ name, isValid: true, may: () => true }) };
+    const access = { grantProblem: () => undefined, identify: () => ({ name, isValid: true, may: () => true }) };
     const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
     return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
   };
@@ -67,7 +70,10 @@ test("I654: an embedded program changes a link only if it may administer its buc
   const token = tokenText(new Uint8Array(TOKEN_BYTES));
   await new Promise((reply) => node.linkAdmin.invite("shop", { buckets: ["b"], token }, reply));
   const of = (given: string, buckets?: string[]) => {
-    const access = { identify: () => ({ name: "app", isValid: true, buckets, may: (right) => right === given }) };
+    const access = {
+      grantProblem: () => undefined,
+      identify: () => ({ name: "app", isValid: true, buckets, may: (right) => right === given }),
+    };
     const linked = { links: node.links, linkAdmin: node.linkAdmin, access, token };
     return new EmbeddedLinks(new LinkDoor(linked, new AbortController().signal, new Promise(() => {})));
   };

@@ -3,11 +3,12 @@
  * them by itself, also while it reaches no other one.
  */
 import type { AccessControl, Joiner, TokenAdmin } from "../../access/access-control.js";
-import { ALL_BUCKETS, bucketRights, entryCovers, everyone } from "../../access/rights.js";
+import { grantKeyText, isGrant } from "../../access/grant.js";
+import { ALL_BUCKETS, bucketRights, entryCovers, everyone, invalidGrantText } from "../../access/rights.js";
 import type { Caller, Credential, Right } from "../../access/rights.js";
 import { ANY_MEMBER, encodeToken, mergeTokens, readToken, tokenProblem } from "../../access/token-record.js";
 import type { TokenRecord } from "../../access/token-record.js";
-import { hashOfToken, isSameSecret, TOKEN_HASH_BYTES, tokenIdOf } from "../../access/token.js";
+import { hashOfToken, hexOf, isSameSecret, TOKEN_HASH_BYTES, tokenIdOf } from "../../access/token.js";
 import { equalBytes, Reader } from "../../base/bytes.js";
 import { fail, ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -21,6 +22,7 @@ import { refusalWords } from "../../wire/refusal.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "../membership/fact-store.js";
 import { accessPrefix, isKnownVersion, requiredKey, tokenPrefix, YES } from "../membership/facts.js";
+import { UNKNOWN_SIGNER, verifyGrant, type Hmac } from "./grants.js";
 import { MemberProofs } from "./member-proofs.js";
 
 export interface AccessOptions {
@@ -33,6 +35,8 @@ export interface AccessOptions {
   readonly entropy: (count: number) => Uint8Array;
   /** Undefined if members need not prove anything, as in the simulator. */
   readonly memberKey: Uint8Array | undefined;
+  /** Undefined if this node takes no grants. */
+  readonly hmac?: Hmac | undefined;
   readonly tables?: TableNames | undefined;
 }
 
@@ -97,6 +101,8 @@ export class Access implements AccessControl, TokenAdmin {
 
   identify({ token, certificate }: Credential): Caller | undefined {
     if (!this.#isRequired) return everyone;
+    const granted = this.#verified(token);
+    if (granted !== undefined) return typeof granted === "string" ? undefined : granted;
     const isCertified = token === undefined && certificate !== undefined;
     const record = isCertified ? this.#recordNamed(certificate) : this.#recordOf(token ?? "");
     return record?.kind === "access" && this.#isUsable(record)
@@ -107,7 +113,37 @@ export class Access implements AccessControl, TokenAdmin {
   isUnheardOf({ token, certificate }: Credential): boolean {
     if (token === undefined) return certificate !== undefined && this.#recordNamed(certificate) === undefined;
     // A wrong secret counts too, so that the answer does not tell which ids exist.
-    return tokenIdOf(token) !== undefined && this.#recordOf(token) === undefined;
+    return tokenIdOf(token) === undefined
+      ? this.#verified(token) === UNKNOWN_SIGNER
+      : this.#recordOf(token) === undefined;
+  }
+
+  grantProblem({ token }: Credential): string | undefined {
+    const granted = this.#verified(token);
+    return typeof granted === "string" ? invalidGrantText(granted) : undefined;
+  }
+
+  /** The token's hash alone would not do, because backups contain it. The members' key is in none (I1026). */
+  grantKeyOf({ id, hash }: Pick<TokenRecord, "id" | "hash">): string | undefined {
+    const { hmac, memberKey } = this.#options;
+    return hmac && memberKey && grantKeyText(id, hmac(memberKey, `kvorum grant key ${id} ${hexOf(hash)}`));
+  }
+
+  /** The holder of a grant, or why it is not valid. Undefined if the text is no grant. Takes the same time for an unknown token. */
+  #verified(grant = ""): Caller | string | undefined {
+    const { primitives, hmac, tables } = this.#options;
+    if (hmac === undefined || !isGrant(grant)) return undefined;
+    return verifyGrant(grant, {
+      text: primitives.text,
+      hmac,
+      nowMs: this.nowMs,
+      signerOf: (id) => {
+        const record = this.#records.get(id);
+        const grantKey = this.grantKeyOf({ id, hash: record?.hash ?? NO_HASH });
+        const signs = record?.grants === true && grantKey !== undefined;
+        return { grantKey: grantKey ?? "", caller: signs ? new TokenHolder(this, record, tables) : undefined };
+      },
+    });
   }
 
   holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
@@ -141,7 +177,7 @@ export class Access implements AccessControl, TokenAdmin {
     this.denied({ door: "peer", name: hello.name, why: "no valid token" });
     if (this.isUnheardOf(credential) && this.seemsCutOff())
       return "this member does not know the token, and hears no majority";
-    return `${refusalWords.unauthorized}a token that is valid here is needed`;
+    return `${refusalWords.unauthorized}${this.grantProblem(credential) ?? "a token that is valid here is needed"}`;
   }
 
   /** Why the side that has answered the greeting `own` is not believed to be a member of this cluster. */
@@ -183,7 +219,9 @@ export class Access implements AccessControl, TokenAdmin {
   }
 
   addToken(token: NewToken, reply: Reply<TokenRecord>): void {
-    this.onQuorum((done) => this.addOwnToken(token, done), reply, false);
+    this.onQuorum((done) => this.addOwnToken(token, done), reply, {
+      novelty: token.grants === true ? "grants" : undefined,
+    });
   }
 
   /** Answers when the token is on this member's disk: for the tokens that it creates at its start, when it may be alone. */
@@ -204,7 +242,7 @@ export class Access implements AccessControl, TokenAdmin {
 
   /** Without a majority the caller gets an error, but the members that can be reached refuse the token all the same. */
   revokeTokens(name: string, reply: Reply<number>): void {
-    this.onQuorum((done) => this.#revoke(name, done), reply, true);
+    this.onQuorum((done) => this.#revoke(name, done), reply, { isUrgent: true });
   }
 
   #revoke(name: string, reply: Reply<number>): void {

@@ -6,26 +6,30 @@ import {
   refusalOf,
   refusalOfTransaction,
   refusalText,
-  refusalTexts,
   scopeOf,
   type Caller,
   type Needs,
 } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
-import { BucketNames, SLASH } from "../../base/key-id.js";
+import { BucketNames, namesOf, SLASH } from "../../base/key-id.js";
+import type { Keys } from "../../base/names.js";
+import type { Primitives } from "../../base/primitives.js";
 import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
-import { rightsToFind } from "../../wire/range-messages.js";
-import { rightsToWatch } from "../../wire/watch-messages.js";
+import { keysToFind, rightsToFind } from "../../wire/range-messages.js";
+import { keysToWatch, rightsToWatch } from "../../wire/watch-messages.js";
 import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
 import { credentialOf } from "./access.js";
 
+const WHOLE_BUCKET: readonly Keys[] = [{ prefix: "" }];
+
 export class ClientGate {
   readonly #access: AccessControl;
   readonly #buckets: BucketNames;
+  readonly #primitives: Primitives;
   readonly #log: Log;
   readonly #names: Names;
   /** By the greeting of their connection. */
@@ -34,6 +38,7 @@ export class ClientGate {
   constructor({ access, primitives, log }: Pick<Environment, "access" | "primitives" | "log">, names: Names) {
     this.#access = access;
     this.#buckets = new BucketNames(primitives);
+    this.#primitives = primitives;
     this.#log = log;
     this.#names = names;
   }
@@ -49,25 +54,34 @@ export class ClientGate {
     const known = this.#callers.get(from);
     const caller = known ?? this.#access.identify(credentialOf(from, certified));
     if (caller === everyone) return message;
-    if (caller !== undefined && caller !== known) this.#callers.set(from, caller);
+    if (caller === undefined) {
+      const detail = this.#access.grantProblem(credentialOf(from, certified)) ?? refusalText("unauthorized", needs);
+      return this.#refuse("unauthorized", message, from, caller, detail);
+    }
+    if (caller !== known) this.#callers.set(from, caller);
     const isOverAll = message.kind === "client-conflicts" && message.bucket === "";
-    if (isOverAll && caller?.isValid === true) {
+    if (isOverAll && caller.isValid) {
       const scope = scopeOf(caller, ["list"], undefined);
       return scope === undefined
-        ? this.#refuse("forbidden", message, from, noScopeText(caller, ["list"], undefined))
+        ? this.#refuse("forbidden", message, from, caller, noScopeText(caller, ["list"], undefined))
         : { ...message, bucket: scope.bucket ?? "", tableBucket: scope.tableBucket };
     }
     const bucket = this.#bucketOf(message);
     const refused = message.kind === "transact" ? refusalOfTransaction(caller, message.operations) : undefined;
-    if (refused !== undefined) return this.#refuse(refused.code, message, from, refused.detail);
+    if (refused !== undefined) return this.#refuse(refused.code, message, from, caller, refused.detail);
     const needed = needsOf(message) ?? needs;
-    const refusal = refusalOf(caller, needed, bucket);
-    if (refusal !== undefined) return this.#refuse(refusal, message, from, refusalText(refusal, needed));
+    for (const keys of caller.isGrant === true ? keysOf(this.#primitives, message) : WHOLE_BUCKET) {
+      const refusal = refusalOf(caller, needed, bucket, keys);
+      if (refusal !== undefined)
+        return this.#refuse(refusal, message, from, caller, refusalText(refusal, needed, caller));
+    }
+    if ("explain" in message && message.explain === true && refusalOf(caller, "token") !== undefined)
+      return this.#refuse("forbidden", message, from, caller, refusalText("forbidden", "token"));
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
-      this.#log("info", "audit", { door: "peer", by: caller?.name, name: from.name, message: message.kind, bucket });
-    if (message.kind === "transact") return this.#names.transaction(caller?.name ?? "", message);
-    if (message.kind === "put") return this.#names.put(caller?.name ?? "", message);
-    if (message.kind === "client-puts") return this.#names.puts(caller?.name ?? "", message);
+      this.#log("info", "audit", { door: "peer", by: caller.name, name: from.name, message: message.kind, bucket });
+    if (message.kind === "transact") return this.#names.transaction(caller.name, message);
+    if (message.kind === "put") return this.#names.put(caller.name, message);
+    if (message.kind === "client-puts") return this.#names.puts(caller.name, message);
     return message;
   }
 
@@ -75,9 +89,10 @@ export class ClientGate {
     code: "unauthorized" | "forbidden",
     { kind }: Message,
     { name }: Hello,
-    detail = refusalTexts[code],
+    caller: Caller | undefined,
+    detail: string,
   ): Outcome<never> {
-    this.#access.denied({ door: "peer", name, message: kind, why: code });
+    this.#access.denied({ door: "peer", by: caller?.name, name, message: kind, why: code });
     return fail(code, detail);
   }
 
@@ -86,6 +101,33 @@ export class ClientGate {
     if (!("id" in message)) return undefined;
     // An id without a slash names no bucket, and no right covers it.
     return message.id.includes(SLASH) ? this.#buckets.of(message.id) : "";
+  }
+}
+
+/** The keys that a message can show or change. A kind that is missing here needs a grant for its whole bucket (I1021). */
+function keysOf(primitives: Primitives, message: Message): readonly Keys[] {
+  switch (message.kind) {
+    case "get":
+    case "put":
+      return message.id.includes(SLASH) ? [{ key: namesOf(primitives, message.id).key }] : WHOLE_BUCKET;
+    case "client-puts":
+      return message.entries.length === 0
+        ? WHOLE_BUCKET
+        : message.entries.map(({ key }) => ({ key: primitives.text.decode(key, 0, key.length) }));
+    case "client-range":
+      return [{ key: message.key }];
+    case "client-list":
+    case "client-states":
+    case "client-entries":
+      return [{ prefix: message.prefix }];
+    case "client-find":
+      return [keysToFind(message)];
+    case "client-watch":
+      return [keysToWatch(message)];
+    case "client-bucket":
+      return ["none"];
+    default:
+      return WHOLE_BUCKET;
   }
 }
 

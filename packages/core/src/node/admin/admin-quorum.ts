@@ -17,6 +17,7 @@ import { isWhole } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
+import type { Releases } from "../membership/releases.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
 
@@ -26,6 +27,7 @@ export interface AdminQuorumOptions {
   readonly facts: FactStore;
   readonly peers: Peers;
   readonly membership: Membership;
+  readonly releases: Pick<Releases, "protocolOf">;
   readonly storage: Pick<WatchedStorage, "stalledMs">;
 }
 
@@ -36,6 +38,8 @@ export interface ChangeRules {
   readonly isUrgent?: boolean;
   /** Hear all members that are up before the change, not only a majority. */
   readonly hearsAll?: boolean;
+  /** See {@link AdminQuorum.releaseRefusal}. */
+  readonly novelty?: string | undefined;
 }
 
 /** How long a member that seems up may take after a majority has answered. It is probably hung then. */
@@ -98,12 +102,15 @@ export class AdminQuorum {
   *change<T>(make: Task<Outcome<T>>, rules: ChangeRules = {}): Task<Outcome<T>> {
     const { environment, scope } = this.#options;
     if (environment.injectedBugs.has("admin-change-on-one-disk")) return yield* make;
-    const { counts = everyMember, isUrgent = false, hearsAll = false } = rules;
+    const { counts = everyMember, isUrgent = false, hearsAll = false, novelty } = rules;
 
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
     const isMet = before.received >= before.needed;
     // An urgent change would wait for this member's disk too, while another member can make it at once.
     if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return notMet(before, "none");
+
+    const refusal = novelty === undefined ? undefined : yield* this.releaseRefusal(novelty);
+    if (refusal !== undefined) return refusal;
 
     // A write cannot be taken back, so `make` is a task of its own, and goes on when a hanging disk does.
     const made = waitFor<Outcome<T>>(undefined, (done) => void scope.start(make, done));
@@ -130,6 +137,18 @@ export class AdminQuorum {
   *hearMajority(): Task<Outcome<true>> {
     const tally = yield* this.#hear("a majority to tell its changes", everyMember, () => false);
     return tally.received >= tally.needed ? ok(true) : notMet(tally, "none");
+  }
+
+  /** Refuses what release 0.4 has introduced while a member runs an earlier one. `novelty` is its name, in the plural. */
+  *releaseRefusal(novelty: string): Task<Outcome<never> | undefined> {
+    const { membership, releases } = this.#options;
+    const earlier = (): string[] =>
+      membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
+    // The facts of a member that has just joined or was just upgraded may not have arrived.
+    if (earlier().length > 0) yield* this.reachAll();
+    if (earlier().length === 0) return undefined;
+    const detail = `${novelty} need every member to run release 0.4 or later; upgrade or remove ${earlier().join(", ")}`;
+    return fail("bad-parameter", detail);
   }
 
   /** Whether every member has all facts of this one on disk. */

@@ -12,7 +12,6 @@ import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/releases.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
@@ -22,7 +21,6 @@ export interface BucketAdminOptions {
   readonly membership: Membership;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
-  readonly releases: Pick<Releases, "protocolOf">;
   readonly bucketSweeper: BucketSweeper;
   readonly quorum: AdminQuorum;
   readonly lister: Pick<KeyLister, "hasKeys">;
@@ -69,7 +67,7 @@ export class BucketAdmin {
 
   /** A bucket stays ordered until it is deleted, so no later change can contradict a local index. */
   *#indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Task<Outcome<never> | undefined> {
-    const { buckets, membership, releases, quorum } = this.#options;
+    const { buckets, quorum } = this.#options;
     const named = Object.entries(indexes ?? {});
     if (named.length === 0) return undefined;
     if (bucket === SYSTEM_BUCKET)
@@ -80,13 +78,7 @@ export class BucketAdmin {
       return fail("bad-parameter", detail);
     }
     // A member of 0.3 would pass the setting on, but keep no entries, and end the connection of a client that searches (I1005).
-    const earlier = (): string[] =>
-      membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
-    // The facts of a member that has just joined or was just upgraded may not have arrived.
-    if (earlier().length > 0) yield* quorum.reachAll();
-    if (earlier().length === 0) return undefined;
-    const detail = `indexes need every member to run release 0.4 or later; upgrade or remove ${earlier().join(", ")}`;
-    return fail("bad-parameter", detail);
+    return yield* quorum.releaseRefusal("indexes");
   }
 
   /** Only an empty bucket changes its kind (I355). */

@@ -4,7 +4,7 @@ import type { Reply } from "../api/api.js";
 import type { LinkingParts } from "../links/compose.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import { healthyFallbacks } from "../requests/fallbacks.js";
-import { AdminQuorum, type AdminQuorumOptions } from "./admin-quorum.js";
+import { AdminQuorum, type ChangeRules, type AdminQuorumOptions } from "./admin-quorum.js";
 import { Admission, type AdmissionOptions } from "./admission.js";
 import { BucketAdmin, type BucketAdminOptions } from "./bucket-admin.js";
 import { Collections, type CollectionsOptions } from "./collections.js";
@@ -78,8 +78,8 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
   const changing = { ...node, quorum, bucketAdmin };
   intake.confirm = (timeoutMs, reply) => requests.run(confirmations.confirm(timeoutMs), reply);
   environment.access.seemsCutOff = () => confirmations.seemsCutOff();
-  environment.access.onQuorum = <T>(make: (done: Reply<T>) => void, reply: Reply<T>, isUrgent: boolean) =>
-    requests.change(quorum.change<T>(waitFor("the disk", make), { isUrgent }), reply);
+  environment.access.onQuorum = <T>(make: (done: Reply<T>) => void, reply: Reply<T>, rules: ChangeRules) =>
+    requests.change(quorum.change<T>(waitFor("the disk", make), rules), reply);
 
   const overview = new Overview(node);
   const linkedWithDead = (): string[] =>

@@ -12,6 +12,7 @@ import type { IndexesOf } from "../api/ranges.js";
 import type { documentIndexes } from "../order/document-indexes.js";
 import type { AdvertisedAddresses, NodeSettings } from "../api/settings.js";
 import type { RecorderOf } from "../api/streams.js";
+import type { Hmac } from "../access/grants.js";
 import type { Log } from "../environment.js";
 import type { Node } from "../node.js";
 import type { DismissClients } from "../rebalancing/departure.js";
@@ -26,6 +27,8 @@ export interface AccessOptions {
   readonly memberKey: Uint8Array | undefined;
   /** `done` is called when the key is on disk, or could not be written. */
   readonly keepMemberKey: (key: Uint8Array, done: (isKept: boolean) => void) => void;
+  /** For grants and their keys. */
+  readonly hmac: Hmac;
 }
 
 export interface StartOptions {

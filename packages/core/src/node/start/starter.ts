@@ -218,6 +218,7 @@ export class Starter implements NetworkHandler {
       ...{ primitives, entropy, log, facts: known.facts, isWanted: this.#options.access?.isWanted === true },
       monotonicMs: () => clock.monotonicMs(),
       memberKey: this.#credentials.keyOf(identity),
+      hmac: this.#options.access?.hmac,
       tables: this.#options.tables,
     });
     this.#access = access;

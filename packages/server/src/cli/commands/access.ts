@@ -17,6 +17,7 @@ interface TokenOptions extends ClientOptions {
   readonly bucket?: string;
   readonly expires?: number;
   readonly dynamodb?: boolean;
+  readonly grants?: boolean;
 }
 
 interface TokenView {
@@ -26,7 +27,9 @@ interface TokenView {
   readonly rights: readonly string[];
   readonly buckets: readonly string[] | null;
   readonly expires: number | null;
+  readonly grants?: boolean;
   readonly token?: string;
+  readonly grantKey?: string;
   readonly accessKeyId?: string;
   readonly secretAccessKey?: string;
 }
@@ -61,6 +64,7 @@ export function addAccessCommands(program: Command, cli: Cli): void {
     )
     .option("--expires <duration>", "such as 12h or 30d (default: never)", duration)
     .option("--dynamodb", `create an access key for DynamoDB's API (default rights: ${TABLE_RIGHTS})`)
+    .option("--grants", "create a grant key, with which your server signs grants for the keys of single users")
     .action((action: string, name: string | undefined, options: TokenOptions) => token(cli, action, name, options));
 
   addClientCommand(program, "join-token", "a token with which one new member may join, once")
@@ -101,12 +105,13 @@ async function token(cli: Cli, action: string, name: string | undefined, options
   if (name === undefined || !["create", "revoke"].includes(action))
     throw usageError("token takes list, create NAME or revoke NAME");
   if (action === "revoke") return revoke(cli, name, options);
-  const { dynamodb, right = dynamodb ? TABLE_RIGHTS : undefined } = options;
+  const { dynamodb, grants, right = dynamodb ? TABLE_RIGHTS : undefined } = options;
   if (right === undefined) throw usageError("--right is missing, such as --right read,write");
   const order = {
     name,
     rights: itemsOf(right.toLowerCase()),
     ...(dynamodb && { dynamodb }),
+    ...(grants && { grants }),
     ...(options.bucket !== undefined && { buckets: itemsOf(options.bucket) }),
     ...ttlOf(options),
   };
@@ -115,10 +120,14 @@ async function token(cli: Cli, action: string, name: string | undefined, options
 
 async function create(cli: Cli, api: KvorumApi, path: string, order: object, options: ClientOptions): Promise<void> {
   const created = await api.submit<TokenView>("POST", path, order, 201);
-  const { token: text, accessKeyId, secretAccessKey } = created;
+  const { token: text, grantKey, accessKeyId, secretAccessKey } = created;
   const isKey = accessKeyId !== undefined;
-  if (options.json === true) return await cli.printJson(isKey ? { accessKeyId, secretAccessKey } : created);
-  await cli.print(isKey ? `AWS_ACCESS_KEY_ID=${accessKeyId}\nAWS_SECRET_ACCESS_KEY=${secretAccessKey}\n` : `${text}\n`);
+  if (options.json === true) return await cli.printJson(isKey ? { accessKeyId, secretAccessKey, grantKey } : created);
+  const secrets = isKey
+    ? [`AWS_ACCESS_KEY_ID=${accessKeyId}`, `AWS_SECRET_ACCESS_KEY=${secretAccessKey}`]
+    : [grantKey === undefined ? text : `KVORUM_TOKEN=${text}`];
+  if (grantKey !== undefined) secrets.push(`KVORUM_GRANT_KEY=${grantKey}`);
+  await cli.print(`${secrets.join("\n")}\n`);
   cli.say("This is shown only now. The other members know it within seconds");
 }
 
@@ -127,8 +136,8 @@ async function list(cli: Cli, options: ClientOptions): Promise<void> {
     const found = await api.json<TokenList>("/v1/tokens");
     warnIfPartial(cli, found);
     if (options.json === true) return await cli.printJson(found);
-    const rows = found.tokens.map(({ name, id, kind, rights, buckets, expires }) => [
-      ...[printable(name), id, kind === "join" ? "join" : rights.join(" ")],
+    const rows = found.tokens.map(({ name, id, kind, rights, buckets, expires, grants }) => [
+      ...[printable(name), id, kind === "join" ? "join" : rights.join(" ") + (grants === true ? " (grants)" : "")],
       ...[buckets === null ? "all" : buckets.join(" "), expires === null ? "never" : formatTime(expires)],
     ]);
     const { links = [] } = found;

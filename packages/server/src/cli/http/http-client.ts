@@ -7,7 +7,7 @@ import type { Agent as HttpsAgent, AgentOptions } from "node:https";
 import type { PeerCertificate } from "node:tls";
 import type { TlsOptions } from "@kvorum/client";
 import { namedIn } from "@kvorum/client/tls";
-import { tokenIdOf } from "@kvorum/core/checks";
+import { isGrant, tokenIdOf } from "@kvorum/core/checks";
 import { usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import type { HttpRequest, HttpReply, Download } from "./messages.js";
@@ -215,6 +215,6 @@ function httpsOptions(tls: TlsOptions | undefined, asked: () => HttpClientOption
 
 /** Its text isn't shown: it may be a token with a mistake. */
 function tokenOf(text: string): string {
-  if (tokenIdOf(text) !== undefined) return text;
+  if (tokenIdOf(text) !== undefined || isGrant(text)) return text;
   throw usageError("the token is not valid: tokens begin with kvorum_");
 }

@@ -2,9 +2,11 @@
 import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
   ALL_BUCKETS,
-  everyone,
   fail,
+  keysToFind,
+  keysToWatch,
   listConflictsIn,
+  namesOf,
   refusalOf,
   refusalOfTransaction,
   refusalText,
@@ -13,14 +15,18 @@ import {
   rightsToFind,
   rightsToWatch,
   scopeOf,
-  SLASH,
   type Authorizer,
+  type GetCommand,
+  type Keys,
   type Needs,
   type NodeApi,
   type Primitives,
+  type PutCommand,
   type Refusal,
   type Reply,
 } from "@kvorum/core";
+
+const ALL_KEYS: Keys = { prefix: "" };
 
 interface Guarding extends Pick<NodeApi, "names"> {
   readonly access: Authorizer;
@@ -35,26 +41,32 @@ interface Guarding extends Pick<NodeApi, "names"> {
 export function guardedApi(api: EmbeddedApi, { access, names, primitives, token }: Guarding): EmbeddedApi {
   if (token === undefined) return api;
   /** Calls `run`, or answers with a refusal. */
-  const guard = <T>(needs: Needs, bucket: string, reply: Reply<T>, run: () => void): void => {
+  const guard = <T>(needs: Needs, bucket: string, keys: Keys, reply: Reply<T>, run: () => void): void => {
     const caller = access.identify({ token });
-    const refusal = caller === everyone ? undefined : refusalOf(caller, needs, bucket);
+    const refusal = refusalOf(caller, needs, bucket, keys);
     if (refusal === undefined) run();
-    else reply(fail(refusal, refusalText(refusal, needs)));
+    else reply(fail(refusal, access.grantProblem({ token }) ?? refusalText(refusal, needs, caller)));
+  };
+  const guardKey = <T>(
+    needs: Needs,
+    { id, explain }: GetCommand | PutCommand,
+    reply: Reply<T>,
+    run: () => void,
+  ): void => {
+    const { bucket, key } = namesOf(primitives, id);
+    guard(needs, bucket, { key }, reply, explain === true ? () => guard("token", bucket, ALL_KEYS, reply, run) : run);
   };
   const callerName = (): string => access.identify({ token })?.name ?? "";
-  const bucketOf = (id: Uint8Array): string => primitives.text.decode(id, 0, id.indexOf(SLASH));
   return {
     cluster: () => api.cluster(),
     keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
     bucketConfig: (bucket) => api.bucketConfig(bucket),
     request: (id, options) => api.request(id, options),
     get: (request, command, reply) => {
-      guard("read", bucketOf(command.id), reply, () => api.get(request, command, reply));
+      guardKey("read", command, reply, () => api.get(request, command, reply));
     },
     put: (request, command, reply) => {
-      guard(rightsFor(command), bucketOf(command.id), reply, () =>
-        api.put(request, names.put(callerName(), command), reply),
-      );
+      guardKey(rightsFor(command), command, reply, () => api.put(request, names.put(callerName(), command), reply));
     },
     transact: (command, options, reply) => {
       const refused = refusalOfTransaction(access.identify({ token }), command.operations);
@@ -64,23 +76,26 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
     watches: {
       // Again with the answer, because the token may be revoked while the request waits.
       watch: (query, reply, hangup) => {
-        const guarded = (run: () => void): void => guard(rightsToWatch(query), query.bucket, reply, run);
+        const guarded = (run: () => void): void =>
+          guard(rightsToWatch(query), query.bucket, keysToWatch(query), reply, run);
         guarded(() => api.watches.watch(query, (outcome) => guarded(() => reply(outcome)), hangup));
       },
     },
     listKeys: (query, timeoutMs, reply) => {
-      guard("list", query.bucket, reply, () => api.listKeys(query, timeoutMs, reply));
+      guard("list", query.bucket, { prefix: query.prefix ?? "" }, reply, () => api.listKeys(query, timeoutMs, reply));
     },
     ranges: {
       range: (query, options, reply) => {
-        guard("read", query.bucket, reply, () => api.ranges.range(query, options, reply));
+        guard("read", query.bucket, { key: query.key }, reply, () => api.ranges.range(query, options, reply));
       },
       scan: (query, options, reply) => {
-        guard(["list", "read"], query.bucket, reply, () => api.ranges.scan(query, options, reply));
+        guard(["list", "read"], query.bucket, { prefix: query.prefix ?? "" }, reply, () =>
+          api.ranges.scan(query, options, reply),
+        );
       },
     },
     find: (query, options, reply) => {
-      guard(rightsToFind(query), query.bucket, reply, () => api.find(query, options, reply));
+      guard(rightsToFind(query), query.bucket, keysToFind(query), reply, () => api.find(query, options, reply));
     },
     listConflicts: (query, timeoutMs, reply) => {
       const caller = access.identify({ token });
@@ -88,15 +103,16 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
       if (scope === undefined) refuse(refusalOf(caller, "credential") ?? "forbidden", reply);
       else listConflictsIn(api, scope, query, timeoutMs, reply);
     },
-    listBuckets: (timeoutMs, reply) => guard("list", ALL_BUCKETS, reply, () => api.listBuckets(timeoutMs, reply)),
+    listBuckets: (timeoutMs, reply) =>
+      guard("list", ALL_BUCKETS, ALL_KEYS, reply, () => api.listBuckets(timeoutMs, reply)),
     readBucketConfig: (bucket, timeoutMs, reply) => {
-      guard("read", bucket, reply, () => api.readBucketConfig(bucket, timeoutMs, reply));
+      guard("read", bucket, "none", reply, () => api.readBucketConfig(bucket, timeoutMs, reply));
     },
     setBucketConfig: (bucket, change, reply) => {
-      guard("configure", bucket, reply, () => api.setBucketConfig(bucket, change, reply));
+      guard("configure", bucket, ALL_KEYS, reply, () => api.setBucketConfig(bucket, change, reply));
     },
     deleteBucket: (bucket, reply) => {
-      guard(["configure", "write"], bucket, reply, () => api.deleteBucket(bucket, reply));
+      guard(["configure", "write"], bucket, ALL_KEYS, reply, () => api.deleteBucket(bucket, reply));
     },
   };
 }

@@ -6,7 +6,7 @@ import { ALL_BUCKETS, noScopeText, refusalText, scopeOf, type Credential, type R
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
-const BEARER = /^Bearer +([\x21-\x7e]{1,512}) *$/i;
+const BEARER = /^Bearer +([\x21-\x7e]+) *$/i;
 
 /** The names in the certificates of clients that send no token. */
 const certificates = new WeakMap<Socket, string>();

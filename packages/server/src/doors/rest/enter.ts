@@ -4,20 +4,20 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { distrustOf } from "@kvorum/client/internal";
-import { DISTRUSTED, everyone, refusalOf, refusalText } from "@kvorum/core";
+import { DISTRUSTED, everyone, refusalOf, refusalText, type Caller } from "@kvorum/core";
 import { begin } from "../../http/exchange.js";
 import type { CorsRules } from "../../http/origins.js";
 import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type DoorContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
-import { bucketOf } from "./parameters.js";
+import { bucketOf, keyOf } from "./parameters.js";
 import { ProblemError, Denial } from "./problem.js";
-import type { Route } from "./routes.js";
+import type { Reach, Route } from "./routes.js";
 import { parseTarget } from "./target.js";
 
 /** What is known of a request before it is carried out. */
-export type Entry = Pick<Route, "operation" | "needs" | "path">;
+export type Entry = Pick<Route, "operation" | "needs" | "path" | "reach">;
 
 /** Rights whose use is written to the log. */
 const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
@@ -85,13 +85,13 @@ function refuseConditions({ method, headers }: IncomingMessage): void {
 }
 
 /** A client without a valid token learns nothing: all paths, buckets and keys have the same answer. */
-function authorize(exchange: Exchange, { needs, path }: Entry, isConfirmed: boolean): void {
+function authorize(exchange: Exchange, entry: Entry, isConfirmed: boolean): void {
   const { door, request } = exchange;
+  const { needs, path } = entry;
   if (needs === "nothing") return;
   const caller = door.access.identify(credentialOf(request));
-  const isOfBucket = caller !== everyone && caller !== undefined && path.includes("/:bucket");
-  const bucket = isOfBucket ? bucketOf(parseTarget(request.url as string)) : undefined;
-  const refusal = refusalOf(caller, needs, bucket);
+  const reach = caller === everyone || caller === undefined ? undefined : reachOf(caller, entry, request);
+  const refusal = refusalOf(caller, needs, reach?.bucket, reach?.keys);
   const isAudited = typeof needs === "string" ? AUDITED.includes(needs) : needs.some((each) => AUDITED.includes(each));
   if (caller === everyone && !isAudited) return;
   const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
@@ -102,8 +102,19 @@ function authorize(exchange: Exchange, { needs, path }: Entry, isConfirmed: bool
     const Refused = door.access.isUnheardOf(credentialOf(request)) ? Denial : ProblemError;
     const distrust = code === "unauthorized" ? distrustOf(request.socket) : undefined;
     const cause = distrust === undefined ? "" : `${DISTRUSTED} of this client: ${distrust}; `;
-    throw new Refused(code, cause + refusalText(code, needs));
+    throw new Refused(
+      code,
+      cause + (door.access.grantProblem(credentialOf(request)) ?? refusalText(code, needs, caller)),
+    );
   }
   exchange.caller = caller;
   if (isAudited) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });
+}
+
+function reachOf(caller: Caller, { path, reach }: Entry, { url }: IncomingMessage): Reach {
+  const target = parseTarget(url as string);
+  const bucket = path.includes("/:bucket") ? bucketOf(target) : undefined;
+  if (caller.isGrant !== true) return { bucket };
+  const keys = path.includes("/:bucket/:key") ? { key: keyOf(target) } : undefined;
+  return { bucket, keys, ...reach?.(target) };
 }

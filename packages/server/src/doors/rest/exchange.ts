@@ -7,7 +7,8 @@ import {
   withoutPause,
   type AccessControl,
   type Caller,
-  type Right,
+  type Keys,
+  type Needs,
   type TokenAdmin,
 } from "@kvorum/core";
 import type { NodeApi, Primitives, Reply } from "@kvorum/core";
@@ -100,13 +101,13 @@ export class Exchange extends HttpExchange<DoorContext> {
     );
   }
 
-  /** For a right that the route at `path` needs only with certain parameters. @throws ProblemError */
-  needs(right: Right, bucket: string, path: string): void {
-    const why = refusalOf(this.caller, right, bucket);
+  /** For what the route at `path` needs only with certain parameters. @throws ProblemError */
+  needs(needs: Needs, bucket: string, path: string, keys?: Keys): void {
+    const why = refusalOf(this.caller, needs, bucket, keys);
     if (why === undefined) return;
     const { method, socket } = this.request;
     this.door.access.denied({ door: "http", by: this.caller.name, from: socket.remoteAddress, method, path, why });
-    throw new ProblemError(why, refusalText(why, right));
+    throw new ProblemError(why, refusalText(why, needs, this.caller));
   }
 
   /** Answers with a JSON document. Caches must not store it, because its content may change at any time. */

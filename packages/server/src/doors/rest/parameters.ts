@@ -49,6 +49,10 @@ export function bucketOf({ path }: Target): string {
   return checkedBucket(decodeSegment(path[PLACE_OF_BUCKET] ?? "", "the bucket's name"));
 }
 
+export function keyOf({ path }: Target): string {
+  return decodeSegment(path[PLACE_OF_BUCKET + 1] ?? "", "the key");
+}
+
 export function checkedBucket(bucket: string): string {
   const problem = bucketProblem(bucket);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
@@ -57,9 +61,7 @@ export function checkedBucket(bucket: string): string {
 
 /** Of a path `/v1/…/:bucket/:key…` with its parameter `sort`. */
 export function keyNamesOf(door: DoorContext, target: Target): KeyNames {
-  const bucket = bucketOf(target);
-  const key = decodeSegment(target.path[PLACE_OF_BUCKET + 1] ?? "", "the key");
-  return checkedNames(door, { bucket, key, sort: parameterOf(target.query, "sort") });
+  return checkedNames(door, { bucket: bucketOf(target), key: keyOf(target), sort: parameterOf(target.query, "sort") });
 }
 
 /** The result has a sort key exactly if the bucket is ordered. */
@@ -101,6 +103,7 @@ export function quorumParametersOf(
   const query = parseQuery(target.query, known);
   checkSloppy(exchange.door, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
+  if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
   if (isRead || quorum.siblings === "document") return quorum;
   if (quorum.rebase) throw new ProblemError("bad-parameter", "rebase=true needs siblings=document");
   if (query.get("siblings") === undefined) return quorum;

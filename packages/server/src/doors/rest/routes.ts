@@ -1,10 +1,18 @@
 /** A route (its method and path, its name in the metrics, and its handler), and how the route of a request is found. */
-import type { Needs } from "@kvorum/core";
+import type { Keys, Needs } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import type { Operation } from "../../observability/metrics/node-metrics.js";
 import type { Target } from "./target.js";
 
 export type Method = "GET" | "PUT" | "PATCH" | "DELETE" | "POST";
+
+export interface Reach {
+  readonly bucket?: string | undefined;
+  readonly keys?: Keys | undefined;
+}
+
+/** The reach of a route that shows only the settings of its bucket. */
+export const noKeys = (): Reach => ({ keys: "none" });
 
 export interface Route {
   /** A route for GET also handles HEAD. */
@@ -13,6 +21,11 @@ export interface Route {
   readonly path: string;
   /** What the client must have the right to do. Rights on buckets are for the bucket in the path, if it has one. */
   readonly needs: Needs;
+  /**
+   * What a grant must cover (I1021). By default that is the key in the path, or else the path's whole bucket. A route
+   * that needs a right, and has no bucket here or in its path, refuses all grants.
+   */
+  readonly reach?: (target: Target) => Reach;
   /** The name in the metrics; undefined if the requests are not measured. */
   readonly operation: Operation | undefined;
   handle(exchange: Exchange, target: Target): void;

@@ -107,16 +107,16 @@ export class Batch {
     return op === "put" && this.quorum.siblings === "document";
   }
 
-  #authorize({ op, bucket }: Fields): void {
+  #authorize({ op, bucket, key }: Fields): void {
     const { caller, door, request } = this.exchange;
     const right = op === "get" ? "read" : this.#writesDocument(op) ? (["read", "write"] as const) : "write";
-    const why = refusalOf(caller, right, bucket);
+    const why = refusalOf(caller, right, bucket, { key });
     if (why === undefined) return;
     const from = request.socket.remoteAddress;
     if (!this.#wasRefused)
       door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: BATCH_PATH, why });
     this.#wasRefused = true;
-    throw new ProblemError(why, refusalText(why, right));
+    throw new ProblemError(why, refusalText(why, right, caller));
   }
 
   #reading(id: Uint8Array, { op: _op, bucket, key: _key, sort: _sort, ...others }: Fields): () => Promise<object> {

@@ -17,7 +17,7 @@ import { order, SMALL } from "../keys/key-work.js";
 import { secondsOf } from "../lifetimes.js";
 import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
-import type { Route } from "../routes.js";
+import { noKeys, type Route } from "../routes.js";
 import { bucketChange, emptyOrder } from "./schemas.js";
 import { parseQuery } from "../target.js";
 import type { Target } from "../target.js";
@@ -27,7 +27,7 @@ const EXAMPLE = '{"r":"quorum","w":"quorum","conflicts":"siblings"}';
 
 export const bucketRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/buckets", needs: "list", operation: "buckets", handle: list },
-  { method: "GET", path: PATH, needs: "read", operation: "get-bucket", handle: get },
+  { method: "GET", path: PATH, needs: "read", reach: noKeys, operation: "get-bucket", handle: get },
   { method: "PUT", path: PATH, needs: "configure", operation: "set-bucket", handle: put },
   { method: "DELETE", path: PATH, needs: ["configure", "write"], operation: "set-bucket", handle: remove },
   { method: "POST", path: `${PATH}/empty`, needs: ["list", "write"], operation: "set-bucket", handle: empty },

@@ -31,19 +31,27 @@ import { checkedBucket, checkedNames, flag, keyNamesOf, oneOf, pageOf, timeoutOf
 import { ProblemError } from "../problem.js";
 import { exportSiblings } from "./export-siblings.js";
 import { putSiblings } from "./put-siblings.js";
-import type { Route } from "../routes.js";
-import { decodeSegment, parseQuery, type Query, type Target } from "../target.js";
+import type { Reach, Route } from "../routes.js";
+import { decodeSegment, parameterOf, parseQuery, type Query, type Target } from "../target.js";
 
 const KEY = "/v1/conflicts/:bucket/:key";
 
 export const conflictRoutes: readonly Route[] = [
-  { method: "GET", path: "/v1/conflicts", needs: "list", operation: "conflicts", handle: list },
+  { method: "GET", path: "/v1/conflicts", needs: "list", reach: listed, operation: "conflicts", handle: list },
   { method: "GET", path: KEY, needs: "read", operation: "conflicts", handle: show },
   { method: "GET", path: `${KEY}/export`, needs: "read", operation: "conflicts", handle: exportSiblings },
   { method: "PUT", path: KEY, needs: "write", operation: "put", handle: putSiblings },
   { method: "POST", path: `${KEY}/resolve`, needs: ["read", "write"], operation: "resolve", handle: decide },
   { method: "POST", path: `${KEY}/undo`, needs: ["read", "write"], operation: "resolve", handle: takeBack },
-  { method: "PUT", path: `${KEY}/note`, needs: "write", operation: "resolve", handle: note },
+  // All buckets share the room for notes, so one key's user must not fill it.
+  {
+    method: "PUT",
+    path: `${KEY}/note`,
+    needs: "write",
+    reach: () => ({ keys: { prefix: "" } }),
+    operation: "resolve",
+    handle: note,
+  },
   { method: "GET", path: "/v1/resolutions", needs: "list", operation: "conflicts", handle: history },
   { method: "POST", path: "/v1/resolutions", needs: ["read", "write"], operation: "resolve", handle: applyToMany },
   {
@@ -60,6 +68,10 @@ const BULK_DEFAULT = 100;
 const BULK_MAX = 500;
 /** Holds so many keys of the greatest length, even if JSON takes six bytes for each of their bytes. */
 const BULK_BYTES_MAX = 4 * 1024 * 1024;
+
+function listed({ query }: Target): Reach {
+  return { bucket: parameterOf(query, "bucket") };
+}
 
 function list(exchange: Exchange, target: Target): void {
   const { door } = exchange;

@@ -1,26 +1,32 @@
 /** A bucket's indexes over HTTP: lists them, and finds documents by them. The node checks a search against its index. */
-import { rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
+import { keysToFind, rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "../keys/pages.js";
 import { bucketOf, flag, mergedFormOf, pageOf, quorumsOf, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
-import type { Route } from "../routes.js";
-import { decodeSegment, parseQuery, type Query, type Target } from "../target.js";
+import { noKeys, type Reach, type Route } from "../routes.js";
+import { decodeSegment, parameterOf, parseQuery, type Query, type Target } from "../target.js";
 
+const LIST_PATH = "/v1/indexes/:bucket";
 const FIND_PATH = "/v1/indexes/:bucket/:index";
 const EXAMPLES = { equal: '["open",3]', start: '"2027-01" or 10', end: '"2027-02" or 20' } as const;
 
 export const indexRoutes: readonly Route[] = [
-  { method: "GET", path: "/v1/indexes/:bucket", needs: "read", operation: "get-bucket", handle: list },
-  { method: "GET", path: FIND_PATH, needs: "read", operation: "find", handle: find },
+  { method: "GET", path: LIST_PATH, needs: "read", reach: noKeys, operation: "get-bucket", handle: list },
+  { method: "GET", path: FIND_PATH, needs: "read", reach: searched, operation: "find", handle: find },
 ];
+
+function searched({ query }: Target): Reach {
+  return { keys: keysToFind({ key: parameterOf(query, "key") || undefined }) };
+}
 
 function list(exchange: Exchange, target: Target): void {
   const { node } = exchange.door;
   const bucket = bucketOf(target);
   const query = parseQuery(target.query, ["progress", "timeout"]);
   const showsProgress = flag(query, "progress", false);
+  if (showsProgress) exchange.needs("token", bucket, LIST_PATH);
   const timeoutMs = timeoutOf(exchange, query);
   const answer = (): void =>
     exchange.ask<readonly IndexView[]>(
@@ -43,7 +49,7 @@ function find(exchange: Exchange, target: Target): void {
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   // An empty parameter is one that a form has left out.
   const [key, prefix] = [query.get("key") || undefined, query.get("prefix") || undefined];
-  for (const right of rightsToFind({ key })) exchange.needs(right, bucket, FIND_PATH);
+  for (const right of rightsToFind({ key })) exchange.needs(right, bucket, FIND_PATH, keysToFind({ key }));
   const search = {
     bucket,
     index: decodeSegment(target.path.at(-1) ?? "", "the index's name"),

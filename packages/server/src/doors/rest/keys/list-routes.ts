@@ -9,17 +9,21 @@ import { mergedFormOf, type MergedForm } from "../parameters.js";
 import { bucketOf, checkedNames, durationOf, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf } from "../parameters.js";
 import { previewsOf } from "./previews.js";
 import { ProblemError, Denial } from "../problem.js";
-import type { Route } from "../routes.js";
-import { parseQuery } from "../target.js";
+import type { Reach, Route } from "../routes.js";
+import { parameterOf, parseQuery } from "../target.js";
 import type { Query, Target } from "../target.js";
 
 const LIST_PATH = "/v1/kv/:bucket";
 
 export const listRoutes: readonly Route[] = [
-  { method: "GET", path: LIST_PATH, needs: "list", operation: "list", handle: keys },
+  { method: "GET", path: LIST_PATH, needs: "list", reach: listed, operation: "list", handle: keys },
   { method: "GET", path: "/v1/ranges/:bucket/:key", needs: "read", operation: "range", handle: range },
   { method: "POST", path: "/v1/buckets/:bucket/previews", needs: "read", operation: "list", handle: previews },
 ];
+
+function listed({ query }: Target): Reach {
+  return { keys: { prefix: parameterOf(query, "prefix") ?? "" } };
+}
 
 function keys(exchange: Exchange, target: Target): void {
   const { door } = exchange;
@@ -46,7 +50,7 @@ function keys(exchange: Exchange, target: Target): void {
 
 function entries(exchange: Exchange, bucket: string, query: Query, form: MergedForm | undefined): void {
   const { door } = exchange;
-  exchange.needs("read", bucket, LIST_PATH);
+  exchange.needs("read", bucket, LIST_PATH, { prefix: query.get("prefix") ?? "" });
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   const page = { bucket, prefix: prefixOf(door, bucket, query), r, ...pageOf(door, query) };
   exchange.ask<ItemPage>(

@@ -54,7 +54,7 @@ function put(exchange: Exchange, target: Target): void {
   const changes = changesOf(headers);
   const expiry = expiryOf(headers);
   if (write.quorum.siblings === "document") {
-    exchange.needs("read", write.names.bucket, PATH);
+    exchange.needs("read", write.names.bucket, PATH, { key: write.names.key });
     const document = { action: actionOfPut(write, changes), r: write.quorum.r };
     return readDocument(exchange, write, { contentType: documentTypeOf(contentType), document, ...expiry });
   }

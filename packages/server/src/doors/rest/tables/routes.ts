@@ -23,15 +23,15 @@ const DEFINITION = "/v1/tables/:name/definition";
 /** Enough for the most tags and indexes with the longest names. */
 const DEFINITION_BYTES_MAX = 512 * 1024;
 
-// The rights are on the table's name, which may be longer than a bucket's.
+// The rights are on the table's name, which may be longer than a bucket's. Grants are not for tables.
 export const tableRoutes: readonly Route[] = [
-  { method: "GET", path: "/v1/tables/:name", needs: "credential", operation: undefined, handle: find },
-  { method: "GET", path: PATH, needs: "credential", operation: "list", handle: listItems },
-  { method: "POST", path: PATH, needs: "credential", operation: "batch", handle: putItems },
-  { method: "GET", path: DEFINITION, needs: "credential", operation: "get-bucket", handle: getDefinition },
-  { method: "PUT", path: DEFINITION, needs: "credential", operation: "set-bucket", handle: putDefinition },
-  { method: "DELETE", path: "/v1/tables/:name", needs: "credential", operation: "set-bucket", handle: drop },
-  { method: "POST", path: "/v1/tables/:name/restore", needs: "credential", operation: "batch", handle: restoreItems },
+  { method: "GET", path: "/v1/tables/:name", needs: "token", operation: undefined, handle: find },
+  { method: "GET", path: PATH, needs: "token", operation: "list", handle: listItems },
+  { method: "POST", path: PATH, needs: "token", operation: "batch", handle: putItems },
+  { method: "GET", path: DEFINITION, needs: "token", operation: "get-bucket", handle: getDefinition },
+  { method: "PUT", path: DEFINITION, needs: "token", operation: "set-bucket", handle: putDefinition },
+  { method: "DELETE", path: "/v1/tables/:name", needs: "token", operation: "set-bucket", handle: drop },
+  { method: "POST", path: "/v1/tables/:name/restore", needs: "token", operation: "batch", handle: restoreItems },
 ];
 
 /** A refusal is not audited: commands ask before they use any name as a bucket's. */

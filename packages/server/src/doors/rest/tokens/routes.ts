@@ -36,7 +36,7 @@ export const tokenRoutes: readonly Route[] = [
 /** A new token. Its text is not stored anywhere: who loses it needs another one. */
 export function newToken(
   primitives: Primitives,
-  asked: Pick<TokenRecord, "kind" | "name" | "rights" | "buckets" | "expiresAtMs">,
+  asked: Pick<TokenRecord, "kind" | "name" | "rights" | "buckets" | "grants" | "expiresAtMs">,
   text = tokenText(randomBytes(TOKEN_BYTES)),
 ): { readonly text: string; readonly record: Parameters<TokenAdmin["addToken"]>[0] } {
   return { text, record: { ...asked, id: tokenIdOf(text) ?? "", hash: hashOfToken(primitives, text) } };
@@ -60,8 +60,8 @@ function invitedLinks({ door }: Exchange): Pick<LinkView, "name" | "buckets">[] 
 }
 
 function create(exchange: Exchange, target: Target): void {
-  order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl, dynamodb }) => ({
-    ...{ kind: "access", name, rights, buckets, dynamodb },
+  order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl, dynamodb, grants }) => ({
+    ...{ kind: "access", name, rights, buckets, dynamodb, grants },
     expiresAtMs: ttl === undefined ? 0 : expiryAfter(exchange, ttl),
   }));
 }
@@ -91,9 +91,10 @@ function order<S extends z.ZodType>(
     const { dynamodb, ...asked } = tokenFor(readDocument(schema, body));
     const { text, record } = newToken(primitives, asked);
     const key = dynamodb === true ? access.memberKey && accessKeyOf(access.memberKey, record) : undefined;
+    const grantKey = record.grants === true ? access.grantKeyOf(record) : undefined;
     exchange.ask<TokenRecord>(
       (reply) => access.addToken(record, reply),
-      (added) => exchange.json(201, { ...documentOf(added), token: text, ...key }),
+      (added) => exchange.json(201, { ...documentOf(added), token: text, grantKey, ...key }),
     );
   });
 }
@@ -114,7 +115,7 @@ function revoke(exchange: Exchange, target: Target): void {
   );
 }
 
-function documentOf({ id, kind, name, rights, buckets, createdAtMs, expiresAtMs }: TokenRecord): object {
-  const about = { id, kind, name, rights, buckets: buckets.length === 0 ? null : buckets };
+function documentOf({ id, kind, name, rights, buckets, grants, createdAtMs, expiresAtMs }: TokenRecord): object {
+  const about = { id, kind, name, rights, buckets: buckets.length === 0 ? null : buckets, grants: grants || undefined };
   return { ...about, created: createdAtMs, expires: expiresAtMs === 0 ? null : expiresAtMs };
 }

@@ -24,6 +24,7 @@ export const tokenOrder = z.strictObject({
     .boolean()
     .optional()
     .meta({ description: "Also make an access key for DynamoDB's API; its buckets are tables there" }),
+  grants: z.boolean().optional().meta({ description: "Also make a grant key, with which an application signs grants" }),
 });
 
 export const joinTokenOrder = z.strictObject({
@@ -37,12 +38,14 @@ const token = z.object({
   name: z.string(),
   rights: z.array(z.enum(rights)),
   buckets: z.array(z.string()).nullable().meta({ description: "Null: all" }),
+  grants: z.literal(true).optional().meta({ description: "It has a grant key" }),
   created: time.meta({ description: "Milliseconds since the epoch" }),
   expires: time.nullable().meta({ description: "Milliseconds since the epoch; null: never" }),
 });
 
 const newToken = token.extend({
   token: z.string().meta({ description: "Shown this once: members store only its hash" }),
+  grantKey: z.string().optional().meta({ description: "If the order says grants; shown this once" }),
   accessKeyId: z.string().optional().meta({ description: "If the order says dynamodb" }),
   secretAccessKey: z.string().optional().meta({ description: "Shown this once" }),
 });

@@ -1,33 +1,41 @@
 /** `GET /v1/watch/:bucket`: the changes of a key, a prefix or a bucket as server-sent events. */
-import { ok, refusalOf, refusalText, rightsToWatch, type ClientWatched } from "@kvorum/core";
+import { keysToWatch, ok, refusalOf, rightsToWatch, type ClientWatched } from "@kvorum/core";
 import { credentialOf } from "../credentials.js";
 import { EVENT_HEADERS } from "../events.js";
 import type { Exchange } from "../exchange.js";
 import { bucketOf, mergedFormOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
-import type { Route } from "../routes.js";
-import { parseQuery, type Target } from "../target.js";
+import type { Reach, Route } from "../routes.js";
+import { parameterOf, parseQuery, type Target } from "../target.js";
 import { isPassing, WatchStream } from "./stream.js";
 
 const PATH = "/v1/watch/:bucket";
 
 export const watchRoutes: readonly Route[] = [
   // And `list` without a key.
-  { method: "GET", path: PATH, needs: "read", operation: undefined, handle: watch },
+  { method: "GET", path: PATH, needs: "read", reach: watched, operation: undefined, handle: watch },
 ];
+
+function watched({ query }: Target): Reach {
+  return { keys: keysToWatch({ key: parameterOf(query, "key") ?? "", prefix: parameterOf(query, "prefix") ?? "" }) };
+}
 
 function watch(exchange: Exchange, target: Target): void {
   const { door, request, caller } = exchange;
   const query = parseQuery(target.query, ["key", "prefix", "cursor", "siblings"]);
   const form = mergedFormOf(query);
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
-  const refusal = () => refusalOf(door.access.identify(credentialOf(request)), rightsToWatch(scope), scope.bucket);
-  const why = refusal();
-  if (why !== undefined) {
-    const from = request.socket.remoteAddress;
-    door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: PATH, why });
-    throw new ProblemError(why, refusalText(why, rightsToWatch(scope)));
-  }
+  exchange.needs(rightsToWatch(scope), scope.bucket, PATH, keysToWatch(scope));
+  // The cluster may begin to ask for tokens while the stream is open. A grant's signature need not be checked again.
+  const isAllowed = (): boolean =>
+    caller.isGrant === true
+      ? caller.isValid
+      : refusalOf(
+          door.access.identify(credentialOf(request)),
+          rightsToWatch(scope),
+          scope.bucket,
+          keysToWatch(scope),
+        ) === undefined;
   if (request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
   if (door.watching.size >= door.limits.httpWatchersMax)
     throw new ProblemError(
@@ -49,7 +57,7 @@ function watch(exchange: Exchange, target: Target): void {
       door.node.watches.watch({ ...scope, cursor, waitMs: 0 }, answer, exchange.connection.hangup);
     },
     (page) => {
-      const stream = new WatchStream(exchange, scope, () => refusal() === undefined, form);
+      const stream = new WatchStream(exchange, scope, isAllowed, form);
       // Events mark their own ends, so both sides are spared the chunks around them.
       exchange.response.removeHeader("Transfer-Encoding");
       exchange.stream(EVENT_HEADERS, stream, () => {});

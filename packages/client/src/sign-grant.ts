@@ -1,0 +1,73 @@
+/** Signs grants. It uses only WebCrypto, so that it also runs in an edge worker. */
+import {
+  allowProblem,
+  encodeBase64url,
+  grantLengthProblem,
+  grantUserProblem,
+  sharedLimits,
+  tokenIdOfGrantKey,
+  type GrantEntry,
+} from "@kvorum/core/client";
+import { secondsOf, type Duration } from "./buckets/durations.js";
+import { ValidationError } from "./errors.js";
+
+/** What {@link signGrant} signs. */
+export interface GrantOptions {
+  /** The user's id. It appears in the audit log, and keeps the idempotency keys of users apart. */
+  readonly user: string;
+  /** Seconds until the grant expires, or a duration such as `"15m"`; at most a day. */
+  readonly ttl: Duration;
+  /** What the user may do. Each request also needs its right in the token that the grant key belongs to. */
+  readonly allow: readonly GrantEntry[];
+}
+
+const OPTIONS: readonly string[] = ["user", "ttl", "allow"];
+
+/**
+ * Returns a grant: a JWT that a user's client sends in place of a token. Call it on your server, because the grant key
+ * (`kvorum token create --grants`) can sign for every user. It sends no request.
+ *
+ * @example
+ * ```ts
+ * const allow = [{ bucket: "todos", key: "ada", rights: ["read", "write"] }] as const;
+ * const grant = await signGrant(grantKey, { user: "ada", ttl: "15m", allow });
+ * ```
+ * @throws ValidationError that names the mistake in the key or the options
+ */
+export async function signGrant(grantKey: string, options: GrantOptions): Promise<string> {
+  // A key from a file ends in a line break.
+  const secret = typeof grantKey === "string" ? grantKey.trim() : "";
+  const kid = tokenIdOfGrantKey(secret);
+  if (kid === undefined)
+    refuse("this is no grant key: it begins with kvorum_grant_, and `kvorum token create --grants` prints it");
+  refuse(optionsProblem(options));
+  const exp = Math.ceil(Date.now() / 1_000 + secondsOf(options.ttl));
+
+  const utf8 = new TextEncoder();
+  const signed = [
+    { alg: "HS256", typ: "JWT", kid },
+    { sub: options.user, exp, allow: options.allow },
+  ]
+    .map((part) => encodeBase64url(utf8.encode(JSON.stringify(part))))
+    .join(".");
+  const { subtle } = globalThis.crypto;
+  const key = await subtle.importKey("raw", utf8.encode(secret), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+  const grant = `${signed}.${encodeBase64url(new Uint8Array(await subtle.sign("HMAC", key, utf8.encode(signed))))}`;
+  refuse(grantLengthProblem(grant));
+  return grant;
+}
+
+function optionsProblem(options: GrantOptions): string | undefined {
+  if (typeof options !== "object" || options === null) return "the options are an object with user, ttl and allow";
+  const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
+  if (unknown !== undefined) return `unknown option ${JSON.stringify(unknown)}; the options are user, ttl and allow`;
+  const seconds = secondsOf(options.ttl);
+  const most = sharedLimits.grantSecondsMax;
+  if (typeof seconds !== "number" || !(seconds >= 1 && seconds <= most))
+    return `ttl is 1-${most} seconds, or a duration such as "15m", not ${String(options.ttl)}`;
+  return grantUserProblem(options.user, "user") ?? allowProblem(options.allow);
+}
+
+function refuse(problem: string | undefined): void {
+  if (problem !== undefined) throw new ValidationError("bad-parameter", `signGrant: ${problem}`);
+}

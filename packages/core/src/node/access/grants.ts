@@ -1,0 +1,105 @@
+/** Verifies grants, and tells what their holders may do (decision 87). */
+import {
+  allowProblem,
+  grantLengthProblem,
+  grantUserProblem,
+  type GrantEntry,
+  type GrantRight,
+} from "../../access/grant.js";
+import { GRANT_ENDED, type Caller, type Right } from "../../access/rights.js";
+import { isSameSecret } from "../../access/token.js";
+import { decodeBase64url } from "../../base/base64url.js";
+import type { TextCodec } from "../../base/bytes.js";
+import { limits } from "../../base/limits.js";
+import type { Keys } from "../../base/names.js";
+
+/** HMAC-SHA256. Texts count in UTF-8. */
+export type Hmac = (key: Uint8Array | string, text: string) => Uint8Array;
+
+export interface GrantVerifier {
+  readonly text: TextCodec;
+  readonly hmac: Hmac;
+  nowMs(this: void): number;
+  /** For an id of no token that signs grants, `caller` is undefined, and `grantKey` is a key that no signer has. */
+  signerOf(tokenId: string): { readonly grantKey: string; readonly caller: Caller | undefined };
+}
+
+/** One text for all causes, so that it does not tell which tokens exist. */
+export const UNKNOWN_SIGNER =
+  "its signature is not that of a grant key which is known here; sign with the whole text of grantKey, and give the token's id as kid";
+
+/** Returns the holder of a text that has the form of a JWT, or why it is no valid grant (I1020). */
+export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | string {
+  const { text, hmac, nowMs } = verifier;
+  const tooLong = grantLengthProblem(grant);
+  if (tooLong !== undefined) return tooLong;
+  const [head = "", body = "", signature = ""] = grant.split(".");
+  const { alg, kid, crit } = fieldsOf(text, head);
+  if (alg !== "HS256" || typeof kid !== "string" || crit !== undefined)
+    return 'its header must have "alg":"HS256", the id of its token as kid, and no crit';
+  const { grantKey, caller } = verifier.signerOf(kid);
+  const isSigned = isSameSecret(hmac(grantKey, `${head}.${body}`), decodeBase64url(signature) ?? new Uint8Array());
+  if (!isSigned || caller === undefined) return UNKNOWN_SIGNER;
+  const { sub, exp, nbf, allow } = fieldsOf(text, body);
+  const problem = grantUserProblem(sub, "sub") ?? timeProblem(exp, nbf, nowMs()) ?? allowProblem(allow);
+  if (problem !== undefined) return problem;
+  const holder = new GrantHolder(caller, sub as string, allow as GrantEntry[], 1_000 * (exp as number), nowMs);
+  return holder.isValid ? holder : GRANT_ENDED;
+}
+
+/** A part that is no JSON object has no fields. */
+function fieldsOf(text: TextCodec, part: string): Readonly<Record<string, unknown>> {
+  const bytes = decodeBase64url(part) ?? new Uint8Array();
+  try {
+    return Object(JSON.parse(text.decode(bytes, 0, bytes.length))) as Record<string, unknown>;
+  } catch {
+    return {};
+  }
+}
+
+function timeProblem(exp: unknown, nbf: unknown, nowMs: number): string | undefined {
+  const signersNow = (nowMs + limits.grantClockAheadMs) / 1_000;
+  if (typeof exp !== "number") return "it needs exp, the time of its expiry in seconds since the epoch";
+  if (exp > signersNow + limits.grantSecondsMax)
+    return "exp is more than a day ahead; it counts seconds, not milliseconds";
+  return nbf === undefined || (typeof nbf === "number" && nbf <= signersNow) ? undefined : "its nbf has not come yet";
+}
+
+class GrantHolder implements Caller {
+  readonly #token: Caller;
+  readonly #allow: readonly GrantEntry[];
+  readonly #expiresAtMs: number;
+  readonly #nowMs: () => number;
+  /** Differs between users, and stays when a grant is renewed, because writes are named by it (I1024). */
+  readonly name: string;
+  readonly isGrant = true;
+
+  constructor(token: Caller, user: string, allow: readonly GrantEntry[], expiresAtMs: number, nowMs: () => number) {
+    this.#token = token;
+    this.#allow = allow;
+    this.#expiresAtMs = expiresAtMs;
+    this.#nowMs = nowMs;
+    this.name = `${token.name}/${user}`;
+  }
+
+  get isValid(): boolean {
+    return this.#nowMs() < this.#expiresAtMs && this.#token.isValid;
+  }
+
+  get buckets(): readonly string[] {
+    return [...new Set(this.#allow.map(({ bucket }) => bucket))];
+  }
+
+  may(right: Right, bucket?: string, keys: Keys = { prefix: "" }): boolean {
+    const isGranted = this.#allow.some(
+      (entry) => entry.bucket === bucket && entry.rights.includes(right as GrantRight) && covers(entry, keys),
+    );
+    return isGranted && this.#token.may(right, bucket);
+  }
+}
+
+function covers(entry: GrantEntry, keys: Keys): boolean {
+  if (keys === "none") return true;
+  if (entry.prefix === undefined) return "key" in keys && keys.key === entry.key;
+  return ("key" in keys ? keys.key : keys.prefix).startsWith(entry.prefix);
+}
