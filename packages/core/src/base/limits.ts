@@ -480,4 +480,18 @@ export const limits = /* @__PURE__ */ (() =>
     httpLingerIdleMs: 2_000,
     /** How long a stopping node waits for requests in progress. */
     httpStopGraceMs: 10_000,
+
+    /** A WebSocket message from a client or to it. */
+    webClientPieceBytesMax: 64 * 1024,
+    /** How often a node pings a client's WebSocket, so that proxies keep it open. */
+    webClientPingMs: 10_000,
+    /** How long such a client may send nothing, not even a pong, or read nothing. */
+    webClientSilenceMs: 20_000,
+    /** Within this time it must greet, and send the rest of a request that it has begun, or so many more bytes of it. */
+    webClientWaitMs: 10_000,
+    webClientProgressBytes: 8 * 1024,
+    /** It is closed after this time without a request. The timers of a hidden tab run only once a minute. */
+    webClientIdleMs: 90_000,
+    /** How long the last frames may take to reach it. */
+    webClientLingerMs: 3_000,
   } as const))();

@@ -21,6 +21,9 @@ export const WAITING_REQUEST_BYTES = 4 * 1024;
  */
 const SPARE_SHARE = 1 / 32;
 
+/** Connections that wait for the node are not closed for room. Those that last may take this share of both limits (I1041). */
+const LASTING_SHARE = 3 / 4;
+
 /**
  * An answer above the first size is written in pieces of the second, because Node reports only the end of a write. The
  * system often takes a smaller one at once, which frees its memory sooner than pieces would.
@@ -45,6 +48,8 @@ export class Connections {
   readonly #clock: Clock;
   readonly #budget: MemoryBudget;
   readonly #open = new Map<Socket, Connection>();
+  readonly #lasting = new Map<Connection, number>();
+  #lastingBytes = 0;
   /** The number of requests that have begun and are not answered. */
   requests = 0;
   #isStopping = false;
@@ -95,6 +100,24 @@ export class Connections {
     return this.#open.get(socket);
   }
 
+  /** Lets a connection stay for long, until it closes or {@link endLasting} is called. False if too many do. */
+  beginLasting(connection: Connection): boolean {
+    const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
+    const bytes = CONNECTION_BYTES + (connection.isUpgraded ? 0 : httpHeaderBytesMax);
+    const isFull =
+      this.#lasting.size >= httpConnectionsMax * LASTING_SHARE ||
+      this.#lastingBytes + bytes > httpBytesMax * LASTING_SHARE;
+    if (isFull || !this.#open.has(connection.socket)) return false;
+    this.#lasting.set(connection, bytes);
+    this.#lastingBytes += bytes;
+    return true;
+  }
+
+  endLasting(connection: Connection): void {
+    this.#lastingBytes -= this.#lasting.get(connection) ?? 0;
+    this.#lasting.delete(connection);
+  }
+
   /**
    * Lets clients go to other nodes. Resolves when no request has come for `quietMs`, or after {@link LEAVING_MAX} times
    * as long. `takenBack` undoes this call, also after that.
@@ -137,7 +160,7 @@ export class Connections {
 
   /** Node's server waits for connections that have asked for an upgrade, but does not close them. */
   closeAll(): void {
-    for (const socket of this.#open.keys()) socket.destroy();
+    for (const { socket, outlivesServer } of this.#open.values()) if (!outlivesServer) socket.destroy();
   }
 
   /**
@@ -161,6 +184,7 @@ export class Connections {
     this.#open.set(socket, connection);
     socket.once("close", () => {
       this.#open.delete(socket);
+      this.endLasting(connection);
       connection.closed();
     });
   }
@@ -181,6 +205,8 @@ export class Connection {
   #isWriting = false;
   /** It carries no requests any more. It is never idle, and a node that stops does not wait for it. */
   isUpgraded = false;
+  /** Its new protocol closes it, when the node has stopped. */
+  outlivesServer = false;
   readonly hangup = new Hangup();
   /** The request that has begun and is not answered. */
   running: { giveUp(): void } | undefined;

@@ -263,6 +263,8 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> {
     this.response.detachSocket(this.request.socket);
     this.response.statusCode = 101;
     this.connection.isUpgraded = true;
+    // No further head will come.
+    this.connection.account.release(this.door.limits.httpHeaderBytesMax);
     this.#close("ok");
   }
 

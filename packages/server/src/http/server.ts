@@ -107,8 +107,8 @@ export class HttpServer {
     return this.context.connections.leave(quietMs, takenBack);
   }
 
-  /** Refuses new requests, waits for running ones, then closes all connections. */
-  async close(): Promise<void> {
+  /** Refuses new requests, waits for running ones, then closes all connections. `last` closes those that outlive the server. */
+  async close(last?: () => Promise<void>): Promise<void> {
     const { limits, connections, groups } = this.context;
     groups.beginAll();
     await connections.drain(limits.httpStopGraceMs);
@@ -121,6 +121,7 @@ export class HttpServer {
       return closed;
     });
     connections.closeAll();
+    await last?.();
     await Promise.all(closing);
   }
 }

@@ -1,6 +1,7 @@
 /** Lets a door change a connection to WebSocket. Until then the request is like any other, with its checks and its errors. */
 import { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import type { ServerOptions, WebSocket } from "ws";
 
 /**
  * A server that listens for upgrades stops parsing after each request that offers one. But curl and Java offer h2c
@@ -25,7 +26,7 @@ export class UpgradableRequest extends IncomingMessage {
 }
 
 /** Other routes ignore the offer. Their long answers need the parts of Node's server that an upgrade takes away. */
-const UPGRADED_PATH = /^\/v1\/link(?:\?|$)/;
+const UPGRADED_PATH = /^\/v1\/(?:link|client)(?:\?|$)/;
 
 /** Whether Node has left the request's socket to its handler. */
 export function isUpgrade(request: IncomingMessage): boolean {
@@ -45,4 +46,34 @@ export function responseToUpgrade(request: IncomingMessage, socket: Socket, head
     return void socket.destroy();
   }
   return response.once("finish", () => socket.destroySoon());
+}
+
+/** What keeps a request for the WebSocket at `path` from being one. */
+export function upgradeProblem(request: IncomingMessage, path: string): string | undefined {
+  if (request.url?.includes("?") === true) return `${path} takes no parameters`;
+  if (isUpgrade(request)) return undefined;
+  return `${path} needs a WebSocket, but this request asks for none; a proxy must use HTTP/1.1, and pass on the headers Upgrade and Connection`;
+}
+
+export function offers({ headers }: IncomingMessage, protocol: string): boolean {
+  return headers["sec-websocket-protocol"]?.split(",").some((each) => each.trim() === protocol) === true;
+}
+
+/** Answers the request on its socket. Returns what is wrong with its headers, if it has written nothing for that reason. */
+export type Acceptor<T> = (request: IncomingMessage, take: T) => string | undefined;
+
+/** `ws` is loaded only now, since many nodes never need it. */
+export async function webSocketAcceptor(
+  protocol: string,
+  limits: ServerOptions,
+): Promise<Acceptor<(socket: WebSocket) => void>> {
+  const { WebSocketServer } = await import("ws");
+  const options = { ...limits, noServer: true, clientTracking: false, handleProtocols: () => protocol };
+  return (request, take) => {
+    const server = new WebSocketServer(options);
+    let problem: string | undefined;
+    server.on("wsClientError", ({ message }) => (problem = `this opens no WebSocket: ${message}`));
+    server.handleUpgrade(request, request.socket, Buffer.alloc(0), take);
+    return problem;
+  };
 }

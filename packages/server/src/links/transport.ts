@@ -1,9 +1,9 @@
 /** Opens and accepts the WebSockets of a node's links. `ws` is loaded for the first of them, since most nodes have none. */
 import { lookup } from "node:dns";
-import type { IncomingMessage } from "node:http";
 import type { LookupFunction } from "node:net";
 import { LINK_PROTOCOL } from "@kvorum/core";
 import type { LinkApi, LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "@kvorum/core";
+import { webSocketAcceptor, type Acceptor } from "../http/upgrades.js";
 import { Line, SOCKET_OPTIONS, type LineContext } from "./line.js";
 import { proxyFor, Tunnel } from "./proxy.js";
 import { endingOfAnswer, endingOfError, offline, refused } from "./reasons.js";
@@ -14,9 +14,6 @@ export interface LinkTransportOptions extends Pick<LineContext, "clock" | "fault
   /** The node's `--insecure`. */
   readonly insecure: boolean;
 }
-
-/** Answers the request on its socket. Returns what is wrong with its headers, if it has written nothing for that reason. */
-export type Acceptor = (request: IncomingMessage, take: (socket: LinkSocket) => LinkListener) => string | undefined;
 
 const OPENING_MS = 10_000;
 const REFUSAL_CHARS_MAX = 4_096;
@@ -49,20 +46,14 @@ export class LinkTransport {
     return line;
   };
 
-  async acceptor(): Promise<Acceptor> {
-    const { WebSocketServer } = await import("ws");
-    return (request, take) => {
-      const options = { noServer: true, clientTracking: false, handleProtocols: () => LINK_PROTOCOL };
-      const server = new WebSocketServer({ ...SOCKET_OPTIONS, ...options });
-      let problem: string | undefined;
-      server.on("wsClientError", ({ message }) => (problem = message));
-      server.handleUpgrade(request, request.socket, Buffer.alloc(0), (socket) => {
+  async acceptor(): Promise<Acceptor<(socket: LinkSocket) => LinkListener>> {
+    const accept = await webSocketAcceptor(LINK_PROTOCOL, SOCKET_OPTIONS);
+    return (request, take) =>
+      accept(request, (socket) => {
         const line = new Line(this.#context);
         line.attach(socket);
         line.listen(take);
       });
-      return problem;
-    };
   }
 
   /** A site that does not answer the goodbye must not keep the process alive. */

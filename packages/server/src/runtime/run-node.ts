@@ -68,10 +68,11 @@ import { Certificates } from "../tls/certificates.js";
 import { Obstacles } from "../transport/obstacles.js";
 import { secureServer } from "../tls/secure-server.js";
 import { TcpNetwork } from "../transport/tcp-network.js";
-import { transportMemory } from "../transport/tcp-options.js";
+import { transportMemory, type TcpNetworkOptions } from "../transport/tcp-options.js";
 import { version } from "../version.js";
 import { hasPacedWork } from "../pacing.js";
 import { workerProgram } from "../workers/program.js";
+import { WebClients } from "../web-clients/web-clients.js";
 import { createWorkers } from "../workers/worker.js";
 import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
 import { requireTokens } from "./first-tokens.js";
@@ -168,7 +169,7 @@ async function startOn(
   const fatal = new Signal<Error>();
   const departed = new Signal<"departed">();
   const composed = new Signal<{ readonly node: Node; readonly begin: (whereabouts: AdvertisedAddresses) => void }>();
-  const tcp: TcpNetwork = new TcpNetwork({
+  const tcpOptions: TcpNetworkOptions = {
     tls: certificates,
     text: primitives.text,
     hello: (to) => starter.hello(to),
@@ -194,7 +195,8 @@ async function startOn(
       refused: (address, reason, kind) => starter.refused(address, reason, kind),
       lost: (address, sent, lastRead) => starter.lost(address, sent, lastRead),
     },
-  });
+  };
+  const tcp = new TcpNetwork(tcpOptions);
   const metrics = new NodeMetrics(() => (node as Node).stats(), true, stats);
   addLinkMetrics(metrics.registry, () => node?.links.list() ?? []);
   addDiskMetrics(metrics.registry, folder.path);
@@ -279,6 +281,7 @@ async function startOn(
       requestTimeoutMs: config.requestTimeoutMs,
     },
   });
+  const webClients = new WebClients(tcpOptions, server.context);
   let rest: RestDoor | undefined;
   let node: Node | undefined;
   let isStarted = false;
@@ -288,8 +291,10 @@ async function startOn(
     for (const end of watches) end();
     if (isStarted) log("info", "stopping");
     rest?.close();
-    await server.close();
-    await called((done) => (node === undefined ? done() : node.stop(done)));
+    await server.close(async () => {
+      await called((done) => (node === undefined ? done() : node.stop(done)));
+      await called((done) => webClients.close(done));
+    });
     linkTransport.close();
     workers.close();
     await called((done) => tcp.close(done));
@@ -341,7 +346,7 @@ async function startOn(
       ]);
     addMemoryMetrics(metrics.registry, memoryNow);
     rest = createRestDoor(server.context, {
-      ...{ ...doors, metrics, tables, snapshots, slowRequests, linkTransport, usage: usage.now },
+      ...{ ...doors, metrics, tables, snapshots, slowRequests, linkTransport, webClients, usage: usage.now },
       resources: () => ({ memory: memoryNow(), store: stats && storeReport(stats()) }),
       certificate: certificates && (() => certificates.report),
     });

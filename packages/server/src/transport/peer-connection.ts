@@ -1,9 +1,20 @@
 /** A connection to the peer port, or from it. Unlike that of a client, it can hold frames back until the other side has proven to be a member. */
-import { FrameConnection } from "@kvorum/client/internal";
-import { HeldFrames, type Pipe } from "@kvorum/core";
+import type { Socket } from "node:net";
+import { FrameConnection, type FrameConnectionOptions } from "@kvorum/client/internal";
+import { HeldFrames, type Pipe, type PipeHandler } from "@kvorum/core";
 
 export class PeerConnection extends FrameConnection implements Pipe {
   hold(): HeldFrames {
     return new HeldFrames(this.options.slabs.text, this.options);
   }
+}
+
+export type OpenPipe = (
+  options: FrameConnectionOptions,
+  handler: PipeHandler,
+  stats: FrameConnection["stats"],
+) => PeerConnection;
+
+export function pipeOver(socket: Socket): OpenPipe {
+  return (options, handler, stats) => new PeerConnection(socket, options, handler, stats);
 }

@@ -46,7 +46,7 @@ import { secureServer } from "../tls/secure-server.js";
 import { answerToHttp } from "./http-at-peer-port.js";
 import { Obstacles } from "./obstacles.js";
 import { OtherReleases } from "./other-releases.js";
-import { PeerConnection } from "./peer-connection.js";
+import { pipeOver, type OpenPipe, type PeerConnection } from "./peer-connection.js";
 import { PeerMemory } from "./peer-memory.js";
 import { TcpPeer, type TcpSession } from "./tcp-peer.js";
 
@@ -131,6 +131,14 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
         resolve({ port: typeof bound === "object" && bound !== null ? bound.port : port });
       });
     });
+  }
+
+  /** Serves a connection that another listener has accepted. That listener limits their number and their memory. */
+  adopt(from: Address, open: OpenPipe): TcpSession {
+    this.#counts.inbound++;
+    const session = this.#open("acceptor", from, this.#inboundOptions, open);
+    session.pipe.receivedFrameBytesMax = this.#limits.helloBytesMax;
+    return session;
   }
 
   send(to: Address, envelope: Envelope): SendResult {
@@ -332,13 +340,12 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   #dial(peer: TcpPeer): TcpSession {
     const socket = dial(peer.target, peer.isSecure ? this.#options.tls?.context : undefined);
     this.#obstacles.dialled(socket, peer.address, peer.target.host, this.#options.tls?.isOptional !== false);
-    peer.session = this.#open("opener", peer.address, socket, this.#outboundOptions);
+    peer.session = this.#open("opener", peer.address, this.#outboundOptions, pipeOver(socket));
     return peer.session;
   }
 
   #accept(socket: Socket): void {
     const from = formatAddress({ host: socket.remoteAddress ?? "unknown", port: socket.remotePort ?? 0 });
-    this.#counts.inbound++;
     // Before the session reads the same bytes, and closes the connection because they are no frame.
     socket.once("data", (first: Buffer) => {
       const answer = answerToHttp(first, this.#options.httpAddress?.() ?? "");
@@ -349,21 +356,15 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
       socket.write(refusal);
       session.pipe.end("the other side is of a release that cannot work with this one");
     });
-    const session = this.#open("acceptor", from, socket, this.#inboundOptions);
-    session.pipe.receivedFrameBytesMax = this.#limits.helloBytesMax;
+    const session = this.adopt(from, pipeOver(socket));
     const cut = (): void => session.pipe.destroy("others need the memory of this connection");
     session.pipe.memory = this.#memory.open(socket.remoteAddress ?? "", cut);
     if (this.#counts.inbound > this.#limits.peerConnectionsMax)
       session.refuse("too many connections: try another node");
   }
 
-  #open(side: TcpSession["side"], address: Address, socket: Socket, options: FrameConnectionOptions): TcpSession {
-    const session: TcpSession = new Session(
-      side,
-      address,
-      this,
-      (handler) => new PeerConnection(socket, options, handler, this.#frames),
-    );
+  #open(side: TcpSession["side"], address: Address, options: FrameConnectionOptions, open: OpenPipe): TcpSession {
+    const session: TcpSession = new Session(side, address, this, (handler) => open(options, handler, this.#frames));
     this.#sessions.set(session, this.#clock.monotonicMs());
     return session;
   }

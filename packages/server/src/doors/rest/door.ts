@@ -12,6 +12,7 @@ import { STATED_TOPIC } from "../../tables/unprovided.js";
 import { backupRoutes } from "./backups/routes.js";
 import { batchRoutes } from "./batches/routes.js";
 import { bucketRoutes } from "./buckets/routes.js";
+import { clientUpgradeRoutes } from "./client-upgrade/routes.js";
 import { clusterRoutes } from "./cluster/routes.js";
 import { conflictRoutes } from "./conflicts/routes.js";
 import { consoleRoutes } from "./console/routes.js";
@@ -48,6 +49,7 @@ export interface RestDoorOptions {
   readonly snapshots?: Snapshots | undefined;
   readonly tables?: DoorContext["tables"];
   readonly linkTransport?: DoorContext["linkTransport"];
+  readonly webClients?: DoorContext["webClients"];
   readonly slowRequests?: SlowRequests;
   /** Who may send requests; everybody if undefined. */
   readonly access?: AccessControl & TokenAdmin;
@@ -77,6 +79,7 @@ export const routes: readonly Route[] = [
   ...tableRoutes,
   ...clusterRoutes,
   ...linkUpgradeRoutes,
+  ...clientUpgradeRoutes,
   ...trafficRoutes,
   ...backupRoutes,
   ...tokenRoutes,
@@ -123,6 +126,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
     snapshots,
     tables: options.tables,
     linkTransport: options.linkTransport,
+    webClients: options.webClients,
     resources: options.resources,
   };
   return {

@@ -16,6 +16,7 @@ import type { HttpContext } from "../../http/context.js";
 import { HttpExchange } from "../../http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../json-pieces.js";
 import type { LinkTransport } from "../../links/transport.js";
+import type { WebClients } from "../../web-clients/web-clients.js";
 import { NodeFailure } from "../../node-failure.js";
 import { withPauses } from "../../pacing.js";
 import type { OwnResources } from "../../observability/memory-report.js";
@@ -65,6 +66,7 @@ export interface DoorContext extends HttpContext {
   readonly snapshots: Snapshots | undefined;
   readonly tables?: Tables | undefined;
   readonly linkTransport?: LinkTransport | undefined;
+  readonly webClients?: WebClients | undefined;
   readonly resources?: (() => OwnResources) | undefined;
 }
 
@@ -142,6 +144,7 @@ export class Exchange extends HttpExchange<DoorContext> {
     const { subject } = this;
     const isNamed = subject === undefined || problem.detail.startsWith(subject);
     const named = isNamed ? problem : { ...problem, detail: `${subject}: ${problem.detail}` };
+    this.door.webClients?.noteRefusal(this.request, problem.detail);
     const takesKey = WITH_IDEMPOTENCY_KEY.includes(this.operation);
     const { status, headers: own, body } = problemAnswer(named, this.request.method, takesKey);
     this.send(status, { ...own, "X-Request-Id": this.id, ...headers }, body, problem.code);

@@ -1,6 +1,6 @@
 /** The route at which another site calls. Only a link's token opens it, also in a cluster that asks for no credentials (I652). */
 import { LINK_PROTOCOL, tokenIdOf } from "@kvorum/core";
-import { isUpgrade } from "../../../http/upgrades.js";
+import { offers, upgradeProblem } from "../../../http/upgrades.js";
 import { LINK_HEADER } from "../../../links/reasons.js";
 import { LINK_PATH } from "../../../links/target.js";
 import { whenCaughtUp, whenHeard } from "../caught-up.js";
@@ -8,7 +8,6 @@ import { credentialOf } from "../credentials.js";
 import type { Exchange } from "../exchange.js";
 import { ProblemError, type ProblemName } from "../problem.js";
 import type { Route } from "../routes.js";
-import { parseTarget } from "../target.js";
 
 /** It is not measured, so a site that calls again and again does not keep a node from stopping. */
 export const linkUpgradeRoutes: readonly Route[] = [
@@ -18,8 +17,6 @@ export const linkUpgradeRoutes: readonly Route[] = [
 const NO_TOKEN = "this is the WebSocket of links; it needs a token of `kvorum link invite`, as Authorization: Bearer";
 const UNKNOWN_TOKEN =
   "no link here has this token: it is wrong or replaced, or the link was removed; `kvorum link invite` gives a new one";
-const NO_UPGRADE =
-  "a link needs a WebSocket, but this request asks for none; a proxy must use HTTP/1.1, and pass on the headers Upgrade and Connection";
 
 function handle(exchange: Exchange): void {
   const { door, request, response } = exchange;
@@ -44,11 +41,9 @@ function authorize(exchange: Exchange, token: string): void {
 
 function upgrade(exchange: Exchange, token: string): void {
   const { door, request } = exchange;
-  if (parseTarget(request.url as string).query !== "")
-    throw refusal(exchange, "bad-parameter", `${LINK_PATH} takes no parameters`);
-  if (!isUpgrade(request)) throw refusal(exchange, "bad-parameter", NO_UPGRADE);
-  const offered = request.headers["sec-websocket-protocol"] ?? "";
-  if (!offered.split(",").some((each) => each.trim() === LINK_PROTOCOL))
+  const unfit = upgradeProblem(request, LINK_PATH);
+  if (unfit !== undefined) throw refusal(exchange, "bad-parameter", unfit);
+  if (!offers(request, LINK_PROTOCOL))
     throw refusal(
       exchange,
       "link-refused",
@@ -61,7 +56,7 @@ function upgrade(exchange: Exchange, token: string): void {
     const take = door.node.links.admit(token);
     if (take === undefined) throw refusal(exchange, "unauthorized", UNKNOWN_TOKEN);
     const problem = accept(request, take);
-    if (problem !== undefined) throw refusal(exchange, "bad-parameter", `this opens no WebSocket: ${problem}`);
+    if (problem !== undefined) throw refusal(exchange, "bad-parameter", problem);
     exchange.upgraded();
   });
 }

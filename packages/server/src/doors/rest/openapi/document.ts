@@ -9,6 +9,7 @@ import { batchOperations } from "../batches/openapi.js";
 import { batchDocuments } from "../batches/schemas.js";
 import { conflictOperations } from "../conflicts/openapi.js";
 import { bucketOperations } from "../buckets/openapi.js";
+import { clientUpgradeOperations } from "../client-upgrade/openapi.js";
 import { clusterOperations } from "../cluster/openapi.js";
 import { indexOperations } from "../indexes/openapi.js";
 import { keyOperations } from "../keys/openapi.js";
@@ -79,6 +80,7 @@ function pathsOf(): Json {
     ...indexOperations,
     ...clusterOperations,
     ...linkUpgradeOperations,
+    ...clientUpgradeOperations,
     ...nodeOperations,
     ...conflictOperations,
     ...trafficOperations,

@@ -1,0 +1,17 @@
+/** The WebSocket of clients, as OpenAPI describes it. */
+import { CLIENT_PATH, CLIENT_PROTOCOL } from "../../../web-clients/web-clients.js";
+import { problems, type OperationDescription } from "../openapi/responses.js";
+
+export const clientUpgradeOperations: readonly OperationDescription[] = [
+  {
+    method: "get",
+    path: CLIENT_PATH,
+    operationId: "connectClient",
+    tags: ["node"],
+    summary: "The WebSocket that the TypeScript client opens for a URL. The token comes in the first frame",
+    responses: {
+      "101": { description: `The connection goes on with the subprotocol ${CLIENT_PROTOCOL}` },
+      ...problems("bad-parameter", "forbidden", "stopping"),
+    },
+  },
+];
