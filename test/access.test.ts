@@ -82,7 +82,8 @@ describe("over HTTP", () => {
     const foreign = await create("foreign", ALL, "theirs");
     await cluster().node(0).http.put(kv("mine", "there"), "v");
     const { paths } = await cluster().node(0).http.json<{ paths: Record<string, object> }>("/v1/openapi.json");
-    const open = ["/", "/assets/{file}", "/health/live", "/health/ready"];
+    // The WebSocket of clients asks for the token in its greeting.
+    const open = ["/v1/client", "/", "/assets/{file}", "/health/live", "/health/ready"];
     const tried: string[] = [];
     for (const [path, methods] of Object.entries(paths)) {
       if (open.includes(path)) continue;

@@ -102,6 +102,7 @@ export class Connections {
 
   /** Lets a connection stay for long, until it closes or {@link endLasting} is called. False if too many do. */
   beginLasting(connection: Connection): boolean {
+    this.endLasting(connection);
     const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
     const bytes = CONNECTION_BYTES + (connection.isUpgraded ? 0 : httpHeaderBytesMax);
     const isFull =

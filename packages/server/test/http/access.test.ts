@@ -56,8 +56,8 @@ const asked = (): number => door.node.gets.length + door.node.puts.length;
 
 test("only health checks and the files of the console are open", async () => {
   const open = routes.filter(({ needs }) => needs === "nothing").map(({ path }) => path);
-  expect(open).toEqual(["/v1/link", "/health/live", "/health/ready", "/", "/assets/:file"]);
-  // It asks for a link's token itself.
+  expect(open).toEqual(["/v1/link", "/v1/client", "/health/live", "/health/ready", "/", "/assets/:file"]);
+  // The first asks for a link's token itself, and the second for a client's in the greeting.
   expect((await ask("GET", "/v1/link")).status).toBe(401);
 });
 

@@ -37,13 +37,17 @@ function watch(exchange: Exchange, target: Target): void {
           keysToWatch(scope),
         ) === undefined;
   if (request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
-  if (door.watching.size >= door.limits.httpWatchersMax)
+  const { connections, watching } = door;
+  if (watching.size >= door.limits.httpWatchersMax || !connections.beginLasting(exchange.connection))
     throw new ProblemError(
       "overloaded",
-      `${door.watching.size} watchers are connected to this node already; ask another one, or raise a small --memory`,
+      "too many watchers are connected to this node already; ask another one, or raise a small --memory",
     );
-  door.watching.add(exchange);
-  exchange.response.once("close", () => door.watching.delete(exchange));
+  watching.add(exchange);
+  exchange.response.once("close", () => {
+    watching.delete(exchange);
+    connections.endLasting(exchange.connection);
+  });
   // A browser repeats the address with each attempt, and adds the header.
   const cursor = String(request.headers["last-event-id"] ?? "") || (query.get("cursor") ?? "");
   // The stream begins with the first page, so that a refusal can have a status.
