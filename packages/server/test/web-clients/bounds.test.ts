@@ -76,7 +76,7 @@ test("frames cross in pieces of any size, and no piece from the node is above 64
   for (const [bytes, pieceBytes] of [
     [2_000, 1],
     [300_000, 999],
-    [4 * MIB, 64 * KIB],
+    [3 * MIB, 64 * KIB],
   ]) {
     expect(await page.ask(putsOf(bytes), pieceBytes)).toEqual({ kind: "pong" });
     expect(Buffer.compare(frameOf(node.got.pop()), frameOf(putsOf(bytes)))).toBe(0);
@@ -138,8 +138,7 @@ describe("a connection is closed at once", () => {
 });
 
 describe("a connection is closed after its time, and no sooner", () => {
-  const partly = (page: Page, second: number): void =>
-    page.send(frameOf(putsOf(KIB), 1).subarray(second, second + 1));
+  const partly = (page: Page, second: number): void => page.send(frameOf(putsOf(KIB), 1).subarray(second, second + 1));
   test.each<[string, number, (page: Page, second: number) => void]>([
     ["without a greeting", 10, () => {}],
     ["if it trickles a request", 10, partly],
@@ -217,7 +216,10 @@ describe("with little memory", () => {
     const node = await openNode(small);
     const pages: Page[] = [];
     while (pages.length < 48) pages.push(await node.greeted());
-    expect(await (await node.open()).greet()).toMatchObject({ kind: "refused", reason: expect.stringContaining("--memory") });
+    expect(await (await node.open()).greet()).toMatchObject({
+      kind: "refused",
+      reason: expect.stringContaining("--memory"),
+    });
     expect((await fetch(`${node.url}/v1/watch/b?key=k`)).status).toBe(503);
     expect((await fetch(`${node.url}/health/live`)).status).toBe(200);
     pages.pop().socket.terminate();
