@@ -1,14 +1,18 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** A real cluster on this machine for the tests of programs: one process a node, on free ports, with data in a temporary folder. */
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ConnectOptions, Kvorum } from "@kvorum/client";
+import { TOKEN_BYTES, tokenText } from "@kvorum/core/client";
+import { ADMIN_TOKEN_FILE } from "../data-folder/member-key.js";
 import { ClusterNode } from "./cluster-node.js";
 
 export interface StartClusterOptions {
-  /** Further flags of `kvorum start` for all nodes, such as `["--hint-ttl", "10s"]`. */
+  /** Further flags of `kvorum start` for all nodes, such as `["--hint-ttl", "10s"]`. With `--auth`, the cluster has a `token`. */
   readonly flags?: readonly string[] | undefined;
   /** How many milliseconds the nodes may take to form a cluster (default 60,000). */
   readonly timeout?: number | undefined;
@@ -27,7 +31,9 @@ export class LocalCluster implements AsyncDisposable {
   /** @internal */
   constructor(folder: string, flags: readonly string[], timeoutMs: number) {
     this.#folder = folder;
-    this.#flags = [...QUICK, ...flags];
+    const needsJoinToken = flags.includes("--auth") && !flags.some((flag) => flag.startsWith("--join-token"));
+    const joining = needsJoinToken ? ["--join-token", tokenText(randomBytes(TOKEN_BYTES))] : [];
+    this.#flags = [...QUICK, ...flags, ...joining];
     this.#timeoutMs = timeoutMs;
   }
 
@@ -48,6 +54,12 @@ export class LocalCluster implements AsyncDisposable {
   /** The addresses of DynamoDB's API on all nodes, for the `endpoint` of an SDK. */
   get dynamodbUrls(): readonly string[] {
     return this.nodes.map(({ dynamodb }) => `http://${dynamodb}`);
+  }
+
+  /** The administrator's token, if the flags include `--auth`. `connect` uses it unless it is given another. */
+  get token(): string | undefined {
+    if (!this.#flags.includes("--auth")) return undefined;
+    return readFileSync(join(this.#folder, "n1", ADMIN_TOKEN_FILE), "utf8").trim();
   }
 
   /**
@@ -81,14 +93,14 @@ export class LocalCluster implements AsyncDisposable {
 
   async connect(options: ConnectOptions = {}): Promise<Kvorum> {
     const { connect } = await import("@kvorum/client");
-    return connect(this.seeds, options);
+    return connect(this.seeds, { token: this.token, ...options });
   }
 
   /** Resolves when every running node considers all nodes up, has finished moving data, and can read with a quorum. */
   async settled(): Promise<void> {
     const urls = this.nodes.filter(({ running }) => running).map(({ http }) => `http://${http}`);
     const { untilServing } = await import("../cli/dev-serving.js");
-    if (await untilServing(urls, this.#timeoutMs)) return;
+    if (await untilServing(urls, this.#timeoutMs, this.token)) return;
     throw new Error(`the nodes at ${urls.join(", ")} did not settle as one cluster within ${this.#timeoutMs} ms`);
   }
 
