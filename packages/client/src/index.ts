@@ -10,6 +10,7 @@ export type { Duration } from "./buckets/durations.js";
 export type { FindOptions } from "./buckets/find.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { Conflict } from "./buckets/lists.js";
+export type { Live, LiveOptions } from "./buckets/live.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
 export type {
   BatchOptions,
@@ -42,6 +43,7 @@ export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";
 export type { DocumentCalls, DocumentCollection } from "./documents/collection.js";
 export { Documents } from "./documents/documents.js";
+export type { Editor, EditorOptions } from "./documents/editor.js";
 export type * from "./documents/options.js";
 export { Lock } from "./locks/lock.js";
 export type { LockOptions, LockWaitOptions } from "./locks/take-lock.js";

@@ -41,6 +41,7 @@ import { patched, type MergePatch, type Operations } from "./patch.js";
 import { Updates } from "./updates.js";
 import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "./value-lists.js";
 import { Versions } from "./versions.js";
+import { liveOf, type Live, type LiveOptions } from "./live.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "./watch.js";
 
 /** Fewer values gain nothing by sharing messages. */
@@ -281,6 +282,14 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   async *watch(options: WatchOptions = {}): AsyncGenerator<unknown, void> {
     checkOptions(taken("watch", options));
     yield* watchOf(this.#sourceFor(options), options);
+  }
+
+  /**
+   * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options (docs/guide/live.md).
+   * During an outage it yields the last result with an `error`, and retries. Any other error, also of `read`, ends the loop.
+   */
+  live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
+    return liveOf({ name: this.name, transport: this.#transport }, read, options);
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */

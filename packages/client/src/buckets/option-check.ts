@@ -74,6 +74,11 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["end", isText],
   ["reverse", isFlag],
   ["ordered", isFlag],
+  ["onChange", (value) => (typeof value === "function" ? undefined : `onChange is a function, not ${shown(value)}`)],
+  [
+    "delay",
+    (value) => (isNumber(msOf(value, "delay"), 0, 60_000) ? undefined : `delay is 0-60000 ms, not ${shown(value)}`),
+  ],
 ]);
 
 /** `own`: the options that the call has. @throws ValidationError that names the wrong option. */

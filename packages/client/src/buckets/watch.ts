@@ -50,7 +50,7 @@ export async function* watchOf<Found extends object>(
     return untilAnswered(() => transport.watch({ bucket, key, prefix, cursor, waitMs }, each), ends);
   };
   try {
-    const problem = problemOf(options);
+    const problem = watchProblem(options);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
     if (prepare !== undefined) await untilAnswered(prepare, ends);
     let page = await next(0);
@@ -77,7 +77,7 @@ export async function* watchOf<Found extends object>(
 }
 
 /** The members check the rest. These texts would not reach them unchanged. */
-function problemOf({ key, prefix = "", cursor = "" }: WatchOptions): string | undefined {
+export function watchProblem({ key, prefix = "", cursor = "" }: WatchOptions): string | undefined {
   if (typeof cursor !== "string" || cursor.length > CURSOR_LENGTH_MAX)
     return "cursor is that of an event of this watch";
   if (key !== undefined) return keyProblem(key, true) ?? sortProblem(prefix);

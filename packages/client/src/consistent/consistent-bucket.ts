@@ -16,6 +16,7 @@ import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions, CursorOptions, KeysOptions } from "../buckets/options.js";
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../buckets/patch.js";
 import { entriesOf, type Listed } from "../buckets/value-lists.js";
+import { liveOf, type Live, type LiveOptions } from "../buckets/live.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
@@ -240,13 +241,20 @@ export class ConsistentBucket<T, In = never> {
   /** As {@link Bucket.watch}. It shows only writes that have taken effect. The keys of one transaction are separate changes. */
   async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
     checkOptions(taken("consistent watch", options));
+    yield* watchOf(this.registers.sourceFor({ signal: options.signal }), options, () => this.#createToWatch(options));
+  }
+
+  /** As {@link Bucket.live}. */
+  live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
+    return liveOf(this.registers, read, options, () => this.#createToWatch(options));
+  }
+
+  #createToWatch({ signal, key, prefix, cursor }: WatchOptions): Promise<void> {
     const { registers } = this;
-    const { signal, key, prefix } = options;
     const isOrdered = registers.options.ordered === true || Boolean(key && prefix);
     // Only an ordered bucket lets a watch of sort keys begin.
-    const check = key && prefix && !options.cursor ? "confirm" : "confirmUnlessDeleted";
-    const create = (): Promise<void> => registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
-    yield* watchOf(registers.sourceFor({ signal }), options, create);
+    const check = key && prefix && !cursor ? "confirm" : "confirmUnlessDeleted";
+    return registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */

@@ -8,6 +8,7 @@ import type { MergePatch, Operations } from "../buckets/patch.js";
 import type { Listed, Sorted } from "../buckets/value-lists.js";
 import { itemOf, type ItemKey } from "../key.js";
 import type { Answers } from "../question.js";
+import type { Editor, EditorOptions } from "./editor.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 
 /** The calls on one item, as `Documents` describes them for one key. `Sort` names the item. */
@@ -29,6 +30,7 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
   decide(sort: Sort, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
   delete(sort: Sort, options?: WriteOptions | PutOptions): Promise<Written>;
   touch(sort: Sort, ttl: Duration, options?: Omit<DocumentUpdateOptions, "ttl">): Promise<Document<T> | undefined>;
+  edit(sort: Sort, options?: EditorOptions): Editor<T>;
 }
 
 /** `documents.collection(key)` gives it, and sends nothing. */
@@ -62,5 +64,6 @@ export function collectionOf<T, Missing extends undefined, In>(
       await documents.decide(itemOf(key, sort), answers as Answers<T>, options),
     delete: async (sort, options) => await documents.delete(itemOf(key, sort), options),
     touch: async (sort, ttl, options) => await documents.touch(itemOf(key, sort), ttl, options),
+    edit: (sort, options) => documents.edit(itemOf(key, sort), options),
   };
 }

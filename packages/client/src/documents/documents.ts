@@ -9,6 +9,7 @@ import { findOf, type FindOptions } from "../buckets/find.js";
 import { tell, type Written } from "../buckets/found.js";
 import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
 import { conflictsOf } from "../buckets/lists.js";
+import type { Live, LiveOptions } from "../buckets/live.js";
 import { forEachKey } from "../buckets/many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
@@ -26,6 +27,7 @@ import { Update } from "../updating/update.js";
 import { after } from "../waits/after.js";
 import { collectionOf, type DocumentCollection } from "./collection.js";
 import { isOfDraft, refuseDraft } from "./drafts.js";
+import { Editor, type EditorOptions } from "./editor.js";
 import { Editing } from "./edits.js";
 import { initialOf } from "./initial.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
@@ -203,6 +205,17 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
   async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Document<T>>, void> {
     checkOptions(taken("documents.watch", options));
     yield* watchOf(this.#sourceFor(options), options);
+  }
+
+  /** As {@link Bucket.live}: runs `read`, such as a `find`, again after each change. */
+  live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
+    return this.bucket.live(read, options);
+  }
+
+  /** Opens a document for a person: the editor saves as they type, and merges in the changes of others (docs/guide/live.md). */
+  edit(key: Key, options: EditorOptions = {}): Editor<T> {
+    checkOptions(taken("documents.edit", options));
+    return new Editor<T>(this as Documents<T>, this.#steps, copyOfKey(key), options);
   }
 
   /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */

@@ -99,7 +99,7 @@ test("an unknown option gives one warning, and the call goes on", async () => {
     "the codec ignores bigInt; did you mean bigint?",
     "bucket() ignores resolver; did you mean resolve?",
     "put() ignores tiemout; did you mean timeout?",
-    "get() ignores prefix; did you mean to give it to keys() or entries() or range() or watch()?",
+    "get() ignores prefix; did you mean to give it to keys() or entries() or range() or watch() or live()?",
   ]);
 });
 

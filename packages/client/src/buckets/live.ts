@@ -1,0 +1,70 @@
+/** Runs a program's read again after each change in a watch's scope, and tells the program while the cluster cannot be reached. */
+import { sharedLimits } from "@kvorum/core/client";
+import { KvorumError, ValidationError } from "../errors.js";
+import { isPassing } from "../passing.js";
+import type { Transport } from "../transports/transport.js";
+import { pause, type CallEnds } from "../waits/aborts.js";
+import { errorAt } from "./error-at.js";
+import { taken } from "./known-options.js";
+import { checkOptions } from "./option-check.js";
+import { watchProblem, type WatchOptions } from "./watch.js";
+
+export type LiveOptions = Omit<WatchOptions, "cursor">;
+
+/** The newest result of a read. While a temporary `error` lasts, `value` is the last good result, if there was one. */
+export type Live<R> =
+  | { readonly value: R; readonly error: undefined }
+  | { readonly value: R | undefined; readonly error: KvorumError };
+
+const RETRY_MS = 1_000;
+
+/** Changes that arrive during a read, or while the program is busy, cause one further read together. `prepare`: as in `watchOf`. */
+export async function* liveOf<R>(
+  { name: bucket, transport }: { readonly name: string; readonly transport: Transport },
+  read: () => R | Promise<R>,
+  options: LiveOptions,
+  prepare?: () => Promise<unknown>,
+): AsyncGenerator<Live<R>, void, undefined> {
+  checkOptions(taken("live", options));
+  const { key, prefix, signal } = options;
+  const problem = typeof read === "function" ? watchProblem({ key, prefix }) : "live takes a function that reads";
+  if (problem !== undefined) throw errorAt(bucket, new ValidationError("bad-parameter", problem));
+  const scope = { bucket, key: key ?? "", prefix: prefix ?? "" };
+  const isAborted = (): boolean => signal?.aborted === true;
+  let value: R | undefined;
+  let cursor = "";
+  let isStale = true;
+  while (!isAborted()) {
+    try {
+      if (cursor === "") await prepare?.();
+      const waitMs = isStale ? 0 : sharedLimits.watchWaitMs;
+      const each = { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs };
+      const page = await transport.watch({ ...scope, cursor, waitMs }, each);
+      cursor = page.cursor;
+      isStale ||= page.isReset || page.changes.length > 0;
+      if (!isStale) continue;
+      value = await read();
+      isStale = false;
+    } catch (error) {
+      if (isAborted()) return;
+      if (!isTemporary(error)) throw errorAt(bucket, error);
+      // The loss of one member is no trouble for the program, unless the next attempt fails too.
+      if (isStale) {
+        yield { value, error: errorAt(bucket, error) as KvorumError };
+        await beforeRetry({ signal, closed: transport.closed });
+      }
+      isStale = true;
+      continue;
+    }
+    if (!isAborted()) yield { value, error: undefined };
+  }
+}
+
+export function isTemporary(error: unknown): error is KvorumError {
+  return error instanceof KvorumError && isPassing(error);
+}
+
+/** It ends early if the call does. The next request then rejects. */
+export function beforeRetry(ends: CallEnds): Promise<void> {
+  return pause(RETRY_MS * (0.5 + Math.random() / 2), ends).catch(() => {});
+}

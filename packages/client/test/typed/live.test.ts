@@ -1,0 +1,202 @@
+/** `live` and `documents.edit`, on the fake (I1090, I1091). */
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import { text, ValidationError, type Documents, type Editor, type EditorOptions, type Key } from "@kvorum/client";
+import { openFake, type FakeKvorum } from "@kvorum/client/testing";
+
+let kv: FakeKvorum;
+let keys = 0;
+beforeAll(async () => {
+  kv = await openFake();
+  await kv.configure("notes", { merge: { "/text": "text", "/n": "sum" } });
+  await kv.configure("todos", { ordered: true, indexes: { byDone: { paths: ["/done"], local: true } } });
+}, 120_000);
+afterEach(() => kv.clearFailures());
+afterAll(() => kv.close());
+
+const until = (check: () => unknown) => vi.waitFor(check, { timeout: 30_000, interval: 5 });
+const next = async <T>(results: AsyncGenerator<T, void>) => (await results.next()).value as T;
+
+describe("live", () => {
+  test("reads at once, and once more for several changes of its key", async () => {
+    const todos = kv.documents<{ done: boolean }>("todos");
+    const read = vi.fn(async () => {
+      const open = [];
+      for await (const { sort } of todos.collection("ada").find("byDone", { equal: [false] })) open.push(sort);
+      return open;
+    });
+    const results = todos.live(read, { key: "ada" });
+    expect(await next(results)).toEqual({ value: [], error: undefined });
+    for (const sort of "abcdef") await todos.put({ key: "ada", sort }, { done: sort > "b" });
+    expect(await next(results)).toEqual({ value: ["a", "b"], error: undefined });
+    await todos.patch({ key: "ada", sort: "a" }, { done: true });
+    expect(await next(results)).toEqual({ value: ["b"], error: undefined });
+    expect(read).toHaveBeenCalledTimes(3);
+  });
+
+  test("gives the last result with the error during an outage, but not for one lost request", async () => {
+    const flags = kv.documents<number>("flags");
+    const results = flags.live(async () => (await flags.get("k"))?.value, { key: "k" });
+    await flags.put("k", 1);
+    await next(results);
+    kv.injectFailure({ operation: "watch", how: "lost-request" });
+    expect(await next(results)).toEqual({ value: 1, error: undefined });
+    kv.injectFailure({ operation: "watch", how: "lost-request", times: 2 });
+    expect(await next(results)).toMatchObject({ value: 1, error: { code: "unreachable" } });
+    expect(await next(results)).toEqual({ value: 1, error: undefined });
+  });
+
+  test("ends with a permanent error, and without one when it is aborted", async () => {
+    const todos = kv.documents("todos");
+    await expect(next(todos.live(() => next(todos.find("unknown"))))).rejects.toMatchObject({ code: "not-found" });
+    await expect(next(todos.live([] as never))).rejects.toThrow("live takes a function");
+    const leave = new AbortController();
+    const results = todos.live(() => 1, { signal: leave.signal });
+    await next(results);
+    const waiting = results.next();
+    leave.abort();
+    expect(await waiting).toMatchObject({ done: true });
+  });
+
+  test("follows items of a consistent bucket that does not exist yet", async () => {
+    const seats = kv.consistentBucket("seats", { codec: text(), ordered: true });
+    const seat = { key: "hall", sort: "a1" };
+    const results = seats.live(async () => (await seats.get(seat))?.value, { key: "hall", prefix: "a" });
+    expect((await next(results)).value).toBeUndefined();
+    await seats.put(seat, "Ada");
+    expect((await next(results)).value).toBe("Ada");
+  });
+});
+
+describe("an editor", () => {
+  interface Note {
+    text: string;
+    n?: number;
+  }
+  const notes = () => kv.documents<Note>("notes", { initial: { text: "" } });
+  /** It saves only when it is closed. */
+  const SLOW = { delay: "1m" };
+
+  async function opened<T>(documents: Documents<T>, key: Key, options: EditorOptions = { delay: 0 }) {
+    const editor = documents.edit(key, options);
+    onTestFinished(() => editor.close().catch(() => {}));
+    await until(() => expect(editor.status).toBe("saved"));
+    return editor;
+  }
+  async function created(value: Note) {
+    const key = `k${keys++}`;
+    await notes().put(key, value);
+    return key;
+  }
+  const replace = (editor: Editor<Note>, old: string, text: string) =>
+    editor.set({ ...editor.value, text: editor.value!.text.replace(old, text) });
+  const stored = async (key: string) => (await notes().get(key))!;
+
+  test("merges another's change into what is not saved yet, and saves the rest when it is closed", async () => {
+    const key = await created({ text: "a\nb\n", n: 1 });
+    const editor = await opened(notes(), key, SLOW);
+    editor.set({ text: "a!\nb\n", n: 2 });
+    await notes().put(key, { text: "a\nb?\n", n: 11 }, await stored(key));
+    await until(() => expect(editor.value).toEqual({ text: "a!\nb?\n", n: 12 }));
+    expect(editor.status).toBe("unsaved");
+    await editor.close();
+    expect(await stored(key)).toMatchObject({ value: { text: "a!\nb?\n", n: 12 }, questions: [] });
+    expect(() => editor.set({ text: "" })).toThrow("closed");
+  });
+
+  test("loses no keystroke of two people who type at once, while responses are lost or late", async () => {
+    const key = await created({ text: "A:\nB:\n" });
+    const typed = "the quick brown fox jumps over the lazy dog";
+    const type = async (line: number) => {
+      const editor = await opened(notes(), key, { delay: 3 + 4 * line });
+      for (const [at, letter] of [...typed].entries()) {
+        const lines = editor.value!.text.split("\n");
+        expect(lines[line]!.slice(2)).toBe(typed.slice(0, at));
+        editor.set({ text: lines.with(line, lines[line] + letter).join("\n") });
+        if (at % 9 === line) kv.injectFailure({ operation: "put", how: "lost-answer", after: 5 });
+        if (at % 7 === line) kv.injectFailure({ operation: "get", how: "lost-answer" });
+        await new Promise((resolve) => setTimeout(resolve, (at * 7) % 13));
+      }
+      return editor;
+    };
+    for (const editor of await Promise.all([type(0), type(1)]))
+      await until(() => expect([editor.value?.text, editor.status]).toEqual([`A:${typed}\nB:${typed}\n`, "saved"]));
+    expect((await stored(key)).questions).toEqual([]);
+  });
+
+  test("keeps its own side of a conflict, also while the person types on, until that is resolved", async () => {
+    const key = await created({ text: "Monday\n" });
+    const [editor, old] = [await opened(notes(), key), await stored(key)];
+    const candidates = () => editor.stored?.questions[0]?.candidates.map(({ value }) => value);
+    replace(editor, "Monday", "Tuesday");
+    await until(() => expect(editor.stored?.value.text).toBe("Tuesday\n"));
+    await notes().put(key, { text: "Friday\n" }, old);
+    await until(() => expect(candidates()).toEqual(["Tuesday\n", "Friday\n"]));
+    expect(editor.value?.text).toBe("Tuesday\n");
+    replace(editor, "Tuesday", "Tuesday at 9");
+    await until(() => expect(candidates()).toEqual(["Friday\n", "Tuesday at 9\n"]));
+    await notes().decide(key, { "/text": "Friday\n" }, editor.stored);
+    await until(() => expect(editor.value?.text).toBe("Friday\n"));
+  });
+
+  test("keeps an unsaved change that conflicts, and its save makes the conflict", async () => {
+    const key = await created({ text: "Monday\n" });
+    const editor = await opened(notes(), key, SLOW);
+    replace(editor, "Monday", "Tuesday");
+    await notes().put(key, { text: "Friday\n" }, await stored(key));
+    await until(() => expect(editor.stored?.value.text).toBe("Friday\n"));
+    expect(editor.value?.text).toBe("Tuesday\n");
+    await editor.close();
+    expect((await stored(key)).questions).toMatchObject([{ path: "/text" }]);
+  });
+
+  test("reports an outage, and then counts a save once although its responses were lost", async () => {
+    const key = await created({ text: "", n: 0 });
+    const editor = await opened(kv.documents<Note>("notes", { timeout: 200 }), key);
+    // With a second holder of the context, the client cannot take a repeated save for that of one form (I630).
+    await opened(notes(), key);
+    kv.injectFailure({ operation: "put", how: "lost-answer", times: Infinity });
+    editor.set({ text: "", n: 1 });
+    await until(() => expect(editor.error).toMatchObject({ effect: "unknown" }));
+    editor.set({ text: "", n: 2 });
+    kv.clearFailures();
+    await until(() => expect([editor.status, editor.error]).toEqual(["saved", undefined]));
+    expect((await stored(key)).value.n).toBe(2);
+  });
+
+  test("writes nothing for a missing document until it is changed, and merges two beginnings", async () => {
+    const key = `k${keys++}`;
+    const editors = [await opened(notes(), key, SLOW), await opened(notes(), key, SLOW)];
+    expect(await notes().get(key)).toBeUndefined();
+    for (const [at, editor] of editors.entries()) replace(editor, "", `line ${at}\n`);
+    await Promise.all(editors.map((editor) => editor.close()));
+    const { value, questions } = await stored(key);
+    expect([value.text.split("\n").sort(), questions]).toEqual([["", "line 0", "line 1"], []]);
+  });
+
+  test("follows a delete, unless it has unsaved changes", async () => {
+    const key = await created({ text: "a\n" });
+    const [idle, busy] = [await opened(notes(), key), await opened(notes(), key, SLOW)];
+    replace(busy, "a", "b");
+    await notes().delete(key);
+    await until(() => expect([idle.value, idle.stored, busy.stored]).toEqual([{ text: "" }, undefined, undefined]));
+    await busy.close();
+    expect(await stored(key)).toMatchObject({ value: { text: "b\n" }, questions: [{ path: "" }] });
+  });
+
+  test("keeps a value that the schema refuses, and saves the next one, also of an item", async () => {
+    const schema = z.object({ title: z.string().min(1) });
+    const todos = kv.documents("todos", { schema }).collection("bob");
+    await todos.put("a", { title: "Milk" });
+    const editor = todos.edit("a", { delay: 0 });
+    expect(() => editor.set({ title: "early" })).toThrow("still loading");
+    await until(() => expect(editor.value).toEqual({ title: "Milk" }));
+    editor.set({ title: "" });
+    await until(() => expect(editor.error).toBeInstanceOf(ValidationError));
+    expect([editor.value, editor.status]).toEqual([{ title: "" }, "unsaved"]);
+    editor.set({ title: "Tea" });
+    await editor.close();
+    expect((await todos.get("a"))?.value).toEqual({ title: "Tea" });
+    expect(() => todos.edit("a", { delay: -1 })).toThrow("delay is 0-60000 ms");
+  });
+});
