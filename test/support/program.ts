@@ -6,8 +6,9 @@ import { isLong } from "../../packages/core/test/counts.js";
 
 /** The program as it is shipped. */
 export const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
-/** The same code, for nodes: see quick-node.ts. */
+/** The same code, for the commands that load a node or a store: see quick-node.ts. */
 const nodeProgram = process.env["KVORUM_TEST_QUICK_NODE"] ?? bin;
+const LARGE_COMMANDS = ["start", "backup", "restore", "check"];
 const RUN_DEADLINE_MS = 60_000;
 
 /**
@@ -37,9 +38,9 @@ export interface ProgramOptions {
 
 /** Starts the program as a child that ends with this process. */
 export function spawnKvorum(args: readonly string[], options: ProgramOptions = {}): ChildProcessWithoutNullStreams {
-  const isNode = args[0] === "start";
-  const { env = {}, cwd, wrapper = [], program = isNode ? nodeProgram : bin } = options;
-  const flags = isNode ? SHORT_LIVED : [];
+  const isLarge = LARGE_COMMANDS.includes(args[0] ?? "");
+  const { env = {}, cwd, wrapper = [], program = isLarge ? nodeProgram : bin } = options;
+  const flags = isLarge ? SHORT_LIVED : [];
   const [command = "", ...rest] = [...TIED, ...wrapper, process.execPath, ...flags, program, ...args];
   const child = spawn(command, rest, { cwd, env: { ...cleanEnvironment(), ...env }, stdio: "pipe" });
   alive.add(child);

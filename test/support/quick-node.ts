@@ -3,7 +3,7 @@
  *
  * The tests start many hundreds of nodes, and each would find and compile the same code. Node.js 20 has no compile cache for modules. So the built
  * bundle and the packages that a node loads are joined into one script, for which a first cluster records V8's code cache.
- * All other commands, the nodes that the product itself starts, and all nodes of the long run use the program as it is shipped.
+ * The commands that load neither a node nor a store, the nodes that the product itself starts, and all nodes of the long run use the program as it is shipped.
  */
 import { rmSync } from "node:fs";
 import { copyFile, mkdtemp, readFile, writeFile } from "node:fs/promises";
