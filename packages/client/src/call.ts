@@ -17,6 +17,7 @@ import { mayWrite } from "./may-write.js";
 import { isPassing } from "./passing.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
+import type { Tokens } from "./tokens.js";
 import type { RequestTrace } from "./transports/trace.js";
 
 /** The request to send, and how to recognise its answer. */
@@ -43,6 +44,8 @@ export interface Question<T> {
 export interface Asked<T> {
   readonly question: Question<T>;
   readonly timeoutMs: number;
+  /** See the option of this name. */
+  readonly limitMs?: number | undefined;
   readonly isImpatient?: boolean | undefined;
   readonly isUrgent?: boolean | undefined;
   readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
@@ -51,12 +54,16 @@ export interface Asked<T> {
 /** The functions of the client that a call uses. */
 export interface Dispatcher {
   readonly closed: boolean;
+  readonly tokens: Tokens;
   nowMs(): number;
   next(question: Question<unknown>, tried: readonly Member[]): Member | undefined;
-  /** The call has its result. */
+  /** The call begins, and has its result. */
+  begun(question: Question<unknown>): void;
   ended(question: Question<unknown>): void;
   /** Reports that a member could not answer or does not own the partition any more. The client then requests a new ring. */
   doubtRing(): void;
+  /** Gives up the token and the connections that have it. The next request connects with a new one. */
+  renewToken(): void;
 }
 
 /**
@@ -64,10 +71,18 @@ export interface Dispatcher {
  * it.
  */
 const GRACE_MS = 100;
+/** A shorter timeout says nothing against the member behind a URL. */
+const FAIR_WAIT_MS = 500;
 
 export class Call<T> implements Waiter {
-  readonly expiresAtMs: number;
-  readonly #deadlineMs: number;
+  sentMs: number;
+  streamBytes = 0;
+  readonly latestMs: number;
+  readonly #begunMs: number;
+  #deadlineMs: number;
+  /** The generation of the token when the request was last sent, and whether this call has had it renewed. */
+  #generation = 0;
+  #hasRenewed = false;
   #message: Message;
   #member: Member | undefined;
   #tried: readonly Member[];
@@ -96,12 +111,22 @@ export class Call<T> implements Waiter {
   ) {
     this.#tried = tried;
     this.#message = asked.question.message;
+    this.#begunMs = this.sentMs = nowMs;
     this.#deadlineMs = nowMs + asked.timeoutMs;
-    this.expiresAtMs = this.#deadlineMs + GRACE_MS;
+    this.latestMs = nowMs + Math.max(asked.timeoutMs, asked.limitMs ?? 0) + GRACE_MS;
   }
 
   start(): void {
+    this.dispatcher.begun(this.asked.question);
     this.#dispatch(this.asked.timeoutMs);
+  }
+
+  get expiresAtMs(): number {
+    return this.#deadlineMs + GRACE_MS;
+  }
+
+  get isWatch(): boolean {
+    return this.#message.kind === "client-watch";
   }
 
   get isImpatient(): boolean {
@@ -135,8 +160,17 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(reason, sent, () => this.#unreachable());
   }
 
+  /** The wait for a connection is not the member's delay. So the member gets its whole time, as far as the limit allows. */
+  resume(): void {
+    if (this.#settled) return;
+    const nowMs = this.dispatcher.nowMs();
+    this.#deadlineMs = Math.min(nowMs + this.asked.timeoutMs, this.latestMs - GRACE_MS);
+    this.#askAgain(nowMs, () => this.#unreachable());
+  }
+
   expired(): void {
     this.#member?.shun("failed");
+    if (this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#member?.leave(this.sentMs);
     this.dispatcher.doubtRing();
     this.#mayHaveArrived = true;
     const { timeoutMs } = this.asked;
@@ -156,15 +190,23 @@ export class Call<T> implements Waiter {
   #dispatch(leftMs: number): void {
     let full = false;
     const { trace, isUrgent } = this.asked;
+    this.#generation = this.dispatcher.tokens.generation;
     for (;;) {
       const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
-      if (member === undefined) return this.fail(full ? this.#overloaded() : this.#unreachable());
+      if (member === undefined) {
+        if (this.#isUnauthorized && this.#distrust === undefined && this.#renew()) return;
+        return this.fail(full ? this.#overloaded() : this.#unreachable());
+      }
       const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
         if (trace !== undefined) trace.target = member.address;
         return;
       }
       if (result === "too-large") return this.fail(this.#tooLarge());
+      if (result === "closed") {
+        this.#isForeign = false;
+        this.#note(member.failure);
+      }
       full ||= result === "full";
       this.#tried = [...this.#tried, member];
     }
@@ -185,6 +227,7 @@ export class Call<T> implements Waiter {
     if (isPassing(failure) && failure.code !== "transaction-conflict") {
       this.#member?.refused();
       this.#member?.shun(failure.code === "overloaded" ? "slow" : "failed");
+      this.#member?.leave(this.sentMs);
     }
     if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
       return this.#passEarlierRelease(this.#message, failure);
@@ -194,6 +237,7 @@ export class Call<T> implements Waiter {
     const error = (): KvorumError => errorOf({ ...failure, effect: this.#effect() });
     if (!elsewhere) {
       this.#mayHaveArrived ||= sent;
+      if (failure.code === "unauthorized" && this.#renew()) return;
       return this.fail(error());
     }
     this.dispatcher.doubtRing();
@@ -211,23 +255,44 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(failure.detail, false, () => this.#unreachable());
   }
 
+  /**
+   * After the token was refused: repeats the request with a new one, if the program can give one. A call has the token renewed once.
+   * Only a watch waits long enough for a second token to expire.
+   */
+  #renew(): boolean {
+    const { dispatcher } = this;
+    const { isRenewable, isProven, generation } = dispatcher.tokens;
+    if (!isRenewable || this.#settled || dispatcher.closed) return false;
+    if (this.#hasRenewed && generation === this.#generation && !(this.isWatch && isProven)) return false;
+    if (generation === this.#generation) dispatcher.renewToken();
+    if (this.#mayHaveArrived && !this.asked.question.isRepeatable) return false;
+    [this.#hasRenewed, this.#isUnauthorized, this.#reasons, this.#tried] = [true, false, "", []];
+    this.resume();
+    return true;
+  }
+
   #askElsewhere(reason: string, sent: boolean, lastError: () => KvorumError): void {
     if (this.#settled) return;
     this.#mayHaveArrived ||= sent;
-    this.#reasons += `${this.#reasons === "" ? "" : "; "}${reason}`;
+    this.#note(reason);
+    if (this.#member !== undefined) this.#tried = [...this.#tried, this.#member];
+    this.#askAgain(this.dispatcher.nowMs(), lastError, 1);
+  }
+
+  #askAgain(nowMs: number, lastError: () => KvorumError, retries = 0): void {
     if (this.dispatcher.closed) return this.fail(new ClosedError({ effect: this.#effect() }));
     if (this.#mayHaveArrived) {
       if (!this.asked.question.isRepeatable) return this.fail(lastError());
-      this.#message = repeated(
-        this.asked.question.message,
-        this.dispatcher.nowMs() - this.#deadlineMs + this.asked.timeoutMs,
-      );
+      this.#message = repeated(this.asked.question.message, nowMs - this.#begunMs);
     }
-    const leftMs = this.#deadlineMs - this.dispatcher.nowMs();
-    if (leftMs <= 0) return this.fail(lastError());
-    if (this.asked.trace !== undefined) this.asked.trace.retries++;
-    if (this.#member !== undefined) this.#tried = [...this.#tried, this.#member];
-    this.#dispatch(leftMs);
+    if (this.#deadlineMs <= nowMs) return this.fail(lastError());
+    if (this.asked.trace !== undefined) this.asked.trace.retries += retries;
+    this.sentMs = nowMs;
+    this.#dispatch(this.#deadlineMs - nowMs);
+  }
+
+  #note(reason: string): void {
+    this.#reasons += `${this.#reasons === "" ? "" : "; "}${reason}`;
   }
 
   #effect(): "none" | "unknown" {
@@ -256,6 +321,7 @@ export class Call<T> implements Waiter {
     const effect = this.#effect();
     return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {
       effect,
+      ...this.dispatcher.tokens.failure,
     });
   }
 

@@ -8,12 +8,12 @@ import {
   sharedLimits,
   MalformedError,
   NO_CLUSTER,
-  type Address,
   type Clock,
   type Message,
   type Primitives,
 } from "@kvorum/core/client";
 import { Call, type Asked, type Dispatcher, type Question, type Settle } from "./call.js";
+import type { Dialer } from "./dialer.js";
 import { ClosedError, ValidationError } from "./errors.js";
 import type { ClientPeer } from "./member-connection.js";
 import { abortable, startHedged } from "./settle.js";
@@ -24,8 +24,8 @@ import type { HedgeOptions } from "./request-options.js";
 import { SendTurn } from "./send-turn.js";
 import { SlabPool } from "./slab-pool.js";
 import { systemClock } from "./system-clock.js";
-import { secureContextOf } from "./tls/secure-context.js";
 import type { TlsOptions } from "./tls/tls-options.js";
+import { Tokens, type Token } from "./tokens.js";
 import { pause } from "./waits/aborts.js";
 import { KeepAlive } from "./waits/keep-alive.js";
 
@@ -33,7 +33,7 @@ export interface ClientOptions {
   /** Sent to the members in the greeting, and stored with each version that is written. */
   readonly name?: string | undefined;
   /** Proves who this client is, where the cluster asks for it. */
-  readonly token?: string | undefined;
+  readonly token?: Token | undefined;
   /** Undefined for connections without TLS. */
   readonly tls?: TlsOptions | undefined;
   /** Timeout of calls that set none. */
@@ -52,6 +52,10 @@ const RING_MAX_AGE_MS = 5_000;
 const RING_MIN_AGE_MS = 100;
 /** Short, so that one unresponsive member does not keep the client from asking another one for the ring. */
 const RING_TIMEOUT_MS = 1_000;
+
+/** Over a URL, the default timeout grows by this many round trips: enough to connect anew, and to read and write a large value. */
+const TIMEOUT_ROUND_TRIPS = 40;
+const TIMEOUT_GROWN_MAX_MS = 60_000;
 
 /** A new client waits at most this long for greetings, checks at this interval, and connects to this many members. */
 const WARM_UP_MS = 100;
@@ -72,7 +76,8 @@ export class ClientSession implements Dispatcher {
   readonly #router: Router;
   /** Stored with each version that is written; undefined where the program gave no name. */
   readonly writer: string | undefined;
-  readonly #timeoutMs: number;
+  readonly tokens: Tokens;
+  readonly #timeoutMs: number | undefined;
   readonly #ringMaxAgeMs: number;
   readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
   /** By the hash of a key: how many writes of it have not ended, and the member that got the last one. */
@@ -85,24 +90,17 @@ export class ClientSession implements Dispatcher {
 
   constructor(
     readonly primitives: Primitives,
-    seeds: readonly Address[],
+    readonly dialer: Dialer,
     options: ClientOptions,
   ) {
     this.#clock = options.clock ?? systemClock;
     this.writer = options.name;
-    this.#timeoutMs = checkTimeout(options.timeoutMs ?? sharedLimits.requestTimeoutMs);
+    this.#timeoutMs = options.timeoutMs === undefined ? undefined : checkTimeout(options.timeoutMs);
+    this.tokens = new Tokens(options.token, this.#clock);
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
-    const peer = {
-      hello: {
-        ...({
-          kind: "hello",
-          role: "client",
-          name: options.name ?? "client",
-          instance: 0,
-          process: PROTOCOL_VERSION,
-        } as const),
-        ...(options.token !== undefined && { credential: options.token }),
-      },
+    this.#router = new Router({
+      hello: { kind: "hello", role: "client", name: options.name ?? "client", instance: 0, process: PROTOCOL_VERSION },
+      tokens: this.tokens,
       clock: this.#clock,
       frames: {
         messages: messagesOfClients,
@@ -111,10 +109,16 @@ export class ClientSession implements Dispatcher {
         frameBytesMax: sharedLimits.frameBytesMax,
         queueBytesMax: sharedLimits.peerQueueBytesMax,
       },
-      secure: options.tls && secureContextOf(options.tls, Boolean(options.token)),
+      dialer,
       clusterId: NO_CLUSTER,
-    } as const;
-    this.#router = new Router({ ...peer }, seeds);
+      roundTripMs: 0,
+    });
+  }
+
+  /** That of calls, if neither they nor the client have one. */
+  get defaultTimeoutMs(): number {
+    const grownMs = this.dialer.hasUrls ? Math.round(TIMEOUT_ROUND_TRIPS * this.#router.peer.roundTripMs) : 0;
+    return Math.min(TIMEOUT_GROWN_MAX_MS, sharedLimits.requestTimeoutMs + grownMs);
   }
 
   /** The latest ring that a member sent. */
@@ -129,6 +133,7 @@ export class ClientSession implements Dispatcher {
 
   /** Connects to members and waits briefly for their greetings. A member that has not greeted by then gets no request until it does. */
   async warmUp(): Promise<void> {
+    if (this.dialer.hasUrls) return;
     const members = this.#router.members.slice(0, WARM_UP_MEMBERS);
     for (const member of members) member.prepare();
     if (!this.#sweeping) this.#sweepLater();
@@ -140,12 +145,13 @@ export class ClientSession implements Dispatcher {
 
   /** Rejects if the call fails. @throws ValidationError for an invalid timeout. */
   ask<T>(question: Question<T>, options: HedgeOptions): Promise<T> {
-    const timeoutMs = options.timeoutMs === undefined ? this.#timeoutMs : checkTimeout(options.timeoutMs);
-    const { signal, hedgeMs, trace, isImpatient, isUrgent } = options;
+    const timeoutMs =
+      options.timeoutMs === undefined ? (this.#timeoutMs ?? this.defaultTimeoutMs) : checkTimeout(options.timeoutMs);
+    const { signal, limitMs, hedgeMs, trace, isImpatient, isUrgent } = options;
     return new Promise((resolve, reject) => {
       if (this.closed) return reject(new ClosedError());
       if (signal?.aborted === true) return reject(signal.reason);
-      const asked = { question, timeoutMs, isImpatient, isUrgent, trace };
+      const asked = { question, timeoutMs, limitMs, isImpatient, isUrgent, trace };
       const nowMs = this.nowMs();
       if (signal === undefined && hedgeMs === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
       else this.#startWith(signal, hedgeMs, asked, { resolve, reject });
@@ -156,7 +162,7 @@ export class ClientSession implements Dispatcher {
   /** Resolves when all connections have ended. Calls that still wait reject with a {@link ClosedError}. */
   async close(): Promise<void> {
     this.#end.abort();
-    await Promise.all(this.#router.members.map((member) => member.close("the client is closed")));
+    for (const member of this.#router.members) member.close("the client is closed");
   }
 
   get closed(): boolean {
@@ -190,18 +196,25 @@ export class ClientSession implements Dispatcher {
     { partition, writtenKey, isForProposer, isOfDocument }: Question<unknown>,
     tried: readonly Member[],
   ): Member | undefined {
+    if (this.dialer.hasUrls) return this.#router.chooseUrl(tried);
     if (isOfDocument === true) return this.#router.chooseEditor(partition, tried);
     if (isForProposer === true) return this.#router.chooseProposer(partition, tried);
     // Beside writes, a key is best read where it is written: the other owners are often a moment behind.
     if (writtenKey === undefined && this.#writing.size === 0) return this.#router.chooseReader(partition, tried);
-    if (writtenKey === undefined) return this.#router.choose(partition, tried);
-    const writes = this.#writing.get(writtenKey) ?? { count: 0, member: undefined };
-    if (tried.length === 0 && writes.count++ === 0) this.#writing.set(writtenKey, writes);
+    const writes = writtenKey === undefined ? undefined : this.#writing.get(writtenKey);
+    if (writes === undefined) return this.#router.choose(partition, tried);
     return (writes.member = this.#router.choose(partition, tried, writes.member));
   }
 
   isWriting(writtenKey: number): boolean {
     return this.#writing.has(writtenKey);
+  }
+
+  begun({ writtenKey }: Question<unknown>): void {
+    if (writtenKey === undefined) return;
+    const writes = this.#writing.get(writtenKey);
+    if (writes === undefined) this.#writing.set(writtenKey, { count: 1, member: undefined });
+    else writes.count++;
   }
 
   ended({ writtenKey }: Question<unknown>): void {
@@ -212,6 +225,11 @@ export class ClientSession implements Dispatcher {
 
   doubtRing(): void {
     this.#ringDoubted = true;
+  }
+
+  renewToken(): void {
+    this.tokens.drop();
+    for (const member of this.#router.members) member.retire();
   }
 
   /** Calls `run` after `delayMs`, unless the returned function cancels it. */
@@ -262,8 +280,9 @@ export class ClientSession implements Dispatcher {
       this.#askingRing = false;
       reject(reason);
     };
-    const timeoutMs = Math.min(this.#timeoutMs, RING_TIMEOUT_MS);
-    this.start({ question: askRing, timeoutMs, trace: undefined }, { resolve: answered, reject: failed });
+    const limitMs = this.#timeoutMs ?? sharedLimits.requestTimeoutMaxMs;
+    const asked = { question: askRing, timeoutMs: Math.min(limitMs, RING_TIMEOUT_MS), limitMs, trace: undefined };
+    this.start(asked, { resolve: answered, reject: failed });
   }
 
   #sweepLater(): void {
@@ -273,8 +292,11 @@ export class ClientSession implements Dispatcher {
 
   #sweep(): void {
     const now = this.nowMs();
-    for (const member of this.#router.members) member.check(now);
-    if (this.#isAwaited() || this.#router.members.some((member) => member.dialling)) this.#sweepLater();
+    const { members } = this.#router;
+    for (const member of members) member.check(now);
+    // The URL that has opened first serves all requests.
+    if (this.dialer.hasUrls && members.some(({ ready }) => ready)) for (const member of members) member.resumeHeld();
+    if (this.#isAwaited() || members.some((member) => member.dialling)) this.#sweepLater();
     else this.#sweeping = false;
   }
 

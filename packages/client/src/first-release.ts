@@ -3,16 +3,14 @@
  * and protocol number as the second release. Only their greeting tells them apart: it ends after the instance.
  */
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, PROTOCOL_VERSION, RELEASE } from "@kvorum/core/client";
-import { dial } from "./tls/dial.js";
 
 export const FIRST_RELEASE = "kvorum 0.1.0 of commit b8fd16d (protocol 1)";
 export const THIS_RELEASE = `kvorum ${RELEASE} (protocol ${PROTOCOL_VERSION})`;
 export const FULL_STOP =
   "stop all members, install the new packages for members and programs, and start the members on their folders; see docs/guide/upgrading.md";
 
-/** The name with which {@link runsFirstRelease} greets, so that a later member does not report it as an old client. */
+/** The name with which `runsFirstRelease` greets, so that a later member does not report it as an old client. */
 export const PROBE_NAME = "kvorum-release-probe";
-const PROBE_MS = 2_000;
 const HELLO = 1;
 const INSTANCE_BYTES = 6;
 const roles = ["member", "joiner", "client"] as const;
@@ -42,21 +40,9 @@ export function firstReleaseIn(first: Buffer): { readonly role: string; readonly
   return { role: roles[role] ?? "client", name: first.toString("utf8", from, from + nameBytes) };
 }
 
-/**
- * A member of the first release closes the connection without a word when it gets today's greeting. So this greets it as its own clients did,
- * and looks at the answer. It sends no token and no request. Never rejects, and does not keep the process alive.
- */
-export function runsFirstRelease(target: { readonly host: string; readonly port: number }): Promise<boolean> {
+/** A client's greeting as the first release sent it. */
+export function firstReleaseHello(): Buffer {
   const name = Buffer.from(PROBE_NAME);
   const hello = Buffer.from([roles.indexOf("client"), name.length, ...name, ...new Uint8Array(INSTANCE_BYTES)]);
-  return new Promise((resolve) => {
-    const socket = dial(target).unref();
-    socket.setTimeout(PROBE_MS, () => socket.destroy());
-    socket.on("error", () => {}).once("close", () => resolve(false));
-    socket.once("data", (first: Buffer) => {
-      resolve(firstReleaseIn(first) !== undefined);
-      socket.destroy();
-    });
-    socket.write(frameFor(1, HELLO, hello));
-  });
+  return frameFor(1, HELLO, hello);
 }

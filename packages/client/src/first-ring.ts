@@ -1,10 +1,14 @@
 /** Gets the first ring of a new client from the seed that answers first. */
+import { sharedLimits } from "@kvorum/core/client";
+import { runsFirstRelease } from "#platform";
 import { parseAddress } from "./address.js";
 import type { ClientSession } from "./client-session.js";
 import { KvorumError, TimeoutError, UnreachableError } from "./errors.js";
-import { FIRST_RELEASE, FULL_STOP, runsFirstRelease, THIS_RELEASE } from "./first-release.js";
+import { FIRST_RELEASE, FULL_STOP, THIS_RELEASE } from "./first-release.js";
+import { URL_OPENING_MS } from "./member-connection.js";
 import { isPassing } from "./passing.js";
 import { onAbort } from "./waits/aborts.js";
+import type { Timer } from "./waits/keep-alive.js";
 
 /** Time between two attempts. The next one begins although the last may still be waiting. */
 const ASK_AGAIN_MS = 250;
@@ -13,17 +17,20 @@ const LOOPBACK = /^(127\.|::1$)/;
 /**
  * Asks the seeds for the ring until one answers or the timeout passes. Seeds may still be starting, and their names may not resolve yet.
  * A seed that does not answer does not delay the next one. `plainSeeds`: those without TLS, which may be members of the first release.
+ * Without `givenMs`, a URL that has not failed yet gets the time that a slow line needs to open it.
  */
 export function firstRing(
   session: ClientSession,
-  timeoutMs: number,
+  givenMs: number | undefined,
   signal?: AbortSignal,
   plainSeeds: readonly string[] = [],
 ): Promise<void> {
-  const endMs = performance.now() + timeoutMs;
+  const begunMs = performance.now();
+  const unfailed = new Set(session.dialer.hasUrls ? session.dialer.seeds : []);
+  let timeoutMs = givenMs ?? (unfailed.size > 0 ? URL_OPENING_MS : sharedLimits.requestTimeoutMs);
   return new Promise((resolve, reject) => {
     let failure: unknown = new TimeoutError("read", timeoutMs);
-    let timer: NodeJS.Timeout | undefined;
+    let timer: Timer | undefined;
     const end = (settle: () => void): void => {
       clearTimeout(timer);
       session.watchUnmet(undefined);
@@ -42,11 +49,12 @@ export function firstRing(
     };
     let isRefusedHere = false;
     session.watchUnmet((seed, { isCutOff, error }) => {
+      if (unfailed.delete(seed) && unfailed.size === 0) timeoutMs = givenMs ?? sharedLimits.requestTimeoutMs;
       isRefusedHere ||= error?.code === "ECONNREFUSED" && LOOPBACK.test(error.address ?? "");
       if (isCutOff && plainSeeds.includes(seed) && !probed.has(seed)) void probe(seed);
     });
     const ask = (): void => {
-      const leftMs = endMs - performance.now();
+      const leftMs = begunMs + timeoutMs - performance.now();
       if (leftMs <= 0)
         return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, isRefusedHere)));
       timer = setTimeout(ask, Math.min(ASK_AGAIN_MS, leftMs));
@@ -54,7 +62,8 @@ export function firstRing(
         () => end(resolve),
         (error: unknown) => {
           failure = error;
-          if (!(error instanceof KvorumError && isPassing(error))) end(() => reject(error));
+          // A token function that fails at the start is likely to be wrong.
+          if (!(error instanceof KvorumError && isPassing(error)) || session.tokens.failure) end(() => reject(error));
         },
       );
     };

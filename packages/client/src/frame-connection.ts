@@ -1,11 +1,10 @@
 /**
- * One TCP connection that carries frames; all sides of the peer protocol use it. Both directions have size limits. Frames that are sent
+ * One connection that carries frames; all sides of the peer protocol use it. Both directions have size limits. Frames that are sent
  * in the same turn of the event loop leave in one system call, which decides the speed of a node. They are encoded directly into a send
  * buffer (slab).
  *
  * Delivery is at most once: frames that the kernel has not accepted when the connection ends are lost, and the sender is not informed.
  */
-import type { Socket } from "node:net";
 import {
   encodeFrame,
   FrameParser,
@@ -22,6 +21,8 @@ import {
   type Writer,
 } from "@kvorum/core/client";
 export type { SendResult } from "@kvorum/core/client";
+import { nextTick } from "#platform";
+import type { FrameSocket, SocketError } from "./frame-socket.js";
 import { ProgressWatch, type ProgressLimits } from "./progress-watch.js";
 import type { SendTurn } from "./send-turn.js";
 import { SLAB_BYTES_FULL, type SlabPool } from "./slab-pool.js";
@@ -89,7 +90,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #state: "open" | "ending" | "closed" = "open";
   #reason = "closed by the other side";
   #isCutOff = false;
-  #error: NodeJS.ErrnoException | undefined;
+  #error: SocketError | undefined;
   #reached = false;
   #certified: Certified | "nobody" | undefined;
   /** Deadline of the first request sent since the last byte arrived; 0 if no reply is expected. */
@@ -102,15 +103,15 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   /** `socket` may still be connecting: frames are queued until then. */
   constructor(
-    readonly socket: Socket,
+    readonly socket: FrameSocket,
     readonly options: FrameConnectionOptions,
     readonly handler: PipeHandler,
     readonly stats: FrameStats = frameStats(),
   ) {
     this.#parser = new FrameParser(options.messages, options.slabs.text, options.frameBytesMax);
     this.#watch = new ProgressWatch(options);
-    socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    socket.on("error", (error: NodeJS.ErrnoException) => {
+    socket.on("data", (chunk) => this.#receive(chunk));
+    socket.on("error", (error) => {
       this.#error = error;
       this.#reason = error.message + datesAdvice(error.code);
     });
@@ -119,7 +120,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
       this.#isCutOff = this.#state === "open" && (!this.#error || code === "ECONNRESET" || code === "EPIPE");
       this.#close(this.#reason);
     });
-    if (socket.connecting) socket.once(readyEvent(socket), () => (this.#reached = true));
+    if (socket.connecting) socket.on(readyEvent(socket), () => (this.#reached = true));
     else this.#reached = true;
   }
 
@@ -140,6 +141,16 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   get queuedBytes(): number {
     return this.#queuedBytes;
+  }
+
+  /** The bytes of all frames that were given to it. */
+  get streamBytes(): number {
+    return this.#takenBytes + this.#queuedBytes;
+  }
+
+  /** Whether a part of a frame has arrived. */
+  get isInFrame(): boolean {
+    return this.#parser.heldBytes > 0;
   }
 
   /** Changes the limit for received frames, once the greeting has told who sends them. */
@@ -163,7 +174,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     }
     this.#queuedBytes += slab.length - start;
     this.stats.framesSent++;
-    if (++this.#gathered === FRAMES_ENOUGH) process.nextTick(this.#flush);
+    if (++this.#gathered === FRAMES_ENOUGH) nextTick(this.#flush);
     if (this.#awaitedMs === 0) this.#awaitedMs = envelope.deadlineMs;
     if (slab.length >= SLAB_BYTES_FULL) {
       this.#full.push(slab);
@@ -181,7 +192,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   }
 
   /** The socket's error, if one has ended the connection. */
-  get error(): (NodeJS.ErrnoException & { readonly address?: string }) | undefined {
+  get error(): SocketError | undefined {
     return this.#error;
   }
 
@@ -192,7 +203,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.#parser.end();
     this.#reason = reason;
     this.#watch.ending();
-    this.socket.resume();
+    this.socket.resume?.();
     if (!this.#flushComes && this.#flying === undefined) this.#scheduleFlush();
   }
 
@@ -201,12 +212,16 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.#close(reason);
   }
 
-  /** Closes the connection if it has made no progress for too long. Call it a few times a second with the monotonic clock. */
-  check(nowMs: number): void {
+  /**
+   * Closes the connection if it has made no progress for too long. Call it a few times a second with the monotonic clock. `lineMs`: how
+   * long after its deadline a reply may arrive.
+   */
+  check(nowMs: number, lineMs = 0): void {
     if (this.#state === "closed") return;
     const { connecting, bytesRead } = this.socket;
     if (this.#watch.received(bytesRead)) this.#awaitedMs = 0;
-    const overdue = this.#watch.check(nowMs, connecting, this.#queuedBytes > 0, this.#takenBytes, this.#awaitedMs);
+    const awaitedMs = this.#awaitedMs && this.#awaitedMs + lineMs;
+    const overdue = this.#watch.check(nowMs, connecting, this.#queuedBytes > 0, this.#takenBytes, awaitedMs);
     if (overdue !== undefined) this.destroy(overdue);
   }
 
@@ -283,7 +298,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     else this.#flush();
   };
 
-  #receive(chunk: Buffer): void {
+  #receive(chunk: Uint8Array): void {
     this.stats.bytesReceived += chunk.length;
     if (this.#state !== "open") return;
     try {
@@ -307,12 +322,12 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   #pause(): void {
     this.#paused = true;
-    this.socket.pause();
+    this.socket.pause?.();
   }
 
   #resume(): void {
     this.#paused = false;
-    this.socket.resume();
+    this.socket.resume?.();
   }
 
   #close(reason: string, malformed = false): void {

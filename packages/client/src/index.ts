@@ -77,6 +77,7 @@ export type { ThreeWayOptions } from "./resolvers/three-way.js";
 export { union } from "./resolvers/union.js";
 export { signGrant, type GrantOptions } from "./sign-grant.js";
 export { REQUEST_CHANNEL, type RequestTrace } from "./transports/trace.js";
+export type { Token } from "./tokens.js";
 export type { TlsOptions } from "./tls/tls-options.js";
 export type {
   BucketConfig,

@@ -38,6 +38,7 @@ import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
 import { RawClient } from "./raw-client.js";
 import type { TlsOptions } from "./tls/tls-options.js";
+import type { Token } from "./tokens.js";
 import type { Transaction, TransactionOptions } from "./transactions/transaction.js";
 import { Transactions } from "./transactions/transactions.js";
 import { OrderedKinds, OrderingTransport } from "./transports/ordering.js";
@@ -52,8 +53,11 @@ import { keptAlive } from "./waits/keep-alive.js";
 export interface ConnectOptions extends ClientDefaults {
   /** Names this program: 1-64 characters, stored with each version that it writes (`origin.writer`) and shown where versions are compared. */
   readonly name?: string | undefined;
-  /** A token, if the cluster asks for one: `kvorum token create` gives it. */
-  readonly token?: string | undefined;
+  /**
+   * A token or a grant, if the cluster asks for one: `kvorum token create` gives it. A function is asked at the start, and again when its
+   * token has expired; calls and watches then go on with the new one, which must be of the same user.
+   */
+  readonly token?: Token | undefined;
   /** For a cluster that uses TLS. */
   readonly tls?: TlsOptions | undefined;
   /** Aborting ends `connect`, which rejects with the signal's reason. It does not concern the client that `connect` returned. */
@@ -305,7 +309,8 @@ export function stackOver(transport: Transport, timeoutMs?: number): Transport {
 export const reconnects = new WeakMap<object, () => Promise<Kvorum>>();
 
 /**
- * Connects to a cluster. `seeds` are peer addresses (`host:port`) of some members; the more, the better. Resolves when one has answered,
+ * Connects to a cluster. `seeds` are peer addresses (`host:port`) of some members; the more, the better. Or they are URLs of HTTP ports or
+ * of a proxy, as a page needs them: then all requests go over a WebSocket (docs/guide/browsers.md). Resolves when a member has answered,
  * and retries those that cannot be reached until `timeout` (default 5,000 ms) passes. A waiting call keeps the process alive, an idle
  * client does not, so a program may end without calling `close`.
  * @throws UnreachableError if no member can be reached, TimeoutError if none answers in time.
@@ -324,7 +329,7 @@ export async function connect(
   warnOfUnknown("tls", tls ?? {}, ["ca", "cert", "key"]);
   const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, {
     ...(name !== undefined && { name }),
-    ...(token !== undefined && { token: token.trim() }),
+    ...(token !== undefined && { token: typeof token === "function" ? token : token.trim() }),
     // A program for b8fd16d may pass its own `tls: false`.
     ...(tls !== undefined && (tls as unknown) !== false && { tls }),
     ...(timeout !== undefined && { timeoutMs: msOf(timeout) }),

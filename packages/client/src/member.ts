@@ -1,13 +1,20 @@
 /**
  * One member as a client sees it. The client connects before it needs the connection, and sends requests only to members that have
  * greeted, unless none has. So no request is delayed by an address that does not answer.
+ *
+ * A URL counts as one member, although each connection may lead to another. So the client connects anew where it would avoid a member.
  */
 import type { Address, Message } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
-import { MemberConnection, type ClientPeer, type Waiter } from "./member-connection.js";
+import { MemberConnection, type ClientPeer, type Ending, type Waiter } from "./member-connection.js";
 
 const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
+/** Thousands of pages may wait for one URL. A call that begins when it is back must still succeed in its default time. */
+const URL_BACKOFF_MAX_MS = 3_000;
+/** If the trouble is the whole cluster's, new connections only add load. So each is kept twice as long as the one before, up to this. */
+const STAY_FIRST_MS = 50;
+const STAY_MAX_MS = 5_000;
 /**
  * An overloaded member refuses quickly, has few pending requests for that reason, and would attract even more. So it counts as having
  * this many for a while.
@@ -21,11 +28,17 @@ const SHUNNED_MS = { failed: 30_000, slow: 5_000 };
 
 export class Member {
   #connection: MemberConnection | undefined;
+  /** Earlier connections, on which requests still wait. */
+  readonly #retired = new Set<MemberConnection>();
   /** Holds the second connection. */
   #bypass: Member | undefined;
-  #closed = (): void => {};
   #failures = 0;
   #avoidUntilMs = 0;
+  #stayMs = 0;
+  /** Why the last connection has failed. */
+  failure = "";
+  /** When the client last had a reason to leave this URL. */
+  troubledMs = 0;
   /** The router's counter at the time when it last chose this member. */
   lastTurn = 0;
   /** The order in which a busy client fills members with reads. It is random, so that many clients together use all alike. */
@@ -41,7 +54,9 @@ export class Member {
   ) {}
 
   get pending(): number {
-    return (this.#connection?.pending ?? 0) + (this.#bypass?.pending ?? 0);
+    let pending = (this.#connection?.pending ?? 0) + (this.#bypass?.pending ?? 0);
+    if (this.#retired.size > 0) for (const connection of this.#retired) pending += connection.pending;
+    return pending;
   }
 
   /** Number of pending requests; increased for a while after the member refused one. */
@@ -61,6 +76,27 @@ export class Member {
 
   shun(why: keyof typeof SHUNNED_MS): void {
     this.shunnedUntilMs[why] = this.peer.clock.monotonicMs() + SHUNNED_MS[why];
+  }
+
+  /** A request that was sent at `sentMs` has failed in a way that it might not at another member. Only URLs are left. */
+  leave(sentMs: number): void {
+    this.#bypass?.leave(sentMs);
+    const connection = this.#connection;
+    if (!this.peer.dialer.hasUrls || connection?.greeted !== true || connection.dialledMs > sentMs) return;
+    this.troubledMs = this.peer.clock.monotonicMs();
+    const ageMs = this.troubledMs - connection.dialledMs;
+    if (ageMs < this.#stayMs) return;
+    this.#stayMs = ageMs > 4 * STAY_MAX_MS ? 0 : Math.min(STAY_MAX_MS, 2 * this.#stayMs || STAY_FIRST_MS);
+    this.retire();
+  }
+
+  /** The next request opens a new connection. */
+  retire(): void {
+    this.#bypass?.retire();
+    const connection = this.#connection;
+    if (connection === undefined) return;
+    this.#connection = undefined;
+    this.#retired.add(connection);
   }
 
   /** The member has greeted and is connected. */
@@ -88,7 +124,7 @@ export class Member {
     if (this.#connection?.open !== true && this.healthy) this.#connection = this.#dial();
   }
 
-  /** False for a while after a connection failed; the router then prefers other members. A request sent anyway connects immediately. */
+  /** False for a while after a connection failed; the router then prefers other members. A request sent anyway connects immediately, except at a URL. */
   get healthy(): boolean {
     if (this.#avoidUntilMs === 0) return true;
     if (this.peer.clock.monotonicMs() < this.#avoidUntilMs) return false;
@@ -103,24 +139,31 @@ export class Member {
       this.#bypass ??= new Member(this.address, this.peer, BACKOFF_MAX_MS);
       if (this.#bypass.healthy) return this.#bypass.request(message, deadlineMs, waiter);
     }
-    if (this.#connection === undefined || !this.#connection.open) this.#connection = this.#dial();
+    if (this.#connection === undefined || !this.#connection.open) {
+      if (this.peer.dialer.hasUrls && !this.healthy) return "closed";
+      this.#connection = this.#dial();
+    }
     return this.#connection.request(message, deadlineMs, waiter);
+  }
+
+  /** Lets the requests that wait for the connection to open choose a member again. */
+  resumeHeld(): void {
+    this.#connection?.resumeHeld();
   }
 
   check(nowMs: number): void {
     this.#connection?.check(nowMs);
+    for (const connection of this.#retired) {
+      connection.check(nowMs);
+      connection.closeIfDone();
+    }
     this.#bypass?.check(nowMs);
   }
 
-  /** Closes the connections, if any, and resolves when they have ended. Waiting requests fail with `reason`. */
-  close(reason: string): Promise<void> {
-    const connection = this.#connection;
-    const bypassClosed = this.#bypass?.close(reason);
-    if (connection === undefined) return Promise.resolve(bypassClosed);
-    return new Promise((resolve) => {
-      this.#closed = () => resolve(bypassClosed);
-      connection.destroy(reason);
-    });
+  /** Closes the connections, if any. Waiting requests fail with `reason`. */
+  close(reason: string): void {
+    this.#bypass?.close(reason);
+    for (const connection of [this.#connection, ...this.#retired]) connection?.destroy(reason);
   }
 
   #refusedLoad(): number {
@@ -130,15 +173,23 @@ export class Member {
   }
 
   #dial(): MemberConnection {
-    const connection: MemberConnection = new MemberConnection(this.address, this.peer, (greeted, waiting) => {
+    const connection: MemberConnection = new MemberConnection(this.address, this.peer, (ending) => {
       if (this.#connection === connection) this.#connection = undefined;
-      this.#closed();
-      // An idle connection that ends says nothing about the member's health.
-      if (greeted && !waiting) return;
-      this.#failures = greeted ? 1 : this.#failures + 1;
-      const backoffMs = Math.min(BACKOFF_MAX_MS, this.backoffFirstMs * 2 ** (this.#failures - 1));
-      this.#avoidUntilMs = this.peer.clock.monotonicMs() + backoffMs;
+      if (!this.#retired.delete(connection)) this.#ended(ending);
     });
     return connection;
+  }
+
+  #ended({ wasGreeted, wasAwaited, reason, refusal }: Ending): void {
+    const { hasUrls } = this.peer.dialer;
+    if (wasGreeted) this.#failures = 0;
+    // An idle connection that ends says nothing about the member's health. A refused token is an error that each call must get.
+    if ((wasGreeted && !wasAwaited) || (hasUrls && refusal === "unauthorized")) return;
+    const backoffMs = this.backoffFirstMs * 2 ** this.#failures++;
+    this.failure = reason;
+    this.troubledMs = this.peer.clock.monotonicMs();
+    // A request whose connection breaks must not wait to try another member behind the same URL.
+    const urlMs = wasGreeted ? 0 : (Math.min(URL_BACKOFF_MAX_MS, backoffMs) * (1 + Math.random())) / 2;
+    this.#avoidUntilMs = this.troubledMs + (hasUrls ? urlMs : Math.min(BACKOFF_MAX_MS, backoffMs));
   }
 }

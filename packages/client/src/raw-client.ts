@@ -26,7 +26,6 @@ import {
   type WatchQuery,
   type Primitives,
 } from "@kvorum/core/client";
-import { parseAddress } from "./address.js";
 import { GatheredPuts } from "./bulk/gathered-puts.js";
 import {
   checkedKey,
@@ -42,6 +41,7 @@ import {
   writeResult,
   type Write,
 } from "./commands.js";
+import { dialerFor } from "./dialer.js";
 import { errorOf, KvorumError, UnreachableError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
 import type { Key } from "./key.js";
@@ -88,17 +88,16 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Asks the seeds (`host:port` of peer ports) for the ring, for at most `timeoutMs`.
+   * Asks the seeds (`host:port` of peer ports, or URLs) for the ring, for at most `timeoutMs`.
    * @throws ValidationError for an invalid address, UnreachableError or TimeoutError if no seed answers.
    */
   static async connect(seeds: readonly Address[], options: ClientOptions = {}): Promise<RawClient> {
-    if (seeds.length === 0) throw new ValidationError("bad-parameter", "at least one seed is needed, as HOST:PORT");
-    for (const seed of seeds) parseAddress(seed);
-    const { signal, timeoutMs = sharedLimits.requestTimeoutMs } = options;
-    const session = new ClientSession(await createPrimitives(), [...new Set(seeds)], options);
+    const { signal, timeoutMs, tls, token } = options;
+    const dialer = await dialerFor(seeds, tls, Boolean(token));
+    const session = new ClientSession(await createPrimitives(), dialer, options);
     try {
       signal?.throwIfAborted();
-      await firstRing(session, timeoutMs, signal, options.tls === undefined ? seeds : []);
+      await firstRing(session, timeoutMs, signal, tls === undefined && !dialer.hasUrls ? dialer.seeds : []);
       await session.warmUp();
     } catch (error) {
       await session.close();
@@ -174,7 +173,8 @@ export class RawClient implements Transport {
       answer.kind === "client-watched" ? changePageOf(nodeText, answer) : undefined;
     const partition = (this.#watchPartition ??= Math.floor(Math.random() * this.ring.partitions));
     try {
-      return await this.session.ask({ message, partition, isForProposer: true, isRepeatable: true, accept }, options);
+      const question = { message, partition, isForProposer: true, isRepeatable: true, accept };
+      return await this.session.ask(question, { ...options, limitMs: sharedLimits.requestTimeoutMaxMs });
     } catch (error) {
       if (partition === this.#watchPartition && options.signal?.aborted !== true) this.#watchPartition = undefined;
       throw error;
@@ -283,6 +283,10 @@ export class RawClient implements Transport {
     return clusterIdText(this.session.clusterId);
   }
 
+  get defaultTimeoutMs(): number {
+    return this.session.defaultTimeoutMs;
+  }
+
   get closed(): AbortSignal {
     return this.session.end;
   }
@@ -305,7 +309,7 @@ export class RawClient implements Transport {
     return this.session.close();
   }
 
-  #deadline({ timeoutMs = sharedLimits.requestTimeoutMs, signal }: CallOptions): Deadline {
+  #deadline({ timeoutMs = this.defaultTimeoutMs, signal }: CallOptions): Deadline {
     return new Deadline(timeoutMs, { signal, closed: this.closed });
   }
 

@@ -10,6 +10,8 @@ import type { DrawnKey } from "./transactions/drawn-key.js";
 export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   /** Milliseconds. The deadline is sent with the request, and members stop working on it when it has passed. */
   readonly timeoutMs?: number | undefined;
+  /** If `timeoutMs` is only that of one attempt: up to how many milliseconds it may grow by the time that the network takes. */
+  readonly limitMs?: number | undefined;
   /** Where the call records what it did, if a program subscribed to traces. */
   readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
   /** Whether the answer must contain the path of the request. */

@@ -31,11 +31,8 @@ export class Router {
   #lastReader: Member | undefined;
   #busyFor = 0;
 
-  constructor(
-    readonly peer: ClientPeer,
-    readonly seeds: readonly Address[],
-  ) {
-    this.#anyone = this.#membersAt(seeds);
+  constructor(readonly peer: ClientPeer) {
+    this.#anyone = this.#membersAt(peer.dialer.seeds);
   }
 
   get ring(): RingCache | undefined {
@@ -44,11 +41,13 @@ export class Router {
 
   set ring(ring: RingCache | undefined) {
     this.#ring = ring;
+    // A client with URLs dials nothing else.
+    if (this.peer.dialer.hasUrls) return;
     this.#owners = [];
-    this.#anyone = this.#membersAt([...new Set([...(ring?.members ?? []), ...this.seeds])]);
+    this.#anyone = this.#membersAt([...new Set([...(ring?.members ?? []), ...this.peer.dialer.seeds])]);
     for (const [address, member] of this.#members) {
       if (this.#anyone.includes(member) || member.pending > 0) continue;
-      void member.close("no longer a member");
+      member.close("no longer a member");
       this.#members.delete(address);
     }
   }
@@ -123,6 +122,17 @@ export class Router {
     return (this.#lastReader = this.choose(partition, tried, favourite));
   }
 
+  /**
+   * In the place of all these, if the seeds are URLs. Each forwards all requests, so the client stays with one until it has a reason to
+   * leave. Then it dials all, and prefers the one whose last trouble is oldest.
+   */
+  chooseUrl(tried: readonly Member[]): Member | undefined {
+    let best: Member | undefined;
+    for (const member of this.#anyone) if (!tried.includes(member) && isBetterUrl(member, best)) best = member;
+    if (best?.ready === false) for (const member of this.#anyone) member.prepare();
+    return best;
+  }
+
   get members(): readonly Member[] {
     return [...this.#members.values()];
   }
@@ -139,6 +149,12 @@ export class Router {
       return member;
     });
   }
+}
+
+function isBetterUrl(a: Member, b: Member | undefined): boolean {
+  if (b === undefined) return true;
+  const order = +b.ready - +a.ready || +b.healthy - +a.healthy || a.troubledMs - b.troubledMs || a.rank - b.rank;
+  return order < 0;
 }
 
 function firstWithRoom(members: readonly Member[]): Member | undefined {

@@ -3,6 +3,8 @@
  * been read. So replies to several requests leave together. Measured with the null Dynamo, a node with several
  * connections needs a sixth less CPU than if it sends after each read.
  */
+import { nextTurn } from "#platform";
+
 export class SendTurn {
   #before: (() => void)[] = [];
   #flushes: (() => void)[] = [];
@@ -22,7 +24,7 @@ export class SendTurn {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(this.#end);
+    nextTurn(this.#end);
   }
 
   readonly #end = (): void => {

@@ -65,7 +65,8 @@ export function startHedged<T>(
   };
   const begin = (leftMs: number, tried: readonly Member[]): void => {
     open++;
-    calls.push(starter.start({ ...asked, timeoutMs: leftMs }, each, tried));
+    const limitMs = asked.limitMs && asked.limitMs - (asked.timeoutMs - leftMs);
+    calls.push(starter.start({ ...asked, timeoutMs: leftMs, limitMs }, each, tried));
   };
   const cancel = starter.after(hedgeMs, () => {
     const leftMs = asked.timeoutMs - (starter.nowMs() - startedMs);

@@ -25,6 +25,7 @@ export function readingOf(each: ReadOptions, bucket: BucketDefaults & Urgency, c
     consistent,
     isUrgent: bucket.isUrgent,
     isImpatient: undefined,
+    limitMs: undefined,
   };
 }
 
@@ -66,5 +67,6 @@ export function writingOf(
     changes: undefined,
     group: undefined,
     isImpatient: undefined,
+    limitMs: undefined,
   };
 }

@@ -1,5 +1,4 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
-import { sharedLimits } from "@kvorum/core/client";
 import { contextText } from "../context-text.js";
 import { ConflictError } from "../errors.js";
 import { copyOfKey, nameOf, shownKey, type ItemKey, type Key } from "../key.js";
@@ -341,7 +340,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   #deadline({ timeout, signal }: CallOptions): Deadline {
-    return new Deadline(msOf(timeout ?? this.#options.timeout) ?? sharedLimits.requestTimeoutMs, {
+    return new Deadline(msOf(timeout ?? this.#options.timeout) ?? this.#transport.defaultTimeoutMs, {
       signal,
       closed: this.#closed,
     });

@@ -60,15 +60,7 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["expires", (value) => expiresProblem(value as number)],
   ["explain", (value, name) => (typeof value === "function" ? undefined : isFlag(value, name))],
   ["name", (value) => writerProblem(value as string)],
-  [
-    "token",
-    (value) => {
-      const text = String(value).trim();
-      return tokenIdOf(text) !== undefined || isGrant(text)
-        ? undefined
-        : "token is a text that begins with kvorum_, or a grant";
-    },
-  ],
+  ["token", (value) => (typeof value === "function" ? undefined : tokenProblem(String(value)))],
   ["mergePatch", isFlag],
   ["start", isText],
   ["end", isText],
@@ -102,6 +94,13 @@ export function checkOptions(options: object): void {
     const problem = checks.get(name)?.(value, name);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   }
+}
+
+export function tokenProblem(given: string): string | undefined {
+  const text = given.trim();
+  return tokenIdOf(text) !== undefined || isGrant(text)
+    ? undefined
+    : "token is a text that begins with kvorum_, or a grant";
 }
 
 function quorumOf(value: unknown, name: string): string | undefined {

@@ -1,5 +1,5 @@
 /** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
-import { sharedLimits, versionOfTag, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
+import { versionOfTag, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf, type Urgency } from "../buckets/asked.js";
 import { msOf, secondsOf } from "../buckets/durations.js";
 import { at } from "../buckets/error-at.js";
@@ -48,7 +48,7 @@ export class Registers<T> {
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
-    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? sharedLimits.requestTimeoutMs;
+    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? this.transport.defaultTimeoutMs;
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 

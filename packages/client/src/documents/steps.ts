@@ -45,7 +45,7 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
-    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? sharedLimits.requestTimeoutMs;
+    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? this.transport.defaultTimeoutMs;
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 

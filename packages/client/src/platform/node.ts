@@ -12,6 +12,9 @@ export { randomUUID } from "node:crypto";
 // The global `performance` is a getter, which costs as much as reading the time.
 export { performance } from "node:perf_hooks";
 export { isDeepStrictEqual } from "node:util";
+export { runsFirstRelease } from "../first-release-probe.js";
+export { peerSockets, webSockets } from "./node-sockets.js";
+export { warn } from "./node-warn.js";
 
 /** Calls `run` when the sockets that are ready have been read. */
 export function nextTurn(run: () => void): void {
@@ -85,11 +88,6 @@ export async function loadHash64(): Promise<Hash64> {
 /** Any value as text, with nothing left out. */
 export function inFull(value: unknown): string {
   return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity });
-}
-
-/** Tells of a likely mistake of the program. `node --no-warnings` silences it, and `--trace-warnings` shows the call. */
-export function warn(code: string, text: string): void {
-  process.emitWarning(text, { type: "KvorumWarning", code });
 }
 
 /** Publishes on the tracing channel with this name. */

@@ -1,8 +1,10 @@
 /** `#platform` for pages and edge workers: the exports of node.ts, which says what they do, made of standard APIs. */
 import { encodeBase64url } from "@kvorum/core/client";
 import { sha256 as wholeSha256 } from "@noble/hashes/sha2.js";
+import type { TlsOptions } from "../tls/tls-options.js";
+import { globalWebSockets } from "./global-web-sockets.js";
 import { inFull } from "./in-full.js";
-import type { Hash64, Tracer } from "./types.js";
+import type { Hash64, OpenPeerSocket, OpenWebSocket, Tracer } from "./types.js";
 import { xxh64 } from "./xxh64.js";
 
 export { encodeBase64url as base64url, inFull };
@@ -69,4 +71,18 @@ export function warn(code: string, text: string): void {
 /** There is no `diagnostics_channel`, and so no subscriber. */
 export function tracer<Context extends object>(_name: string): Tracer<Context> {
   return { isWatched: () => false, trace: (run) => run() };
+}
+
+export async function peerSockets(): Promise<OpenPeerSocket> {
+  throw new Error(
+    "a page or an edge worker cannot reach HOST:PORT: give the URL of a node's HTTP port, as https://db.example",
+  );
+}
+
+export async function webSockets(tls: TlsOptions | undefined): Promise<OpenWebSocket> {
+  return globalWebSockets(tls, "use Node.js with the package ws");
+}
+
+export function runsFirstRelease(): Promise<boolean> {
+  return Promise.resolve(false);
 }

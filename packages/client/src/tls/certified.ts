@@ -3,7 +3,6 @@
  * `kvorum:client:NAME`, beside the names and addresses of hosts that browsers check. So a client's certificate is no
  * member's, and no certificate of a public authority is either.
  */
-import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Certified } from "@kvorum/core/client";
 
@@ -23,23 +22,23 @@ export function namedIn(altNames: string | undefined): Certified | undefined {
 }
 
 /** Not `instanceof`: loading `node:tls` takes longer than most programs take without it. */
-function isSecure(socket: Socket): socket is TLSSocket {
+function isSecure(socket: object): socket is TLSSocket {
   return "encrypted" in socket;
 }
 
 /** What a socket that connects emits when data can arrive at the other side. */
-export function readyEvent(socket: Socket): "connect" | "secureConnect" {
+export function readyEvent(socket: object): "connect" | "secureConnect" {
   return isSecure(socket) ? "secureConnect" : "connect";
 }
 
 /** Whom the other side's certificate names; undefined without TLS, or if no known authority has signed it. */
-export function certifiedBy(socket: Socket): Certified | undefined {
+export function certifiedBy(socket: object): Certified | undefined {
   if (!isSecure(socket) || !socket.authorized) return undefined;
   return namedIn(socket.getPeerCertificate().subjectaltname);
 }
 
 /** Why TLS has refused the certificate that the other side has shown; undefined if that is valid, or if there is none. */
-export function distrustOf(socket: Socket): string | undefined {
+export function distrustOf(socket: object): string | undefined {
   if (!isSecure(socket) || socket.authorized || socket.getPeerCertificate()?.raw === undefined) return undefined;
   const code = String(socket.authorizationError);
   const words = code

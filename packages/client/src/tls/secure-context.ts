@@ -1,11 +1,10 @@
 /** Makes Node's form of a client's TLS options. */
 import type { SecureContext } from "node:tls";
-import { ValidationError } from "../errors.js";
 import type { PemFile } from "./pem.js";
 import { checkTls } from "./tls-files.js";
 import type { TlsOptions } from "./tls-options.js";
 
-/** @throws ValidationError if members would refuse what the options contain */
+/** @throws Error if members would refuse what the options contain */
 export function secureContextOf(options: TlsOptions, hasToken: boolean): SecureContext {
   const given = (field: "cert" | "key"): PemFile | undefined => {
     const content = options[field];
@@ -16,6 +15,6 @@ export function secureContextOf(options: TlsOptions, hasToken: boolean): SecureC
     const { pem } = checkTls(files, hasToken ? [] : ["clientAuth"], Date.now());
     return process.getBuiltinModule("node:tls").createSecureContext(pem);
   } catch (error) {
-    throw new ValidationError("bad-parameter", `tls can't be used: ${(error as Error).message}`);
+    throw new Error(`tls can't be used: ${(error as Error).message}`, { cause: error });
   }
 }

@@ -3,7 +3,7 @@
  * only later, on the other side of a connection and without the file's name.
  */
 import type { X509Certificate } from "node:crypto";
-import { warn } from "#platform";
+import { warn } from "../platform/node-warn.js";
 import { certificatesIn, keyIn, type PemFile } from "./pem.js";
 
 export interface TlsFiles {

@@ -24,8 +24,12 @@ export class Transactions {
   constructor(
     readonly transport: Transport,
     readonly kinds: ConsistentKinds,
-    readonly requestTimeoutMs: number = sharedLimits.requestTimeoutMs,
+    readonly clientTimeoutMs?: number,
   ) {}
+
+  get requestTimeoutMs(): number {
+    return this.clientTimeoutMs ?? this.transport.defaultTimeoutMs;
+  }
 
   async run<R>(work: Work<R>, { timeout, signal }: TransactionOptions): Promise<R> {
     if (typeof work !== "function")

@@ -46,6 +46,10 @@ export class TransportAround implements Transport {
     return this.inner.closed;
   }
 
+  get defaultTimeoutMs(): number {
+    return this.inner.defaultTimeoutMs;
+  }
+
   checkSize(value: Uint8Array, heldBytes?: number): void {
     this.inner.checkSize(value, heldBytes);
   }

@@ -100,6 +100,7 @@ export interface NodeTransportOptions {
 }
 
 export class NodeTransport implements Transport {
+  readonly defaultTimeoutMs: number = sharedLimits.requestTimeoutMs;
   readonly #options: NodeTransportOptions;
   /** How to reject each call that the node has, and its request if that may write. */
   readonly #waiting = new Map<(reason: unknown) => void, RequestKind | undefined>();

@@ -1,5 +1,5 @@
 /** The option `ordered` of available buckets: the first request for a bucket waits until that is ordered (I992). */
-import { bucketCommand, sharedLimits, type KeyPage, type WatchQuery } from "@kvorum/core/client";
+import { bucketCommand, type KeyPage, type WatchQuery } from "@kvorum/core/client";
 import { warn } from "#platform";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
 import { KvorumError } from "../errors.js";
@@ -90,7 +90,7 @@ export class OrderingTransport extends TransportAround {
     const { kinds } = this;
     const isKnown = kinds.has(bucket);
     if (isKnown && use === "read") return send(options);
-    const { timeoutMs = sharedLimits.requestTimeoutMs, signal } = options;
+    const { timeoutMs = this.defaultTimeoutMs, signal } = options;
     const deadline = new Deadline(timeoutMs, { signal, closed: this.closed });
     const work = (): Promise<R> => send(isKnown ? options : { ...options, timeoutMs: deadline.left("read") });
     return use === "read"

@@ -61,6 +61,10 @@ interface CallTime {
   readonly wait: Wait;
   readonly timeoutMs: number;
   readonly endMs: number;
+  /** Whether the timeout is the default. An attempt then goes on for as long as a large value is travelling. */
+  readonly isDefault: boolean;
+  /** By how much a slow line has made the default longer. */
+  readonly grownMs: number;
   readonly window: CallWindow;
 }
 
@@ -73,10 +77,10 @@ export class RetryingTransport extends TransportAround {
   constructor(
     inner: Transport,
     /** Timeout of calls that set none. */
-    readonly timeoutMs: number = sharedLimits.requestTimeoutMs,
+    readonly timeoutMs?: number,
   ) {
     super(inner);
-    checkTimeout(timeoutMs);
+    if (timeoutMs !== undefined) checkTimeout(timeoutMs);
   }
 
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
@@ -167,11 +171,14 @@ export class RetryingTransport extends TransportAround {
 
   /** `options` is a copy, which gets the time of the first attempt. V8 is slow to copy objects of many shapes at one place. */
   #runWith<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
-    const timeoutMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
+    const givenMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
+    const { defaultTimeoutMs } = this;
+    const timeoutMs = givenMs ?? defaultTimeoutMs;
+    const grownMs = defaultTimeoutMs - sharedLimits.requestTimeoutMs;
     const { isNextStep, queueMs = timeoutMs } = options;
     const window = options.isUrgent ? this.#urgentWindow : this.#window;
     const begunMs = performance.now();
-    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, window };
+    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault: givenMs === undefined, grownMs, window };
     if (window.tryEnter(isNextStep)) return this.#runNow(options, call, run, timeoutMs);
     return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep).then(() => {
       call.endMs = Math.min(begunMs + queueMs, performance.now() + timeoutMs);
@@ -180,8 +187,9 @@ export class RetryingTransport extends TransportAround {
   }
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
-    const first: { timeoutMs?: number | undefined; isImpatient?: boolean | undefined } = options;
-    first.timeoutMs = firstAttemptMs(options, Math.max(LEFT_MIN_MS, leftMs));
+    const first: { -readonly [K in "timeoutMs" | "limitMs" | "isImpatient"]?: CallOptions[K] } = options;
+    first.limitMs = limitMs(call, leftMs);
+    first.timeoutMs = firstAttemptMs(options, attemptMs(call, Math.max(LEFT_MIN_MS, leftMs)));
     if (options.consistent === true) first.isImpatient = true;
     return run(options).then(
       (value) => {
@@ -217,7 +225,7 @@ export class RetryingTransport extends TransportAround {
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
         options.onRetry?.();
         // It is patient, so that a member behind a very slow network can still answer.
-        const time = { timeoutMs: attemptMs(leftMs), isImpatient: false };
+        const time = { timeoutMs: attemptMs(call, leftMs), limitMs: limitMs(call, leftMs), isImpatient: false };
         return await run({ ...options, ...time, attempt: counted, ageMs, lostForMs });
       } catch (again) {
         error = again;
@@ -226,15 +234,21 @@ export class RetryingTransport extends TransportAround {
   }
 }
 
-function attemptMs(leftMs: number): number {
-  return Math.min(leftMs, Math.max(ATTEMPT_MIN_MS, leftMs / 2));
+function limitMs({ isDefault }: CallTime, leftMs: number): number {
+  return isDefault ? sharedLimits.requestTimeoutMaxMs : leftMs;
+}
+
+/** The member's time. That of the line comes on top, so what the timeout has grown by is left out. */
+function attemptMs({ grownMs }: CallTime, leftMs: number): number {
+  const ownMs = Math.max(leftMs - grownMs, Math.min(leftMs, sharedLimits.requestTimeoutMs));
+  return Math.min(leftMs, Math.max(ATTEMPT_MIN_MS, ownMs / 2));
 }
 
 /** All updates of a key go to one owner. If that is cut off or its disk hangs, the next one must take over within two seconds. */
-function firstAttemptMs({ consistent, lostForMs, document }: Asked, leftMs: number): number {
+function firstAttemptMs({ consistent, lostForMs, document }: Asked, usualMs: number): number {
   const beginsUpdate = lostForMs !== undefined || document?.isRemembered === true;
-  if (consistent !== true && !beginsUpdate) return attemptMs(leftMs);
-  return Math.min(attemptMs(leftMs), beginsUpdate ? TURN_WAIT_MS : ATTEMPT_MIN_MS);
+  if (consistent !== true && !beginsUpdate) return usualMs;
+  return Math.min(usualMs, beginsUpdate ? TURN_WAIT_MS : ATTEMPT_MIN_MS);
 }
 
 /** A random pause, so that clients that failed at the same time do not retry at the same time. */

@@ -31,7 +31,7 @@ export class SessionTransport extends TransportAround {
     // Taken when the read begins. A write that ends during the read may be too late for it, so the read need not
     // contain it.
     const known = this.#memory.known(name);
-    const endMs = performance.now() + (options.timeoutMs ?? sharedLimits.requestTimeoutMs);
+    const endMs = performance.now() + (options.timeoutMs ?? this.defaultTimeoutMs);
     const read = await this.inner.get(bucket, key, options);
     const isEnough = this.#memory.judge(known, knowledgeOf(read), false) === "shows-enough";
     const enough = isEnough ? read : await this.#askAll(bucket, key, known, options, endMs);

@@ -1,5 +1,5 @@
 /**
- * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP (raw-client.ts),
+ * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP or a WebSocket (raw-client.ts),
  * call a node in the same process (node-transport.ts), or wrap another transport.
  */
 import type {
@@ -77,6 +77,8 @@ export interface Transport {
   readonly primitives: Primitives;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
+  /** That of calls, if neither they nor the client have one. It grows on a slow line. */
+  readonly defaultTimeoutMs: number;
   /** For a value that may never be sent, because a later update replaces it. @throws ValidationError if a put would be refused for its size. */
   checkSize(value: Uint8Array, heldBytes?: number): void;
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;

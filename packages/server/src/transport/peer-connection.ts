@@ -4,6 +4,8 @@ import { FrameConnection, type FrameConnectionOptions } from "@kvorum/client/int
 import { HeldFrames, type Pipe, type PipeHandler } from "@kvorum/core";
 
 export class PeerConnection extends FrameConnection implements Pipe {
+  declare readonly socket: Socket;
+
   hold(): HeldFrames {
     return new HeldFrames(this.options.slabs.text, this.options);
   }

@@ -1,0 +1,21 @@
+/** What a connection needs of its socket. Node's sockets fit as they are, and url-socket.ts gives a WebSocket this shape. */
+
+export interface SocketError extends Error {
+  readonly code?: string | undefined;
+  readonly address?: string | undefined;
+}
+
+export interface FrameSocket {
+  readonly connecting: boolean;
+  readonly bytesRead: number;
+  on(event: "data", listener: (chunk: Uint8Array) => void): unknown;
+  on(event: "error", listener: (error: SocketError) => void): unknown;
+  on(event: "connect" | "secureConnect" | "close", listener: () => void): unknown;
+  /** Calls `written` when it no longer reads `bytes`, and has room for more. One write runs at a time. */
+  write(bytes: Uint8Array, written: (error?: Error | null) => void): unknown;
+  end(): unknown;
+  destroy(): unknown;
+  /** Only the side that answers needs these. */
+  pause?(): unknown;
+  resume?(): unknown;
+}

@@ -1,0 +1,13 @@
+/** The WebSocket that the runtime has of its own. */
+import type { TlsOptions } from "../tls/tls-options.js";
+import type { OpenWebSocket, StandardWebSocket } from "./types.js";
+
+type Constructor = new (url: string, protocol: string) => StandardWebSocket;
+
+/** @throws Error that ends with `remedy`, if there is none, or if `tls` is given */
+export function globalWebSockets(tls: TlsOptions | undefined, remedy: string): OpenWebSocket {
+  const { WebSocket } = globalThis as unknown as { readonly WebSocket?: Constructor };
+  if (WebSocket === undefined) throw new Error(`a URL needs a WebSocket, which this runtime lacks: ${remedy}`);
+  if (tls !== undefined) throw new Error(`this runtime's WebSocket takes no option tls: leave it out, or ${remedy}`);
+  return (url, protocol) => new WebSocket(url, protocol);
+}
