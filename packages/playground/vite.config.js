@@ -5,9 +5,9 @@ import { sources } from "./src/chapters/sources.ts";
 
 const inPackages = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
-/** The page may load its own script, style and icon, and can connect to nothing. The hash function is WebAssembly. */
+/** The page may load its own script, style and icon, and can connect to nothing. */
 const POLICY =
-  "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'";
+  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'";
 
 /** Only in the build, because `npm run dev` reloads over a WebSocket. */
 const policy = {
@@ -34,6 +34,10 @@ export default {
   resolve: {
     // From the sources, so that nothing has to be built first.
     alias: {
+      "#platform": inPackages("client/src/platform/web.ts"),
+      // The rest of this entry is for Node.js.
+      "@kvorum/client/internal": inPackages("client/src/primitives.ts"),
+      "@kvorum/core/client": inPackages("core/src/client.ts"),
       "@kvorum/core": inPackages("core/src/index.ts"),
       "@kvorum/store": inPackages("store/src/index.ts"),
       "@kvorum/simulator/browser": inPackages("simulator/src/browser.ts"),

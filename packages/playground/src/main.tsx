@@ -1,14 +1,9 @@
 /** Starts the playground. */
+import { createPrimitives } from "@kvorum/client/internal";
 import { render } from "preact";
-import { browserPrimitives } from "./cluster/primitives.js";
 import { App } from "./page/app.js";
 
 const root = document.getElementById("app") as HTMLElement;
-try {
-  const primitives = await browserPrimitives();
-  root.replaceChildren();
-  render(<App primitives={primitives} />, root);
-} catch (error) {
-  root.textContent = `The playground cannot start. It needs a browser with WebAssembly. ${String(error)}`;
-  throw error;
-}
+const primitives = await createPrimitives();
+root.replaceChildren();
+render(<App primitives={primitives} />, root);
