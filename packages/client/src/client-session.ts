@@ -28,6 +28,7 @@ import type { TlsOptions } from "./tls/tls-options.js";
 import { Tokens, type Token } from "./tokens.js";
 import { pause } from "./waits/aborts.js";
 import { KeepAlive } from "./waits/keep-alive.js";
+import { now } from "./waits/time.js";
 
 export interface ClientOptions {
   /** Sent to the members in the greeting, and stored with each version that is written. */
@@ -137,8 +138,8 @@ export class ClientSession implements Dispatcher {
     const members = this.#router.members.slice(0, WARM_UP_MEMBERS);
     for (const member of members) member.prepare();
     if (!this.#sweeping) this.#sweepLater();
-    const endMs = performance.now() + WARM_UP_MS;
-    while (members.some((member) => member.dialling) && performance.now() < endMs) {
+    const endMs = now() + WARM_UP_MS;
+    while (members.some((member) => member.dialling) && now() < endMs) {
       await pause(WARM_UP_LOOK_MS, { closed: this.end });
     }
   }

@@ -1,7 +1,7 @@
 /** `@kvorum/client/express-session`: a store for express-session (docs/guide/adapters.md). */
 import { PlainStore, warn } from "@kvorum/client/internal";
 import session, { type SessionData } from "express-session";
-import { utf8 } from "#platform";
+import { nextTick, utf8 } from "#platform";
 import { lasting, until, type Draft, type Expiry, type Stored } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
 import { strictText } from "./codecs/utf8.js";
@@ -140,11 +140,11 @@ function sessionIn(stored: Stored | undefined): SessionData | undefined {
 /** The callback runs outside the promise, so that an exception in it is not taken for one of the store. */
 function answer<T>(callback: Callback<T> | undefined, work: () => Promise<T>): void {
   new Promise<T>((resolve) => resolve(work())).then(
-    (result) => callback && process.nextTick(callback, null, result),
+    (result) => callback && nextTick(() => callback(null, result)),
     (error: NodeJS.ErrnoException | undefined) => {
       if (!callback) return warn("KVORUM_UNHEARD_ERROR", `a call of the session store has failed: ${String(error)}`);
       // express-session takes this code for "no such session". Here it is a file that is missing, such as a certificate.
-      process.nextTick(callback, error?.code === "ENOENT" ? new Error(error.message, { cause: error }) : error);
+      nextTick(() => callback(error?.code === "ENOENT" ? new Error(error.message, { cause: error }) : error));
     },
   );
 }

@@ -8,7 +8,7 @@ import { FIRST_RELEASE, FULL_STOP, THIS_RELEASE } from "./first-release.js";
 import { URL_OPENING_MS } from "./member-connection.js";
 import { isPassing } from "./passing.js";
 import { onAbort } from "./waits/aborts.js";
-import type { Timer } from "./waits/keep-alive.js";
+import { now, timeOutAfter } from "./waits/time.js";
 
 /** Time between two attempts. The next one begins although the last may still be waiting. */
 const ASK_AGAIN_MS = 250;
@@ -25,14 +25,14 @@ export function firstRing(
   signal?: AbortSignal,
   plainSeeds: readonly string[] = [],
 ): Promise<void> {
-  const begunMs = performance.now();
+  const begunMs = now();
   const unfailed = new Set(session.dialer.hasUrls ? session.dialer.seeds : []);
   let timeoutMs = givenMs ?? (unfailed.size > 0 ? URL_OPENING_MS : sharedLimits.requestTimeoutMs);
   return new Promise((resolve, reject) => {
     let failure: unknown = new TimeoutError("read", timeoutMs);
-    let timer: Timer | undefined;
+    let cancelAsk = (): void => {};
     const end = (settle: () => void): void => {
-      clearTimeout(timer);
+      cancelAsk();
       session.watchUnmet(undefined);
       forget?.();
       settle();
@@ -54,10 +54,10 @@ export function firstRing(
       if (isCutOff && plainSeeds.includes(seed) && !probed.has(seed)) void probe(seed);
     });
     const ask = (): void => {
-      const leftMs = begunMs + timeoutMs - performance.now();
+      const leftMs = begunMs + timeoutMs - now();
       if (leftMs <= 0)
         return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, isRefusedHere)));
-      timer = setTimeout(ask, Math.min(ASK_AGAIN_MS, leftMs));
+      cancelAsk = timeOutAfter(Math.min(ASK_AGAIN_MS, leftMs), ask);
       session.refreshRing().then(
         () => end(resolve),
         (error: unknown) => {

@@ -1,11 +1,14 @@
 /** A client with too many calls lets them wait as long as their time allows. */
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { CallWindow } from "../src/waits/call-window.js";
+import { takeForReal } from "./fake-time.js";
 import { rejection } from "./rejection.js";
 
 const ends = { closed: new AbortController().signal };
-beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
-afterEach(() => void vi.useRealTimers());
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  takeForReal();
+});
 
 /** A request that takes 100 ms. Resolves with whether it was answered in its time. */
 async function request(window: CallWindow, timeoutMs: number): Promise<"answered" | "too late" | "refused"> {

@@ -1,8 +1,9 @@
 /** What passes the calls that wait in a client (SPEC, I530). */
 import { json, resolvers, type Kvorum } from "@kvorum/client";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { bytes, cluster, connected, inboxOf } from "./fake-cluster.js";
 import { putDone } from "./fake-node.js";
+import { takeForReal } from "./fake-time.js";
 import { linked, type Link } from "./linked.js";
 import { collect } from "./typed/support.js";
 
@@ -46,7 +47,7 @@ test.each<[string, (kv: Kvorum) => Promise<unknown>, object]>([
 
 function useFakeTime(): void {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
+  takeForReal();
 }
 
 test("a lock is taken, renewed and released, and a watch begins", async () => {

@@ -2,7 +2,7 @@
  * A bucket of either kind as other libraries expect a store: a key has one value, and its calls take effect in their order.
  * The adapters import it by the package's name. A project may hold two copies of the client, and only so do they get the one whose errors they meet.
  */
-import { warn } from "#platform";
+import { nextTick, warn } from "#platform";
 import { at, errorAt } from "../buckets/error-at.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { shownKey } from "../key.js";
@@ -143,7 +143,7 @@ export class PlainStore {
   }
 
   #inBurst<T>(work: (opened: PlainBucket) => Promise<T>): Promise<T> {
-    if (this.#burst === undefined) process.nextTick(() => (this.#burst = undefined));
+    if (this.#burst === undefined) nextTick(() => (this.#burst = undefined));
     return (this.#burst ??= new Burst()).run((pace) => this.#use(work, pace));
   }
 

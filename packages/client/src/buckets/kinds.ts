@@ -3,6 +3,7 @@ import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../passing.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
+import { now } from "../waits/time.js";
 
 /** A call asks again after a shared question only if it has this much more time than the call that asked. */
 const MORE_TIME_MS = 100;
@@ -60,7 +61,7 @@ export abstract class BucketKinds {
     await deadline.within("read", answered).catch((error: unknown) => {
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
       // The short timeout of one call must not end the others.
-      if (isPassing(error) && deadline.endMs - Math.max(endMs, performance.now()) > MORE_TIME_MS)
+      if (isPassing(error) && deadline.endMs - Math.max(endMs, now()) > MORE_TIME_MS)
         return this.ensure(bucket, isOrdered, deadline);
       if (!(error instanceof TimeoutError)) throw error;
       const message = `no member said within ${deadline.timeoutMs} ms that the bucket is ${this.kind}; creating it needs a majority of the members`;

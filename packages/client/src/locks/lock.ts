@@ -87,7 +87,9 @@ export class Lock implements AsyncDisposable {
   }
 
   #renewAfter(ms: number): void {
-    this.#renewal = unref(setTimeout(() => void (this.#renewing = this.#renew()), Math.max(0, ms)));
+    // Not within the timer: a test's fake time may be in the middle of a leap, at whose end the lock has lapsed.
+    const renew = (): void => void (this.#renewing = Promise.resolve().then(() => this.#renew()));
+    this.#renewal = unref(setTimeout(renew, Math.max(0, ms)));
   }
 
   async #renew(): Promise<void> {

@@ -4,6 +4,7 @@ import { randomUUID } from "#platform";
 import { msOf, secondsOf, type Duration } from "../buckets/durations.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import { onEnd, pause } from "../waits/aborts.js";
+import { timeOutAfter } from "../waits/time.js";
 import type { LockKeys } from "./lock-keys.js";
 import { leftOf, Lock } from "./lock.js";
 import { Waiter } from "./waiter.js";
@@ -112,12 +113,12 @@ async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: Lock
         over.abort();
       };
       const leftMs = Math.min(endMs + LOCK_GRACE_MS - begunMs, TIMER_MAX_MS);
-      const timer = setTimeout(giveUp, leftMs);
+      const cancel = timeOutAfter(leftMs, giveUp);
       const forget = onEnd({ signal, closed: locks.closed }, (reason) => over.abort(reason));
       void tryLock(locks, name, { ttl, signal: over.signal }, waiter)
         .then(resolve, reject)
         .finally(() => {
-          clearTimeout(timer);
+          cancel();
           forget();
         });
     });

@@ -4,7 +4,7 @@
  * errors are ignored.
  */
 import { hashOfText } from "../primitives.js";
-import type { Timer } from "../waits/keep-alive.js";
+import { timeOutAfter } from "../waits/time.js";
 import type { Found, LockKeys } from "./lock-keys.js";
 
 /** A waiter asks again after a random pause, which lies between these. */
@@ -174,7 +174,7 @@ function entriesIn(queue: Found | undefined): Entry[] {
 }
 
 async function atMost(ms: number, work: Promise<void>): Promise<void> {
-  let timer: Timer | undefined;
-  await Promise.race([work, new Promise((wake) => (timer = setTimeout(wake, Math.max(0, ms))))]);
-  clearTimeout(timer);
+  let cancel = (): void => {};
+  await Promise.race([work, new Promise<void>((wake) => (cancel = timeOutAfter(Math.max(0, ms), wake)))]);
+  cancel();
 }

@@ -4,17 +4,21 @@
  */
 import * as crypto from "node:crypto";
 import { tracingChannel } from "node:diagnostics_channel";
+// The global `performance` is a getter, which costs as much as reading the time.
+import { performance } from "node:perf_hooks";
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
 import { inspect } from "node:util";
 import xxhash from "xxhash-wasm";
 import type { Hash64, Tracer } from "./types.js";
 
 export { randomUUID } from "node:crypto";
-// The global `performance` is a getter, which costs as much as reading the time.
-export { performance } from "node:perf_hooks";
 export { isDeepStrictEqual } from "node:util";
 export { runsFirstRelease } from "../first-release-probe.js";
 export { peerSockets, webSockets } from "./node-sockets.js";
 export { warn } from "./node-warn.js";
+
+/** Test frameworks replace the globals, but not what a module has imported. Only the simulator and our own tests replace these. */
+export const realTime = { now: (): number => performance.now(), setTimeout, clearTimeout, setInterval, clearInterval };
 
 /** Calls `run` when the sockets that are ready have been read. */
 export function nextTurn(run: () => void): void {
@@ -22,9 +26,7 @@ export function nextTurn(run: () => void): void {
 }
 
 /** Calls `run` when the current callback has returned, before any socket is read. */
-export function nextTick(run: () => void): void {
-  process.nextTick(run);
-}
+export const nextTick: (run: () => void) => void = process.nextTick.bind(process);
 
 /** `Buffer` writes into memory that is already allocated. `TextEncoder` allocates each time and took twice as long (measured on 1 KiB). */
 export function utf8(text: string): Uint8Array {

@@ -9,7 +9,9 @@ import { xxh64 } from "./xxh64.js";
 
 export { encodeBase64url as base64url, inFull };
 
-export const performance = { now: (): number => globalThis.performance.now() };
+// As they are before a test replaces them. Browsers refuse to run the functions as methods of another object.
+const { performance, setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask } = globalThis;
+export const realTime = { now: (): number => performance.now(), setTimeout, clearTimeout, setInterval, clearInterval };
 
 /** Pages that were loaded without TLS have no `crypto.randomUUID`. */
 export function randomUUID(): string {

@@ -15,23 +15,41 @@ import { NodeTransport } from "../transports/node-transport.js";
 import { mergeText } from "../merging/text.js";
 import { createPrimitives } from "../primitives.js";
 import { systemClock } from "../system-clock.js";
+import { isTimeFaked } from "../waits/time.js";
 
 const PARTITIONS = 64;
 
+/** Between two fake timers, a test framework lets only promises settle. A call that needs no more ends before the fake time moves on. */
+function soon(run: () => void): void {
+  if (isTimeFaked()) void Promise.resolve().then(run);
+  else nextTurn(run);
+}
+
+const clockForTests: Clock = {
+  ...systemClock,
+  mayLeap: true,
+  after(delayMs, run) {
+    if (delayMs > 0) return systemClock.after(delayMs, run);
+    let isCancelled = false;
+    soon(() => isCancelled || run());
+    return () => void (isCancelled = true);
+  },
+};
+
 /** Resolves when the node is ready. Closing the transport stops the node. */
-export async function startMemoryNode(clock: Clock = systemClock): Promise<NodeTransport> {
+export async function startMemoryNode(clock = clockForTests): Promise<NodeTransport> {
   const { node, primitives, close } = await memoryNode(clock);
   return new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
 }
 
 /** The node itself, for tests of the doors. */
-export async function memoryNode(clock: Clock = systemClock): Promise<{
+export async function memoryNode(clock = clockForTests): Promise<{
   readonly node: Node;
   readonly primitives: Primitives;
   readonly close: () => Promise<void>;
 }> {
   const primitives = { ...(await createPrimitives()), mergeText };
-  const storage = new MemoryStorage(nextTurn);
+  const storage = new MemoryStorage(soon);
   const node = await new Promise<Node>((resolve, reject) => {
     const starter = new Starter({
       ...{ primitives, clock, storage, network: noNetwork, name: "memory", settings: defaultSettings },

@@ -2,7 +2,7 @@
  * Lets the transactions of one client that need the same keys take turns, first come first served. Running at once, all but one would lose again. No
  * guarantee depends on a turn, so it lapses when its holder is slow: a function that hangs delays the others only briefly.
  */
-import { unref } from "../waits/keep-alive.js";
+import { systemClock } from "../system-clock.js";
 
 const TURN_MS = 500;
 
@@ -32,9 +32,9 @@ export class KeyTurns {
     const given = new Promise<void>((resolve) => (end = resolve));
     const begun = Promise.all(names.flatMap((name) => this.#last.get(name) ?? [])).then(() => {});
     const ended = begun.then(async () => {
-      const lapse = unref(setTimeout(end, TURN_MS));
+      const cancelLapse = systemClock.after(TURN_MS, end);
       await given;
-      clearTimeout(lapse);
+      cancelLapse();
       for (const ends of [this.#last, this.#lastWrite])
         for (const name of names) if (ends.get(name) === ended) ends.delete(name);
     });

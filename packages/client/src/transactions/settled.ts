@@ -6,13 +6,14 @@ import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../passing.js";
 import { pause } from "../waits/aborts.js";
 import type { Deadline } from "../waits/deadline.js";
+import { now } from "../waits/time.js";
 
 /** Half the time for which the cluster remembers a commit. After that time a repetition could write again. */
 const SETTLING_MAX_MS = 5 * 60_000;
 const PAUSE_MS = 20;
 
 export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wait: "read" | "write"): Promise<T> {
-  const endMs = Math.min(deadline.endMs, performance.now() + SETTLING_MAX_MS);
+  const endMs = Math.min(deadline.endMs, now() + SETTLING_MAX_MS);
   let isInDoubt = false;
   for (let isFirst = true; ; isFirst = false) {
     try {
@@ -22,7 +23,7 @@ export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wai
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
       isInDoubt ||= wait === "write" && error.effect !== "none";
       const isConflict = error.code === "transaction-conflict";
-      if ((isInDoubt || isConflict) && isPassing(error) && performance.now() + 2 * PAUSE_MS < endMs) continue;
+      if ((isInDoubt || isConflict) && isPassing(error) && now() + 2 * PAUSE_MS < endMs) continue;
       if (!isInDoubt) throw error;
       // A later request that has had no effect says nothing about the first.
       const last = error instanceof TimeoutError ? deadline.over("write") : error;

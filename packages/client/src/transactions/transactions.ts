@@ -1,6 +1,7 @@
 /** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
 import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
 import { msOf } from "../buckets/durations.js";
+import { now } from "../waits/time.js";
 import { contentionPauseMs } from "./contention.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
@@ -37,7 +38,7 @@ export class Transactions {
     const { closed } = this.transport;
     const timeoutMs = msOf(timeout) ?? Math.max(sharedLimits.clientTransactionTimeoutMs, this.requestTimeoutMs);
     const deadline = new Deadline(timeoutMs, { signal, closed });
-    const begunMs = performance.now();
+    const begunMs = now();
     let earlier: Run | undefined;
     let turn: KeyTurn | undefined;
     let reservation: Reservation | undefined;
@@ -70,7 +71,7 @@ export class Transactions {
     };
     try {
       for (; ; losses++) {
-        const runBegunMs = performance.now();
+        const runBegunMs = now();
         const run = new Run({ deadline, closed, ordered, send: sender({}) });
         try {
           if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
@@ -87,13 +88,13 @@ export class Transactions {
         const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
         reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
         // The first loss may be to a transaction of this client, later ones are to other clients. A reservation waits at its member.
-        const nowMs = performance.now();
+        const nowMs = now();
         if (losses === 0) await deadline.within("turn", turn.begun);
         else if (reservation === undefined)
           await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
       }
     } catch (error) {
-      if (!(error instanceof TimeoutError) || performance.now() < deadline.endMs - 1) throw error;
+      if (!(error instanceof TimeoutError) || now() < deadline.endMs - 1) throw error;
       if (losses === 0 && error.waitedFor !== "turn") throw error;
       const message = `its time of ${timeoutMs} ms is over in run ${losses + 1} of its function; other transactions or writes of its keys came first`;
       throw new TimeoutError(message, timeoutMs, { effect: error.effect });

@@ -25,6 +25,7 @@ import type {
 import type { ReadResult } from "../read-result.js";
 import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
+import { now } from "../waits/time.js";
 import { TransportAround } from "./around.js";
 import { operationIds } from "./operation-ids.js";
 import type {
@@ -177,12 +178,12 @@ export class RetryingTransport extends TransportAround {
     const grownMs = defaultTimeoutMs - sharedLimits.requestTimeoutMs;
     const { isNextStep, queueMs = timeoutMs } = options;
     const window = options.isUrgent ? this.#urgentWindow : this.#window;
-    const begunMs = performance.now();
+    const begunMs = now();
     const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault: givenMs === undefined, grownMs, window };
     if (window.tryEnter(isNextStep)) return this.#runNow(options, call, run, timeoutMs);
     return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep).then(() => {
-      call.endMs = Math.min(begunMs + queueMs, performance.now() + timeoutMs);
-      return this.#runNow(options, call, run, call.endMs - performance.now());
+      call.endMs = Math.min(begunMs + queueMs, now() + timeoutMs);
+      return this.#runNow(options, call, run, call.endMs - now());
     });
   }
 
@@ -209,7 +210,7 @@ export class RetryingTransport extends TransportAround {
       if (!(error instanceof KvorumError)) throw error;
       mayHaveArrived ||= error.effect === "unknown";
       const pauseMs = pauseAfter(error, attempt - 1);
-      const leftMs = call.endMs - performance.now() - pauseMs;
+      const leftMs = call.endMs - now() - pauseMs;
       if (error.code === "transaction-conflict") conflict = error;
       if (!isPassing(error)) throw said(error, mayHaveArrived, call);
       // The last attempt has the least time. Among many transactions it can end within any step, and its error then blames the owners.
@@ -219,7 +220,7 @@ export class RetryingTransport extends TransportAround {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });
         // If no attempt can have arrived, this one counts as the first: coordinators need not look for an earlier one.
         const counted = mayHaveArrived ? attempt : options.attempt;
-        const spentMs = Math.ceil(performance.now() - (call.endMs - call.timeoutMs));
+        const spentMs = Math.ceil(now() - (call.endMs - call.timeoutMs));
         // The age of an idempotency key of the caller is not known.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;

@@ -10,6 +10,7 @@ import { nodeText } from "../primitives.js";
 import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
 import type { ReadResult } from "../read-result.js";
 import { pause } from "../waits/aborts.js";
+import { now } from "../waits/time.js";
 import { TransportAround } from "./around.js";
 import type { Transport } from "./transport.js";
 
@@ -31,7 +32,7 @@ export class SessionTransport extends TransportAround {
     // Taken when the read begins. A write that ends during the read may be too late for it, so the read need not
     // contain it.
     const known = this.#memory.known(name);
-    const endMs = performance.now() + (options.timeoutMs ?? this.defaultTimeoutMs);
+    const endMs = now() + (options.timeoutMs ?? this.defaultTimeoutMs);
     const read = await this.inner.get(bucket, key, options);
     const isEnough = this.#memory.judge(known, knowledgeOf(read), false) === "shows-enough";
     const enough = isEnough ? read : await this.#askAll(bucket, key, known, options, endMs);
@@ -62,7 +63,7 @@ export class SessionTransport extends TransportAround {
    */
   async #askAll(bucket: string, key: Key, known: Knowledge, options: GetOptions, endMs: number): Promise<ReadResult> {
     for (let attempt = 0; ; attempt++) {
-      const leftMs = endMs - performance.now();
+      const leftMs = endMs - now();
       const pauseMs = attempt === 0 ? 0 : Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** attempt);
       if (leftMs - pauseMs < 1) throw notMet(bucket, key);
       if (pauseMs > 0) await pause(pauseMs, { signal: options.signal, closed: this.closed });

@@ -3,6 +3,7 @@
  * warns of a memory leak at more than ten, and a batch would add one for each key.
  */
 import { ClosedError, type KvorumErrorDetails } from "../errors.js";
+import { wakeAfter } from "./time.js";
 
 export interface CallEnds {
   readonly signal?: AbortSignal | undefined;
@@ -65,12 +66,12 @@ export function onEnd(
 /** Resolves after `ms`, or rejects as soon as the call ends. */
 export function pause(ms: number, ends: CallEnds): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => {
+    const cancel = wakeAfter(ms, () => {
       forget();
       resolve();
-    }, ms);
+    });
     const forget = onEnd(ends, (reason) => {
-      clearTimeout(timer);
+      cancel();
       reject(reason);
     });
   });

@@ -4,6 +4,7 @@
  */
 import { OverloadedError } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
+import { now, timeOutAfter } from "./time.js";
 
 /** Next steps have this share of further places, because all others may be held by requests for owners that are down. */
 const RESERVE = 1 / 8;
@@ -47,12 +48,12 @@ export class CallWindow {
   /** After {@link tryEnter} has failed: waits until the request may run. @throws OverloadedError if `timeoutMs` is too short for that. */
   enter(timeoutMs: number, ends: CallEnds, isNextStep?: boolean): Promise<void> {
     const queue = this.#queues[isNextStep ? 0 : 1];
-    const endMs = (queue.endMs = performance.now() + timeoutMs);
+    const endMs = (queue.endMs = now() + timeoutMs);
     const lateMs = Math.min(LATE_MAX_MS, timeoutMs * LATE_SHARE);
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
         waiting.admit = undefined;
-        clearTimeout(timer);
+        cancel();
         forget();
         settle();
       };
@@ -61,13 +62,13 @@ export class CallWindow {
       const waiting: Waiting = {
         admit: () => {
           // If calls keep coming faster than answers, each would be sent just before its end, and none would succeed.
-          if (!isNextStep && performance.now() > endMs - lateMs && queue.endMs > endMs + lateMs) return refuse();
+          if (!isNextStep && now() > endMs - lateMs && queue.endMs > endMs + lateMs) return refuse();
           this.#running++;
           end(resolve);
         },
       };
       let forget = (): void => {};
-      const timer = setTimeout(refuse, timeoutMs);
+      const cancel = timeOutAfter(timeoutMs, refuse);
       queue.tail = queue.tail.next = waiting;
       forget = onEnd(ends, (reason) => end(() => reject(reason)));
     });

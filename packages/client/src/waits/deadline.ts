@@ -4,6 +4,7 @@
  */
 import { TimeoutError, type KvorumErrorDetails, type Wait } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
+import { now, timeOutAfter } from "./time.js";
 
 const SHARED_MARGIN_MS = 50;
 
@@ -13,14 +14,14 @@ export class Deadline {
   constructor(
     readonly timeoutMs: number,
     readonly ends: CallEnds,
-    startedMs = performance.now(),
+    startedMs = now(),
   ) {
     this.endMs = startedMs + timeoutMs;
   }
 
   /** Milliseconds left for the next request. @throws TimeoutError if nothing is left after `spentOn`. */
   left(spentOn: Wait): number {
-    const leftMs = Math.floor(this.endMs - performance.now());
+    const leftMs = Math.floor(this.endMs - now());
     if (leftMs < 1) throw this.over(spentOn);
     return leftMs;
   }
@@ -29,12 +30,11 @@ export class Deadline {
   within<T>(wait: Wait | (() => Wait), work: PromiseLike<T>, details?: KvorumErrorDetails): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let forget = (): void => {};
-      const timer = setTimeout(
-        () => end(this.over(typeof wait === "function" ? wait() : wait, details)),
-        Math.max(0, this.endMs - performance.now()),
+      const cancel = timeOutAfter(Math.max(0, this.endMs - now()), () =>
+        end(this.over(typeof wait === "function" ? wait() : wait, details)),
       );
       const settle = (): void => {
-        clearTimeout(timer);
+        cancel();
         forget();
       };
       const end = (reason: unknown): void => {

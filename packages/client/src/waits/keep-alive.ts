@@ -3,6 +3,7 @@
  * so a program need not close them. Without this file, a program that only awaits a call would end in the middle of it, with exit code
  * 13.
  */
+import { realTime } from "#platform";
 
 /** How long the process may be kept alive after the last answer. */
 const LOOK_MS = 20;
@@ -22,11 +23,13 @@ export class KeepAlive {
 
   /** Call this when a wait begins. One timer serves all waits. */
   begin(): void {
+    const { setInterval } = realTime;
     this.#timer ??= setInterval(() => this.#look(), LOOK_MS);
   }
 
   #look(): void {
     if (this.isNeeded()) return;
+    const { clearInterval } = realTime;
     clearInterval(this.#timer);
     this.#timer = undefined;
   }

@@ -4,6 +4,7 @@ import type { LockKeys } from "../../src/locks/lock-keys.js";
 import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
 import { KvorumError, text, type Lock } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
+import { takeForReal } from "../fake-time.js";
 
 test("one holder at a time, each with a greater token", async () => {
   const kv = await openFake({ timeout: 60_000 });
@@ -80,6 +81,7 @@ describe("a lock with a TTL of ten seconds", () => {
   /** One key, whose requests can fail before or after they have taken effect. It has no queue: waiter.test.ts has that. */
   async function held() {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+    takeForReal();
     const key = { value: undefined as { holder: string; version: string } | undefined, writes: 0, trouble: "" };
     const locks: LockKeys = {
       closed: new AbortController().signal,

@@ -4,6 +4,7 @@ import { json, KvorumError, text, TimeoutError, UnreachableError, type Transacti
 import { openFake } from "../../src/testing.js";
 import { RetryingTransport } from "../../src/transports/retrying.js";
 import type { Transport } from "../../src/transports/transport.js";
+import { takeForReal } from "../fake-time.js";
 
 async function bank() {
   const kv = await openFake({ timeout: 60_000 });
@@ -362,7 +363,7 @@ test("transactions of one client that only read a common key run their functions
 test("a timeout after a lost run tells how many runs there were", async () => {
   const { kv, accounts } = await bank();
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
-  onTestFinished(() => void vi.useRealTimers());
+  takeForReal();
   let runs = 0;
   const slow = kv.transaction(async (tx) => {
     if (runs++ > 0) await vi.advanceTimersByTimeAsync(60_000);
@@ -386,7 +387,7 @@ test("a read or a commit whose keys others have held for a request's whole time 
 
 test("a request that has met other transactions says so, although its last attempt ran out of time", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
-  onTestFinished(() => void vi.useRealTimers());
+  takeForReal();
   const transact = vi
     .fn<Transport["transact"]>()
     .mockRejectedValueOnce(new KvorumError("transaction-conflict", "held"))
@@ -409,7 +410,7 @@ test("a write of the run that another codec cannot read is not called a version"
 test("a timeout blames the function only if it was not waiting for a read", async () => {
   const { kv, accounts } = await bank();
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
+  takeForReal();
   kv.injectFailure({ operation: "get", how: "timeout", after: 120_000, times: Infinity });
   const works = [(tx: Transaction) => tx.get(accounts, "a"), () => new Promise(() => {})];
   const ended = Promise.allSettled(works.map((work) => kv.transaction<unknown>(work, { timeout: 20_000 })));

@@ -4,9 +4,11 @@ import { Rng } from "../../../core/src/base/rng.js";
 import type { Found, LockKeys } from "../../src/locks/lock-keys.js";
 import type { Lock } from "../../src/locks/lock.js";
 import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
+import { takeForReal } from "../fake-time.js";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  takeForReal();
   const rng = new Rng(1);
   vi.spyOn(Math, "random").mockImplementation(() => rng.float());
 });

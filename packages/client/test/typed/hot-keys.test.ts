@@ -5,6 +5,7 @@ import { Kvorum } from "@kvorum/client/internal";
 import type { GetOptions, PutOptions } from "../../src/request-options.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { TransportAround } from "../../src/transports/around.js";
+import { takeForReal } from "../fake-time.js";
 
 class Counting extends TransportAround {
   gets = 0;
@@ -99,6 +100,7 @@ test("an update whose time ends during the shared write says that its effect is 
   const { counting, push } = await hotKey();
   const timers = vi.spyOn(globalThis, "setTimeout");
   onTestFinished(() => timers.mockRestore());
+  takeForReal();
   // Fires the last timer of the update with the shorter timeout, instead of waiting for it.
   const expire = () => timers.mock.calls.findLast(([, ms = 0]) => ms > 30_000 && ms <= 60_000)?.[0]();
   counting.beforePut = (count) => count === 2 && expire();

@@ -2,7 +2,8 @@
  * Finds out when the nodes of `kvorum dev` work as one cluster. Each node already prints `ready` when it accepts
  * requests, possibly before it has found the others.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+// Not the global, nor that of `timers/promises`: a test that starts a cluster may have faked these.
+import { setTimeout } from "node:timers";
 import { KvorumApi } from "./api.js";
 import { HttpClient } from "./http/http-client.js";
 import type { Io } from "./io.js";
@@ -36,7 +37,7 @@ async function untilOneServes(
   try {
     while (performance.now() < endMs) {
       if (await serves(new KvorumApi(http), count, env)) return true;
-      await sleep(POLL_MS);
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     return false;
   } finally {

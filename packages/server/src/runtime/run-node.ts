@@ -5,8 +5,7 @@
 import { createHmac, getRandomValues, randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { createPrimitives, mergeText, systemClock } from "@kvorum/client/internal";
+import { createPrimitives, mergeText, systemClock, wakeAfter } from "@kvorum/client/internal";
 import {
   Faults,
   limits,
@@ -415,5 +414,6 @@ const LOOK_MS = 5;
  */
 async function believed(node: Node): Promise<void> {
   const endMs = systemClock.monotonicMs() + BELIEVED_MS;
-  while (!node.ready() && systemClock.monotonicMs() < endMs) await sleep(LOOK_MS);
+  while (!node.ready() && systemClock.monotonicMs() < endMs)
+    await new Promise<void>((resolve) => wakeAfter(LOOK_MS, resolve));
 }

@@ -6,6 +6,8 @@
  * The wait ends when the group is as large as the last one. By then the writers that were answered have all come back,
  * and the processor would only idle.
  */
+import { setImmediate } from "node:timers";
+import { wakeAfter } from "@kvorum/client/internal";
 import type { LogOptions } from "@kvorum/store";
 import { watchUtilization } from "../utilization.js";
 
@@ -21,10 +23,10 @@ const BATCHES_ENOUGH = 48;
 export function gatherBatches(utilization = watchUtilization()): Required<Pick<LogOptions, "defer" | "onBatch">> {
   let gathered = 0;
   let enough = 0;
-  let waiting: { readonly flush: () => void; readonly timer: NodeJS.Timeout } | undefined;
+  let waiting: { readonly flush: () => void; readonly cancel: () => void } | undefined;
   const endWait = (): void => {
     if (waiting === undefined) return;
-    clearTimeout(waiting.timer);
+    waiting.cancel();
     setImmediate(waiting.flush);
     waiting = undefined;
   };
@@ -32,7 +34,7 @@ export function gatherBatches(utilization = watchUtilization()): Required<Pick<L
     defer(flush, lastBatches) {
       enough = lastBatches >= BATCHES.min && lastBatches <= BATCHES.max ? Math.min(lastBatches, BATCHES_ENOUGH) : 0;
       const waits = gathered < enough && utilization() > BUSY_FROM;
-      if (waits) waiting = { flush, timer: setTimeout(endWait, GATHER_MS) };
+      if (waits) waiting = { flush, cancel: wakeAfter(GATHER_MS, endWait) };
       else setImmediate(flush);
     },
     onBatch(batches) {

@@ -3,6 +3,7 @@
  * flush (Dynamo §5, local persistence).
  */
 import { dirname, join, resolve } from "node:path";
+import { setImmediate } from "node:timers";
 import {
   assert,
   type Batch,

@@ -2,6 +2,7 @@
 import { getRandomValues } from "node:crypto";
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
+import { setImmediate, setTimeout } from "node:timers";
 import { ampleMemory, limits, type Primitives } from "@kvorum/core";
 import { openLog, run, type LogOptions, type LogStorage, type OpenLog, type Pace } from "@kvorum/store";
 import { makePrivateFolder } from "../data-folder/owner.js";

@@ -4,6 +4,7 @@
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
+import { setImmediate } from "node:timers";
 import { ampleMemory, computedHere, fail, limits, NOT_COMPUTED } from "@kvorum/core";
 import type { Clock, Computation, Log, MemoryLimits, Offload, Outcome, Primitives } from "@kvorum/core";
 import { paced } from "../pacing.js";

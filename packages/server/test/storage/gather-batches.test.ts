@@ -1,10 +1,13 @@
 /** When the log waits for further batches, and for how long. */
 import { setImmediate as turnEnds } from "node:timers/promises";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { beforeEach, expect, it, vi } from "vitest";
+import { takeForReal } from "../../../client/test/fake-time.js";
 import { gatherBatches } from "../../src/storage/gather-batches.js";
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
-afterEach(() => void vi.useRealTimers());
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  takeForReal();
+});
 
 async function deferred({ utilization = 1, lastBatches = 30, batches = 1 }) {
   const { defer, onBatch } = gatherBatches(() => utilization);

@@ -1,5 +1,6 @@
 /** The client library takes its time, its timers and the names of its writes from the system. During a run, they come from the world. */
 import { webcrypto } from "node:crypto";
+import { realTime } from "@kvorum/client/internal";
 import { Rng } from "@kvorum/core";
 import { continuations } from "../retrying/retriers.js";
 import { seeded } from "../retrying/seeded.js";
@@ -16,13 +17,14 @@ export function inVirtualTime(
 ): Promise<boolean> {
   const rng = new Rng(seed).fork("names");
   return seeded(seed, async () => {
-    const replaced = [
-      replace(globalThis, "setTimeout", (run: () => void, delayMs: number) => ({
-        cancel: timeline.after(delayMs, run),
-      })),
-      replace(globalThis, "clearTimeout", (timer?: { cancel: () => void }) => timer?.cancel()),
+    const timers = Object.entries({
+      setTimeout: (run: () => void, delayMs: number) => ({ cancel: timeline.after(delayMs, run) }),
+      clearTimeout: (timer?: { cancel: () => void }) => timer?.cancel(),
       // The client's only interval keeps its process alive.
-      replace(globalThis, "setInterval", () => 0),
+      setInterval: () => 0,
+    });
+    const replaced = [
+      ...[globalThis, realTime].flatMap((owner) => timers.map(([name, value]) => replace(owner, name, value))),
       replace(globalThis.performance, "now", () => timeline.nowMs),
       replace(globalThis.Date, "now", () => Math.floor(EPOCH_MS + timeline.nowMs)),
       replace(webcrypto, "getRandomValues", (bytes: Uint8Array) => bytes.map(() => rng.below(256))),

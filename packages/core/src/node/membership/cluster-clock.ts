@@ -86,6 +86,10 @@ export class ClusterClock implements Clock {
     return this.machine.monotonicMs();
   }
 
+  get mayLeap(): boolean {
+    return this.machine.mayLeap === true;
+  }
+
   after(delayMs: number, run: () => void): () => void {
     return this.timers.after(delayMs, run);
   }

@@ -114,7 +114,7 @@ export class ReapTime {
     const elapsedMs = monotonicMs - last.monotonicMs;
     const leapMs = wallMs - last.wallMs - elapsedMs;
     if (this.#leaptMs > 0) this.#heldMs += elapsedMs;
-    if (leapMs < 0 || leapMs > limits.clockSkewMaxMs) this.#leapt(leapMs);
+    if (leapMs < 0 || (leapMs > limits.clockSkewMaxMs && clock.mayLeap !== true)) this.#leapt(leapMs);
     if (this.#heldMs >= limits.leapHeldMs) this.#believe();
   }
 
