@@ -21,6 +21,7 @@ export * from "./base/memory-shares.js";
 export * from "./base/names.js";
 export * from "./base/shell.js";
 export * from "./base/ttl.js";
+export { coverageText, narrowingText } from "./links/narrowing.js";
 export * from "./merging/answers.js";
 export { JsonNumber, compareDecimals } from "./merging/decimal.js";
 export * from "./merging/json.js";

@@ -45,6 +45,13 @@ export function keyProblem(key: string, isOrdered = false): string | undefined {
   return key === "" ? `the key is empty; a key is 1-${bytesMax} bytes of UTF-8` : textProblem("key", key, bytesMax);
 }
 
+/** For a prefix that limits a grant or a link. The empty one covers all keys. */
+export function keyPrefixProblem(prefix: string): string | undefined {
+  if (prefix === "") return undefined;
+  if (prefix.endsWith("/") || prefix.endsWith(":")) return keyProblem(prefix, true);
+  return `the prefix ${quote(prefix)} must end in / or :, because the prefix "ada" would also cover "adam"`;
+}
+
 /** A sort key may be empty. */
 export function sortProblem(sort: string): string | undefined {
   return textProblem("sort key", sort, sharedLimits.sortKeyBytesMax);

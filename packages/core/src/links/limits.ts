@@ -4,7 +4,8 @@ const [KIB, MIB] = [1024, 1024 * 1024];
 export const linkLimits = {
   linksMax: 1_000,
   bucketsMax: 32,
-  /** The addresses and the certificates of a link must each fit into a fact. */
+  /** The addresses with the prefix must fit into a fact, and so must the certificates. */
+  prefixBytesMax: 256,
   toCharsMax: 1_000,
   caCharsMax: 3_900,
   keepDeletesMs: 2 * 24 * 3_600_000,

@@ -1,9 +1,10 @@
 /** What a site knows of one of its links. Each part is a fact of its own, of which the newest counts. */
 import { bucketProblem, isTableBucket, memberProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
 import { linkLimits } from "./limits.js";
+import { isWithin, narrowingText, WIDE, type Narrowing } from "./narrowing.js";
 
 /** What the operator has asked for. */
-export interface LinkTerms {
+export interface LinkTerms extends Narrowing {
   readonly name: string;
   readonly buckets: readonly string[];
   /** The other site's addresses, with commas between them. Empty at the site that has invited it. */
@@ -55,6 +56,10 @@ export interface SiteLink extends Partial<LinkParts> {
 /** The `mergeAt` of a link that a program has made of buckets in use. It is below all stamps. */
 export const FIRST_MERGE = 1;
 
+/** A read-only link can't merge, because the inviting site would never get what only the caller has. */
+export const COPY_ANEW =
+  "remove the link on both sides, delete its buckets at the calling site, and make the link again";
+
 export const ANY_SIDE: LinkSide = { cluster: "", link: "", mergeAt: 0 };
 
 export const EXAMPLE_PARTS: LinkParts = {
@@ -68,6 +73,7 @@ export const EXAMPLE_PARTS: LinkParts = {
     tokenAt: 0,
     mergeAt: 0,
     resyncs: 0,
+    ...WIDE,
   },
   pairing: { own: ANY_SIDE, other: ANY_SIDE, tokenAt: 0 },
   ca: "",
@@ -80,9 +86,22 @@ export function isCalling({ terms }: SiteLink): boolean {
   return terms.to !== "";
 }
 
+/** Whether this site only receives. */
+export function isReadOnlyCaller(link: SiteLink): boolean {
+  return link.terms.readOnly && isCalling(link);
+}
+
 /** Empty unless the bucket takes its settings from this link. */
 export function sourcesOf({ terms, sources }: SiteLink, bucket: string): string {
   return sources?.[terms.buckets.indexOf(bucket)] ?? "";
+}
+
+type Named = Narrowing & Pick<LinkTerms, "name">;
+
+/** What a wider link brings to a narrow caller could not go on to the site that it calls (I1074). */
+export function widerProblem(bucket: string, invited: Named, called: Named): string | undefined {
+  if (isWithin(invited, called)) return undefined;
+  return `the link ${invited.name} must be at least as narrow as ${called.name} (${narrowingText(called)}), because both have the bucket ${bucket}`;
 }
 
 export function linkNameProblem(name: string): string | undefined {

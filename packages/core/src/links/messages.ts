@@ -4,7 +4,7 @@ import { readList, readOneOf, writeList, writeOneOf } from "../wire/codec-parts.
 import { directoryLimits, readTold, writeTold, type ToldInstance } from "./directory.js";
 import { readCursor, writeCursor, type Cursor, type FeedEntry } from "./feed.js";
 import { linkLimits } from "./limits.js";
-import { EMPTY_GREETING, haltStates, type Greeting, type Halt } from "./pairing.js";
+import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting, type Halt } from "./pairing.js";
 import { parseLike } from "./shapes.js";
 
 /** Transports agree on this name before the first frame. */
@@ -59,7 +59,7 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
       writer.string(JSON.stringify(greeting));
       writer.u48(wallMs);
     },
-    read: (reader) => ({ greeting: parseLike(EMPTY_GREETING, reader.string()), wallMs: reader.u48() }),
+    read: (reader) => ({ greeting: parseLike(EMPTY_GREETING, reader.string(), GREETING_DEFAULTS), wallMs: reader.u48() }),
   },
   resume: {
     write: (writer, { cursors }) => writeCursors(writer, cursors),

@@ -1,19 +1,25 @@
 /** Decides from two greetings whether the sites may exchange states. Each side decides alone, by what it has stored (I649). */
 import { ANY_SIDE, FIRST_MERGE, isCalling, type LinkSide, type Pairing, type SiteLink } from "./link.js";
+import { WIDE, type Narrowing } from "./narrowing.js";
 
-export interface Greeting {
+export interface Greeting extends Narrowing {
   readonly side: LinkSide;
   /** The name that the sender has for the link, and so for the receiving site. */
   readonly name: string;
   readonly isPaired: boolean;
   readonly resyncs: number;
   readonly keepDeletesMs: number;
+  /** Release 0.3 would take a narrow link for a wide one. */
+  readonly knowsNarrowing: boolean;
   /** `settings`: as JSON, those that a link shares. */
   readonly buckets: readonly { readonly name: string; readonly settings: string }[];
 }
 
+/** For the fields that a greeting of release 0.3 lacks. */
+export const GREETING_DEFAULTS = { ...WIDE, knowsNarrowing: false };
+
 export const EMPTY_GREETING: Greeting = {
-  ...{ side: ANY_SIDE, name: "", isPaired: false, resyncs: 0, keepDeletesMs: 0 },
+  ...{ side: ANY_SIDE, name: "", isPaired: false, resyncs: 0, keepDeletesMs: 0, ...WIDE, knowsNarrowing: true },
   buckets: [{ name: "", settings: "" }],
 };
 

@@ -1,10 +1,14 @@
 /** Checks the JSON of links, which comes from other members and other sites, against an example of its type. */
 import { MalformedError } from "../base/bytes.js";
 
-/** Returns only the fields of the example, so a later release may add some. Numbers are whole, and not negative. @throws MalformedError */
-export function parseLike<T>(example: T, json: string): T {
+/**
+ * Returns only the fields of the example, so a later release may add some. `defaults` has those that an earlier one lacks.
+ * Numbers are whole, and not negative. @throws MalformedError
+ */
+export function parseLike<T>(example: T, json: string, defaults?: object): T {
   try {
-    return like(example, JSON.parse(json)) as T;
+    const value: unknown = JSON.parse(json);
+    return like(example, defaults === undefined ? value : { ...defaults, ...(value as object) }) as T;
   } catch (error) {
     throw error instanceof SyntaxError ? new MalformedError("a text that is no JSON") : error;
   }

@@ -79,6 +79,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   export: ["kvorum export carts > carts.jsonl", "kvorum export carts --siblings all --settings > whole.jsonl"],
   link: [
     "kvorum link invite shop7 --bucket carts,stock > link.token  # at hq",
+    "kvorum link invite shop8 --bucket sales --prefix shop8/     # only its keys",
     "kvorum link add hq --to https://hq.example --link-token-file link.token",
     "kvorum link wait hq --timeout 1h",
     "kvorum link list",

@@ -18,6 +18,13 @@ export const linkedBuckets = {
 
 export type LinkedBucket = keyof typeof linkedBuckets;
 
+/** Each key begins with one of these, and so may a link. One contains another, and one nearly does. */
+export const PREFIXES = ["a:", "a:b:", "ab:"] as const;
+
+export function prefixOf(number: number): string {
+  return PREFIXES[number % PREFIXES.length] as string;
+}
+
 /** A key is named `bucket/key`, and an item `items/key/sort`. */
 export function idOfName(primitives: Primitives, name: string): Uint8Array {
   const [bucket = "", key = "", sort] = name.split("/");

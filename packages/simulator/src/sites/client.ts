@@ -1,7 +1,8 @@
 /** A client of one site. It neither names nor repeats its writes, since their tombstones would then stay for ten minutes. */
 import { decodeState, EMPTY_STATE, KVORUM_PATCH_TYPE, Reader, valued } from "@kvorum/core";
 import type { GetCommand, Message, PutCommand, Rng, Sibling } from "@kvorum/core";
-import { idOfName, type LinkedBucket } from "./buckets.js";
+import { idOfName, prefixOf, type LinkedBucket } from "./buckets.js";
+import { carries } from "./check/narrowing.js";
 import { answerOf, type Errand } from "../workload/errands.js";
 import { described, tagIn, type SiteWrite } from "./ledger.js";
 import type { LinkedWorld } from "./linked-world.js";
@@ -24,6 +25,7 @@ export interface Habits {
 
 const NOTHING = new Uint8Array();
 const UNREAD: Read = { values: [], context: NOTHING, body: NOTHING };
+export const REFUSED = "a narrow caller refused a write";
 export const REQUEST_MS = 800;
 /** More than a frame of a link. */
 const LARGE_BYTES = 70_000;
@@ -37,10 +39,13 @@ export class SiteClient {
 
   /** Most keys are used for a few seconds by all sites, and then left alone, so that their tombstones are reaped. */
   *step(rng: Rng, bucket: LinkedBucket): Errand {
-    if (bucket === "papers") return yield* this.edit(`papers/p${rng.below(4)}`, rng.chance(0.5));
+    if (bucket === "papers") {
+      const number = rng.below(4);
+      return yield* this.edit(`papers/${prefixOf(number)}p${number}`, rng.chance(0.5));
+    }
     const [now, choice] = [Math.floor(this.site.nowMs / 1_000), rng.float()];
     const keyAt = (number: number): string =>
-      bucket === "items" ? `items/c${number % 3}/${number}` : `${bucket}/k${number}`;
+      bucket === "items" ? `items/${prefixOf(number)}c/${number}` : `${bucket}/${prefixOf(number)}k${number}`;
     const recent = (from: number, count: number): string => keyAt(Math.max(0, now - from - rng.below(count)));
     if (choice < 0.42) yield* this.delete(rng.chance(0.7) ? recent(1, 3) : recent(0, now + 1));
     else if (choice < 0.65) yield* this.put(recent(0, 2), {}, rng.chance(0.02) ? LARGE_BYTES : 0);
@@ -79,7 +84,7 @@ export class SiteClient {
 
   *read(key: string): Errand<Read | undefined> {
     const [{ primitives }, { sloppy = false, quorum: r }] = [this.site, this.habits];
-    const reply = yield* this.#ask(key, {
+    const reply = yield* this.#ask(this.#via(key), {
       kind: "get",
       id: idOfName(primitives, key),
       r,
@@ -98,6 +103,12 @@ export class SiteClient {
 
   *#write(kind: SiteWrite["kind"], key: string, read: Read, fieldsOf: (tag: string) => Partial<PutCommand>): Errand {
     const [{ world, site }, { sloppy = false, quorum: w }] = [this, this.habits];
+    const [via, line] = [this.#via(key), world.lines.find(({ caller }) => caller === site)];
+    const isBarred = (): boolean =>
+      line !== undefined && !carries(line, site, key) && site.viewsOf(line.host).some(({ node }) => node.self === via);
+    const wasBarred = isBarred();
+    // A read-only link needs buckets that are not written to while it is added.
+    if (line?.narrowing.readOnly === true && !wasBarred) return;
     const [tag, replaces] = [`w${world.ledger.writes.length + 1}`, read.values.map(tagIn)];
     const fields = fieldsOf(tag);
     const isPatch = fields.document?.action === "patch";
@@ -106,7 +117,7 @@ export class SiteClient {
       ...{ outcome: "unknown", endMs: Infinity, isSynced: false },
     };
     world.ledger.writes.push(write);
-    const reply = yield* this.#ask(key, {
+    const reply = yield* this.#ask(via, {
       ...{ kind: "put", id: idOfName(site.primitives, key), value: undefined, contentType: "text/plain" },
       ...{ context: read.context, w, sloppy, ifAbsent: false, operation: undefined, hops: 0 },
       ...fields,
@@ -115,13 +126,20 @@ export class SiteClient {
     write.endMs = site.nowMs;
     write.outcome = reply?.kind === "put-done" ? "done" : failure?.effect === "none" ? "not-done" : "unknown";
     write.isStrict = reply?.kind === "put-done" && reply.fallbacks === 0 && w === undefined;
+    const isRefused = failure?.code === "bucket-linked";
+    if (isRefused) world.ledger.mark(REFUSED);
+    if (isRefused ? line !== undefined && carries(line, site, key) : write.outcome === "done" && wasBarred && isBarred())
+      world.ledger.report("narrow-callers-refuse", `${described(write)} is ${write.outcome} at ${via}`);
     if (reply?.kind === "put-done" && reply.fallbacks > 0) world.ledger.mark("a fallback took a linked write");
     world.tell(`${described(write)}, after [${replaces.join(", ")}]: ${write.outcome} ${failure?.detail ?? ""}`);
   }
 
-  *#ask(key: string, command: GetCommand | PutCommand): Errand<Message | undefined> {
-    const { name = "c1", via = this.site.anyMember(this.site.ownersOf(key)) ?? this.site.anyMember() ?? "n1" } =
-      this.habits;
+  #via(key: string): string {
+    return this.habits.via ?? this.site.anyMember(this.site.ownersOf(key)) ?? this.site.anyMember() ?? "n1";
+  }
+
+  *#ask(via: string, command: GetCommand | PutCommand): Errand<Message | undefined> {
+    const { name = "c1" } = this.habits;
     return yield* answerOf<Message | undefined>((done) => this.site.request(name, via, command, REQUEST_MS, done));
   }
 }

@@ -1,9 +1,9 @@
 /** What a seed draws for a world of linked sites. */
-import { Rng } from "@kvorum/core";
+import { isWithin, Rng, WIDE, type Narrowing } from "@kvorum/core";
 import type { FaultFamily } from "../faults/all.js";
 import { drawConfig, type RunConfig } from "../run/config.js";
 import { allHealers } from "../world/healers.js";
-import type { LinkedBucket } from "./buckets.js";
+import { PREFIXES, type LinkedBucket } from "./buckets.js";
 
 /** For each site after the first, the one that it calls. In a triangle, the first site calls the last one later. */
 const layouts = { pair: [0], chain: [0, 1], star: [0, 0, 0], triangle: [0, 1] } as const;
@@ -13,6 +13,8 @@ export interface SiteConfig extends RunConfig {
   readonly calls: number | undefined;
   /** Before its link, it has no buckets, empty ones, or keys. */
   readonly begins: "bare" | "empty" | "used";
+  /** That of the link by which it calls. */
+  readonly narrowing: Narrowing;
 }
 
 export interface LinkedConfig {
@@ -43,19 +45,35 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
   const goesBack = trouble === "restore" || trouble === "rollback" || trouble === "twin";
   // Each member costs time, so with many sites most are small.
   const large = rng.below(callees.length);
+  // A read-only link that has diverged is made again, which waits two minutes for the deletion of its buckets.
+  const narrowings = drawNarrowings(rng.fork("narrowing"), layout, !goesBack && trouble !== "remade");
   const sites = callees.map((calls, at): SiteConfig => {
     const own = rng.fork(`site/${at}`);
     const nodes = own.pick(at === large ? [2, 3, 3, 4] : layout === "pair" ? [1, 1, 1, 2, 3] : [1, 1, 1, 1, 1, 2, 3]);
-    const begins = at === 0 ? "used" : own.pick(["bare", "empty", "used"] as const);
-    return { ...drawSite(own, nodes, goesBack && at === troubled), operations: STEPS / callees.length, calls, begins };
+    const narrowing = narrowings[at] as Narrowing;
+    const begins = at === 0 ? "used" : own.pick(["bare", "empty", narrowing.readOnly ? "empty" : "used"] as const);
+    return { ...drawSite(own, nodes, goesBack && at === troubled), operations: STEPS / callees.length, calls, begins, narrowing };
   });
+  const hasWrongClocks =
+    trouble === "clock" || sites.some(({ families, clockOffsetMs = 0 }) => families.includes("clock") || Math.abs(clockOffsetMs) > 300);
+  // Real clocks differ by far less than `keepDeletes`. Here a reaped delete could outrank a later write at a read-only caller.
+  const lacksLatest = hasWrongClocks && narrowings.some(({ readOnly }) => readOnly);
   return {
     ...{ layout, sites, trouble, troubled, activeMs: ACTIVE_MS },
-    buckets: ["carts", ...(["items", "latest", "papers"] as const).filter(() => rng.chance(0.5))],
+    buckets: ["carts", ...(["items", "latest", "papers"] as const).filter((name) => rng.chance(0.5) && !(name === "latest" && lacksLatest))],
     keepDeletesMs: rng.pick([500, 500, 2_000]),
     delayMs: rng.pick([2, 20, 50, 150]),
     awaitsExpiry: rng.chance(0.02),
   };
+}
+
+/** For each site. A narrow caller invites only links that are at least as narrow, so a triangle has none. */
+function drawNarrowings(rng: Rng, layout: keyof typeof layouts, mayBeReadOnly: boolean): Narrowing[] {
+  const [drawn, isWide] = [[WIDE], layout === "triangle" || rng.chance(0.4)];
+  const choices = ["", "", ...PREFIXES].flatMap((prefix) => [false, mayBeReadOnly].map((readOnly) => ({ prefix, readOnly })));
+  for (const host of layouts[layout])
+    drawn.push(isWide ? WIDE : rng.pick(choices.filter((choice) => isWithin(choice, drawn[host] as Narrowing))));
+  return drawn;
 }
 
 function drawSite(rng: Rng, nodes: number, goesBack: boolean): RunConfig {

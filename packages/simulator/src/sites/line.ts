@@ -1,5 +1,5 @@
 /** The line between a calling and an inviting site. Its connections keep the promises of the port for links, and no more. */
-import { FrameJoiner, type LinkListener, type LinkMessage, type LinkSocket, type Rng } from "@kvorum/core";
+import { FrameJoiner, type LinkListener, type LinkMessage, type LinkSocket, type Rng, WIDE } from "@kvorum/core";
 import type { Process } from "../world/process.js";
 import type { Site } from "./site.js";
 
@@ -26,6 +26,8 @@ export class Line {
   slowness = 1;
   /** The member of the inviting site that takes calls. Default: any. */
   door: string | undefined;
+  /** That of the link which the operator makes. */
+  narrowing = WIDE;
 
   constructor(
     readonly caller: Site,

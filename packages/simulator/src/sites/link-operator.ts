@@ -98,12 +98,13 @@ export class LinkOperator {
     yield* line.host.insist((node, reply) => {
       const token = tokenText(Uint8Array.from({ length: TOKEN_BYTES }, () => this.world.rng.below(256)));
       this.#tokens.set(line, token);
-      node.linkAdmin.invite(line.caller.name, { buckets, token, keepDeletesMs }, reply);
+      node.linkAdmin.invite(line.caller.name, { buckets, ...line.narrowing, token, keepDeletesMs }, reply);
     });
   }
 
   #adding(line: Line, merge: boolean): (node: Node, reply: Reply<unknown>) => void {
-    const order = { to: line.host.name, token: this.#tokens.get(line) ?? "", buckets: this.buckets, merge };
+    const token = this.#tokens.get(line) ?? "";
+    const order = { to: line.host.name, token, buckets: this.buckets, ...line.narrowing, merge };
     this.#note(line, merge ? "add-merge" : "add");
     return (node, reply) => node.linkAdmin.add(line.host.name, order, reply);
   }

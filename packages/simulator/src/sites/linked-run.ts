@@ -8,7 +8,7 @@ import type { RunOptions } from "../run/runner.js";
 import { REAPED } from "./check/disk-watch.js";
 import { healSites, judgeSites, linkProblems } from "./check/end.js";
 import { SiteFinds } from "./check/finds.js";
-import { SiteClient } from "./client.js";
+import { REFUSED, SiteClient } from "./client.js";
 import { drawLinkedConfig, STEPS, type LinkedConfig, type SiteConfig } from "./config.js";
 import { sleep, until, type Errand } from "../workload/errands.js";
 import { LinkOperator } from "./link-operator.js";
@@ -23,6 +23,7 @@ export const linkedEvents: readonly string[] = [
   ...["restore", "rollback", "twin", "link-remade", "link-resync", "join", "leave", "remove", "disk-full", "skew"],
   ...[
     REAPED_IN_FAULTS,
+    REFUSED,
     "a link diverged",
     "a merge was judged",
     "a find showed a merge",
@@ -117,7 +118,7 @@ class LinkedRun {
     }
   }
 
-  *#open(site: Site, { calls, begins, sloppyShare }: SiteConfig): Errand {
+  *#open(site: Site, { calls, begins, sloppyShare, narrowing }: SiteConfig): Errand {
     const [{ world, operator, config }, rng] = [this, site.rng("link")];
     if (begins === "used") this.startClients(site, sloppyShare);
     if (calls === undefined) return void this.#hosts.add(site);
@@ -125,6 +126,7 @@ class LinkedRun {
     yield* sleep(rng.pick([0, 1_000, 3_000]));
     yield* until(() => this.#hosts.has(host));
     const line = world.addLine(site, host, config.delayMs);
+    line.narrowing = narrowing;
     for (let left = rng.below(4); left > 0; left--)
       site.after(rng.float() * config.activeMs, () => world.begin(disturb(line, rng, () => this.#isActive)));
     yield* operator.link(line, begins === "used");

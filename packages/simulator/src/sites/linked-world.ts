@@ -8,6 +8,7 @@ import type { WorldShape } from "../world/shape.js";
 import { Timeline } from "../world/timeline.js";
 import { nameOfId } from "./buckets.js";
 import { DiskWatch } from "./check/disk-watch.js";
+import { watchOffers } from "./check/narrowing.js";
 import { watchStatus } from "./check/status.js";
 import { begin, type Errand } from "../workload/errands.js";
 import { Ledger } from "./ledger.js";
@@ -18,6 +19,8 @@ export class LinkedWorld {
   readonly timeline = new Timeline(new RunDigest());
   readonly sites: Site[] = [];
   readonly lines: Line[] = [];
+  /** The sites that a scenario makes break the rules. */
+  readonly faulty = new Set<Site>();
   readonly ledger = new Ledger();
   readonly disks: DiskWatch;
   readonly rng: Rng;
@@ -57,6 +60,7 @@ export class LinkedWorld {
   addLine(caller: Site, host: Site, delayMs: number): Line {
     const line = new Line(caller, host, delayMs, this.rng.fork(`line/${this.lines.length}`));
     this.lines.push(line);
+    watchOffers(line, this);
     this.begin(watchStatus(line, this.ledger, this.disks));
     if (this.options.story?.options.isDetailed === true)
       line.listeners.add((message, from, member) =>

@@ -74,7 +74,9 @@ export function* trouble({ operator, config, begin, startClients }: TroubleStage
       if (config.trouble !== "twin") return;
       const twin = yield* restoreTwin(operator, site, backup);
       startClients(twin);
-      yield* operator.linkByMerge(world.addLine(twin, site, config.delayMs));
+      const line = world.addLine(twin, site, config.delayMs);
+      line.narrowing = lines.find(({ caller }) => caller === site)?.narrowing ?? line.narrowing;
+      yield* operator.linkByMerge(line);
     }
   }
 }

@@ -1,4 +1,5 @@
 /** The links to other sites: how far each is behind, and why. Those that need a person come first. */
+import { narrowingText } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { isStale } from "../../data/live.js";
 import type { LinkStatus } from "../../data/types.js";
@@ -50,7 +51,7 @@ function shapeOf({ state, failedCount }: LinkStatus): Shape | undefined {
 
 function Rows({ link }: { readonly link: LinkStatus }) {
   const { name, state, syncedAt, lagSeconds, buckets, to, via, reason, failedCount } = link;
-  const shape = shapeOf(link);
+  const [shape, narrowing] = [shapeOf(link), narrowingText(link)];
   return (
     <tbody>
       <tr>
@@ -62,6 +63,7 @@ function Rows({ link }: { readonly link: LinkStatus }) {
         <td>{via === null ? "–" : <Progress link={link} />}</td>
         <td class="minor" title={buckets.join(", ")}>
           {names(buckets)}
+          {narrowing !== "" && ` (${narrowing})`}
         </td>
         <td class="minor">
           {to === null ? "incoming" : `to ${names(to.split(","), 2)}`}

@@ -5,6 +5,7 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { memberProblem } from "../../base/names.js";
 import { wait, type Task } from "../../base/task.js";
+import { isNarrow } from "../../links/narrowing.js";
 import type { Link } from "../../ports/network.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
 import type { Member } from "../../ring/members.js";
@@ -17,6 +18,7 @@ import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { zoneProblem } from "../membership/facts.js";
+import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
@@ -34,6 +36,7 @@ export interface AdmissionOptions {
   readonly assignments: AssignmentTable;
   readonly requests: AdminRequests;
   readonly boot: Boot;
+  readonly linkFacts: LinkFacts;
 }
 
 export class Admission {
@@ -51,6 +54,8 @@ export class Admission {
   /** After `join-refused` the joiner gives up. After any other failure it asks another member, or asks again. */
   admit(join: Join, { hello: { credential: token } }: Link, reply: Reply<Message>): void {
     if (join.protocol < 3) return reply(refused(tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0")));
+    if (join.protocol < 4 && this.#options.linkFacts.all().some(({ terms }) => isNarrow(terms)))
+      return reply(refused(`this cluster has a link with a prefix, or a read-only one, which needs release 0.4; upgrade this node to kvorum ${RELEASE}, and start it again`));
     const joiner = `${join.name}/${join.instance}/${token}`;
     const replies = this.#waiting.get(joiner) ?? [];
     this.#waiting.set(joiner, replies);

@@ -43,6 +43,7 @@ type MadeHere =
   | "requests"
   | "quorum"
   | "linkedWithDead"
+  | "hasDead"
   | "fallbacksOf"
   | "overview"
   | "doorReports"
@@ -84,7 +85,9 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
   const overview = new Overview(node);
   const linkedWithDead = (): string[] =>
     stats.bucketsWithDead(placements.owned).filter((bucket) => linkFacts.of(bucket).length > 0);
-  const doorReports = new DoorReports({ ...node, linkedWithDead });
+  const hasDead = (bucket: string): boolean | undefined =>
+    replicaService.isCounting() ? undefined : stats.bucketsWithDead(placements.owned).includes(bucket);
+  const doorReports = new DoorReports({ ...node, linkedWithDead, hasDead });
   const [strays, collections] = [new Strays(node), new Collections(node)];
   const riskReport = new RiskReport({ ...node, doorReports, overview, strays, collections });
   const fallbacksOf = (partition: number): readonly string[] =>
@@ -113,7 +116,7 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     administerLinks({ links, linked, reports, positions }: LinkingParts): LinkAdmin {
       riskReport.links = () => links.list();
       const adoption = new LinkAdoption({ ...changing, overview, linked });
-      return new LinkAdmin({ ...changing, adoption, links, reports, positions });
+      return new LinkAdmin({ ...changing, adoption, doorReports, links, reports, positions });
     },
     start(): void {
       new DeletionExpiry(changing).start(jobs.scope("expiry of bucket deletions"));

@@ -21,10 +21,15 @@ export interface DoorReportsOptions extends Members {
   readonly order: Pick<OwnOrder, "progress" | "sharesOf">;
   readonly journal: JournalReport;
   readonly linkedWithDead: () => readonly string[];
+  /** Undefined while the member is counting its keys. */
+  readonly hasDead: (bucket: string) => boolean | undefined;
 }
 
 /** With a bucket's name behind it. The report says how much of each of its indexes the member has built. */
 export const INDEXES_TOPIC = "indexes/";
+
+/** With a bucket's name behind it. The report says whether the member has tombstones or expired values there, or is null. */
+export const DEAD_TOPIC = "dead/";
 
 export class DoorReports implements Reports {
   /** A node without an HTTP server has no reports. */
@@ -42,10 +47,11 @@ export class DoorReports implements Reports {
 
   /** The node knows some topics itself. */
   #jsonOf(topic: string): string | undefined {
-    const { jobs, order, journal, linkedWithDead } = this.#options;
+    const { jobs, order, journal, linkedWithDead, hasDead } = this.#options;
     if (topic === JOBS_TOPIC) return JSON.stringify(jobs.view());
     if (topic === JOURNAL_TOPIC) return JSON.stringify({ keptMs: journal.keptMs, isOutOfSpace: journal.isOutOfSpace });
     if (topic === LINK_TOMBSTONES_TOPIC) return JSON.stringify(linkedWithDead());
+    if (topic.startsWith(DEAD_TOPIC)) return JSON.stringify(hasDead(topic.slice(DEAD_TOPIC.length)) ?? null);
     if (topic.startsWith(INDEXES_TOPIC)) return JSON.stringify(order.sharesOf(topic.slice(INDEXES_TOPIC.length)));
     return topic === BUILD_TOPIC ? JSON.stringify(order.progress() ?? {}) : this.source(topic);
   }

@@ -8,6 +8,7 @@ import { quote } from "../../base/names.js";
 import { noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { linkLimits } from "../../links/limits.js";
 import { FIRST_MERGE, isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
+import { narrowingOf, type Narrowing } from "../../links/narrowing.js";
 import type { Greeting } from "../../links/pairing.js";
 import { areRivals, successorOf } from "../../links/rivals.js";
 import type { Reply } from "../api/api.js";
@@ -20,7 +21,7 @@ import type { SavedPositions } from "../links/saved-positions.js";
 import type { Intake } from "../requests/intake.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import type { LinkAdoption } from "./link-adoption.js";
-import { LinkChecks, type LinkChecksOptions } from "./link-checks.js";
+import { LinkChecks, NO_READ_ONLY_MERGE, type LinkChecksOptions } from "./link-checks.js";
 import type { AdminRequests } from "./requests.js";
 
 export interface LinkAdminOptions extends LinkChecksOptions {
@@ -58,11 +59,11 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   *#invite(id: string, known: SiteLink | undefined, name: string, invitation: Invitation): Task<Outcome<true>> {
-    const buckets = [...new Set(invitation.buckets)].sort();
-    const refusal = yield* this.#checks.refusalOf({ name, buckets, calls: false, merge: false }, known);
+    const wanted = { name, buckets: [...new Set(invitation.buckets)].sort(), ...narrowingOf(invitation) };
+    const refusal = yield* this.#checks.refusalOf({ ...wanted, calls: false, merge: false }, known);
     if (refusal !== undefined) return refusal;
     const secret = this.options.links.secretOf(invitation.token, false);
-    const terms = { ...(known?.terms ?? NEW_TERMS), name, buckets, secret, tokenAt: this.#stamp(known) };
+    const terms = { ...(known?.terms ?? NEW_TERMS), ...wanted, secret, tokenAt: this.#stamp(known) };
     return yield* this.#publish(id, { ...terms, keepDeletesMs: invitation.keepDeletesMs ?? terms.keepDeletesMs });
   }
 
@@ -78,7 +79,8 @@ export class LinkAdmin implements LinkAdminApi {
     const add = (buckets: readonly string[], greeting?: Greeting): void => {
       const denial = order.forbids?.(buckets);
       if (denial !== undefined) return reply(fail("forbidden", denial));
-      this.#take(name, (id, known) => this.#add(id, known, { ...order, name, buckets }, greeting), reply);
+      const wanted = { ...order, name, buckets, ...narrowingOf(greeting ?? order) };
+      this.#take(name, (id, known) => this.#add(id, known, wanted, greeting), reply);
     };
     if (order.buckets !== undefined) return add([...new Set(order.buckets)].sort());
     requests.run(this.#probe(name, target.value), (greeting) =>
@@ -111,17 +113,17 @@ export class LinkAdmin implements LinkAdminApi {
   *#add(
     id: string,
     known: SiteLink | undefined,
-    order: LinkOrder & Pick<LinkTerms, "name" | "buckets">,
+    order: LinkOrder & Pick<LinkTerms, "name" | "buckets" | keyof Narrowing>,
     greeting: Greeting | undefined,
   ): Task<Outcome<true>> {
     const { links, linkFacts, adoption, reports } = this.options;
-    const { name, buckets, to, token, ca = "", insecure = false, merge = false } = order;
-    const refusal = yield* this.#checks.refusalOf({ name, buckets, calls: true, merge: merge !== false }, known);
+    const { name, buckets, prefix, readOnly, to, token, ca = "", insecure = false, merge = false } = order;
+    const refusal = yield* this.#checks.refusalOf({ ...order, calls: true, merge: merge !== false }, known);
     if (refusal !== undefined) return refusal;
     const tokenAt = this.#stamp(known);
     const terms = {
       ...(known?.terms ?? NEW_TERMS),
-      ...{ name, buckets, to, insecure, secret: links.secretOf(token, true), tokenAt },
+      ...{ name, buckets, prefix, readOnly, to, insecure, secret: links.secretOf(token, true), tokenAt },
       ...(merge === true && { mergeAt: tokenAt }),
       ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
@@ -151,9 +153,10 @@ export class LinkAdmin implements LinkAdminApi {
     // This member may only have missed that the link was made.
     const heard = this.#named(name).length > 0 ? ok(true) : yield* quorum.hearMajority();
     if (!heard.ok) return heard;
+    const wanted = { name, buckets: order.buckets, ...narrowingOf(order), calls: true };
     for (let merge = false; ; merge = true) {
       const [known] = this.#named(name);
-      const refusal = yield* this.#checks.refusalOf({ name, buckets: order.buckets, calls: true, merge }, known);
+      const refusal = yield* this.#checks.refusalOf({ ...wanted, merge }, known);
       if (refusal === undefined && known) return ok(this.#callsAs(known, order) ? "none" : "renewal");
       if (refusal === undefined) return ok(merge ? "merging" : "new");
       if (merge || !order.merge) return refusal;
@@ -172,6 +175,7 @@ export class LinkAdmin implements LinkAdminApi {
   *#resync(known: SiteLink | undefined, name: string, merge: boolean): Task<Outcome<true>> {
     const { reports, links } = this.options;
     if (known === undefined) return unknown(name);
+    if (merge && known.terms.readOnly) return NO_READ_ONLY_MERGE;
     const { state, reason } = reports.view(known);
     if ((state === "diverged" && !merge) || (isCalling(known) && links.tokenOf(known) === undefined))
       return fail("link-refused", reason);

@@ -1,18 +1,22 @@
 /** Says why a link can't be made or renewed, by what this site has. */
 import { fail, type Outcome } from "../../base/failure.js";
+import { NO_STAMP } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
-import { isItemsBucket, tableBucket } from "../../base/names.js";
+import { bucketCommand, isItemsBucket, tableBucket } from "../../base/names.js";
 import { operands } from "../../base/shell.js";
-import type { Task } from "../../base/task.js";
+import { sleep, type Task } from "../../base/task.js";
 import { linkLimits } from "../../links/limits.js";
-import { isCalling, linkBucketsProblem, linkNameProblem, tableProblem, type SiteLink } from "../../links/link.js";
+import { COPY_ANEW, isCalling, linkBucketsProblem, linkNameProblem, tableProblem, widerProblem, type SiteLink } from "../../links/link.js";
+import { coverageText, isNarrow, isSameNarrowing, linkPrefixProblem, type Narrowing } from "../../links/narrowing.js";
 import type { Environment } from "../environment.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
+import type { AdminQuorum } from "./admin-quorum.js";
 import { FULLNESS_MAX, hasKeys } from "./bucket-admin.js";
+import { DEAD_TOPIC, type DoorReports } from "./door-reports.js";
 
 export interface LinkChecksOptions {
   readonly environment: Environment;
@@ -21,14 +25,21 @@ export interface LinkChecksOptions {
   readonly buckets: Buckets;
   readonly lister: Pick<KeyLister, "hasKeys">;
   readonly linkFacts: LinkFacts;
+  readonly quorum: AdminQuorum;
+  readonly doorReports: DoorReports;
 }
 
-export interface WantedLink {
+export interface WantedLink extends Narrowing {
   readonly name: string;
   readonly buckets: readonly string[];
   readonly calls: boolean;
   readonly merge: boolean;
 }
+
+export const NO_READ_ONLY_MERGE = refused(
+  `a read-only link can't merge, because nothing goes to the inviting site; to copy that site again, ${COPY_ANEW}`,
+);
+const COUNTING = { attempts: 20, pauseMs: 100 };
 
 export class LinkChecks {
   constructor(readonly options: LinkChecksOptions) {}
@@ -36,6 +47,8 @@ export class LinkChecks {
   /** `known`: the link that has this name already. */
   *refusalOf(wanted: WantedLink, known: SiteLink | undefined): Task<Outcome<never> | undefined> {
     let refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
+    if (wanted.readOnly && wanted.merge) refusal ??= NO_READ_ONLY_MERGE;
+    if (!known && isNarrow(wanted)) refusal ??= yield* this.options.quorum.releaseRefusal("links with a prefix, and read-only ones,");
     for (const bucket of known ? [] : wanted.buckets) refusal ??= yield* this.#bucketRefusal(bucket, wanted);
     return refusal;
   }
@@ -48,8 +61,8 @@ export class LinkChecks {
     return fail("overloaded", "this member has no room for further links; ask another");
   }
 
-  *#bucketRefusal(bucket: string, { calls, merge }: WantedLink): Task<Outcome<never> | undefined> {
-    const { environment, buckets, linkFacts, lister } = this.options;
+  *#bucketRefusal(bucket: string, wanted: WantedLink): Task<Outcome<never> | undefined> {
+    const [{ environment, buckets, linkFacts, lister }, { calls, merge }] = [this.options, wanted];
     if (buckets.config(bucket).consistency === "consistent")
       return refused(
         `the bucket ${bucket} is consistent, and can't be linked: each site would decide conditions and transactions alone`,
@@ -61,15 +74,33 @@ export class LinkChecks {
         "bucket-linked",
         `the bucket ${bucket} takes its settings from the link ${called.terms.name}, and can call only one site`,
       );
+    const [wider] = links.flatMap((link) => {
+      if (isCalling(link) === calls) return [];
+      return (calls ? widerProblem(bucket, link.terms, wanted) : widerProblem(bucket, wanted, link.terms)) ?? [];
+    });
+    if (wider !== undefined) return refused(wider);
     // A bucket with keys, or with other links, may have values whose tombstones the other site has reaped (I649).
     const [mustBeUnused, mayBeTable] = [calls && !merge, links.length === 0 && this.#namesTable(bucket)];
-    if (mustBeUnused && links.length > 0) return used(`${bucket} is linked`);
+    if (mustBeUnused && links.length > 0) return used(bucket, "is linked", wanted);
     if (!mustBeUnused && !mayBeTable) return undefined;
     const has = yield* hasKeys(lister, bucket, limits.requestTimeoutMs);
     if (!has.ok) return has;
     if (has.value && mustBeUnused && !environment.injectedBugs.has("remade-link-unchecked"))
-      return used(`${bucket} has keys`);
+      return used(bucket, "has keys", wanted);
+    if (calls && wanted.readOnly && (yield* this.#hasDead(bucket))) return used(bucket, "has tombstones", wanted);
     return !has.value && mayBeTable ? refused(tableProblem(bucket)) : undefined;
+  }
+
+  /** A tombstone of an earlier copy would hide the inviting site's value, and could not delete it there. */
+  *#hasDead(bucket: string): Task<boolean> {
+    const { environment, buckets, doorReports } = this.options;
+    // The link waits for the end of this deletion.
+    if (buckets.deletedAt(bucket) !== NO_STAMP) return false;
+    for (let attempt = 1; ; attempt++) {
+      const reports = [...(yield* doorReports.gather(DEAD_TOPIC + bucket, limits.requestTimeoutMs)).values()];
+      if (!reports.includes("null") || attempt === COUNTING.attempts) return reports.includes("true");
+      yield* sleep(environment.clock, COUNTING.pauseMs, "the members to count their keys");
+    }
   }
 
   /** As on the command line, a bucket with the table's name goes first. */
@@ -81,25 +112,28 @@ export class LinkChecks {
   }
 }
 
-function namesRefusal({ name, buckets }: WantedLink): Outcome<never> | undefined {
+function namesRefusal({ name, buckets, prefix }: WantedLink): Outcome<never> | undefined {
   const table = buckets.find(isItemsBucket);
   if (table !== undefined) return refused(tableProblem(table));
-  const problem = linkNameProblem(name) ?? linkBucketsProblem(buckets);
+  const problem = linkNameProblem(name) ?? linkBucketsProblem(buckets) ?? linkPrefixProblem(prefix);
   return problem === undefined ? undefined : fail("bad-parameter", problem);
 }
 
-function renewalRefusal({ name, buckets, calls }: WantedLink, known: SiteLink): Outcome<never> | undefined {
-  if (isCalling(known) === calls && known.terms.buckets.join() === buckets.join()) return undefined;
+function renewalRefusal(wanted: WantedLink, known: SiteLink): Outcome<never> | undefined {
+  const [{ name, buckets, calls }, { terms }] = [wanted, known];
+  if (isCalling(known) === calls && terms.buckets.join() === buckets.join() && isSameNarrowing(terms, wanted)) return undefined;
   const role = isCalling(known) ? "calls another site" : "invites another site";
   return refused(
-    `the link ${name} ${role} for ${known.terms.buckets.join(", ")}; use another name, or end that link first with \`kvorum link remove ${operands(name)}\``,
+    `the link ${name} ${role} for ${coverageText(terms)}; use another name, or end that link first with \`kvorum link remove ${operands(name)}\``,
   );
 }
 
-function used(what: string): Outcome<never> {
-  return refused(
-    `the bucket ${what} here already. With --merge, the link keeps the data of both sites, also keys that only one of them has deleted`,
-  );
+function used(bucket: string, how: string, { prefix, readOnly }: Narrowing): Outcome<never> {
+  const outside = prefix && ". Keys outside its prefix stay at this site, where they can be read but not changed";
+  const advice = readOnly
+    ? `A read-only link needs an unused bucket; export what you need, and run ${bucketCommand(bucket, "--delete")}`
+    : `With --merge, the link keeps the data of both sites, also keys that only one of them has deleted${outside}`;
+  return refused(`the bucket ${bucket} ${how} here already. ${advice}`);
 }
 
 function refused(detail: string): Outcome<never> {

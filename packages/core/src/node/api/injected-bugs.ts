@@ -148,6 +148,11 @@ export const injectedBugs = {
   "position-without-end": "a position does not say where the feed ended (I649)",
   "failed-key-passed": "a position passes a key that the other site could not store (I647)",
   "unchanged-state-numbered": "a record gets a new number although its state is the same (I645)",
+  "foreign-key-offered": "a narrow link offers the keys that it should leave out (I1070)",
+  "foreign-offer-accepted": "a site takes a key outside the link's prefix, or from a read-only caller (I1072)",
+  "cursor-stuck-at-filtered": "a cursor does not pass a key outside the link's prefix (I1071)",
+  "read-only-unreleased": "a read-only caller reports no cursors, so its tombstones are never released (I1071)",
+  "unsettled-state-sent": "a read-only caller gets a state that no majority of the inviting site has (I1076)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

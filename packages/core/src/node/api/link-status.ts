@@ -8,6 +8,10 @@ export interface LinkStatus {
   /** The other site's addresses, with commas between them. Null at the inviting site. */
   readonly to: string | null;
   readonly buckets: readonly string[];
+  /** Only keys that begin with it are replicated. Null for all keys. */
+  readonly prefix: string | null;
+  /** Whether changes go only from the inviting site to the calling one. */
+  readonly readOnly: boolean;
   readonly state: LinkState;
   /** Why it is not `live`, if that is known. */
   readonly reason: string | null;
@@ -37,6 +41,8 @@ export function linkStatusOf(view: LinkView, mayList: MayList): LinkStatus {
     name: view.name,
     to: view.to || null,
     buckets: [...view.buckets],
+    prefix: view.prefix || null,
+    readOnly: view.readOnly,
     state: view.state,
     reason: view.reason || null,
     via: view.via || null,

@@ -1,5 +1,6 @@
 /** Links to other clusters, as the doors see them. */
 import type { Outcome } from "../../base/failure.js";
+import type { GivenNarrowing, Narrowing } from "../../links/narrowing.js";
 import type { LinkDialer, LinkListener, LinkSocket, LinkTargetCheck } from "../../ports/link-transport.js";
 
 type Reply<T> = (outcome: Outcome<T>) => void;
@@ -16,7 +17,7 @@ export interface FailedKey {
 }
 
 /** Times are milliseconds since the epoch, or 0 for never. */
-export interface LinkView {
+export interface LinkView extends Narrowing {
   readonly name: string;
   /** Empty at the inviting site. */
   readonly to: string;
@@ -39,14 +40,14 @@ export interface LinkView {
   readonly keysLeft: number;
 }
 
-export interface Invitation {
+export interface Invitation extends GivenNarrowing {
   readonly buckets: readonly string[];
   /** A new one, made by `tokenText`. */
   readonly token: string;
   readonly keepDeletesMs?: number | undefined;
 }
 
-export interface LinkOrder {
+export interface LinkOrder extends GivenNarrowing {
   /** One address, or several with commas between them. */
   readonly to: string;
   readonly token: string;
@@ -55,7 +56,7 @@ export interface LinkOrder {
   readonly insecure?: boolean | undefined;
   /** `first`: only if the link is new, here and at the other site. */
   readonly merge?: boolean | "first" | undefined;
-  /** With these, the link is added without calling. Otherwise the other site is asked for them. */
+  /** With these, the link is added without calling. Otherwise the other site is asked for them, and for the narrowing. */
   readonly buckets?: readonly string[] | undefined;
   /** Why the caller may not link these buckets; undefined if it may. */
   readonly forbids?: (buckets: readonly string[]) => string | undefined;

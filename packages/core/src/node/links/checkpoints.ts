@@ -47,12 +47,11 @@ export class Checkpoints {
   sendIfDue(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
     if (this.#isSending || nowMs - this.#sentAtMs < EAGER_PAUSE_MS) return;
-    const unsaved = this.feeds.unsaved();
-    if (unsaved.cursors.length > 0) this.#changedAtMs = nowMs;
+    if (this.feeds.hasUnsavedKeys) this.#changedAtMs = nowMs;
     if (nowMs - this.#changedAtMs > EAGER_MS && nowMs - this.#sentAtMs < linkLimits.heartbeatMs) return;
     const [{ completeMs, keysLeft }, { channel }] = [this.feeds, this.agreement];
     this.#sentAtMs = nowMs;
-    channel.scope.start(this.#send({ kind: "checkpoint", ...unsaved, completeMs, keysLeft }));
+    channel.scope.start(this.#send({ kind: "checkpoint", ...this.feeds.unsaved(), completeMs, keysLeft }));
   }
 
   *#send(message: LinkMessage<"checkpoint">): Task {

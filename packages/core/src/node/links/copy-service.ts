@@ -1,6 +1,9 @@
 /** Shows and stores this member's copies for a link, a batch at a time. */
 import { all, wait, type Task } from "../../base/task.js";
+import type { KeyId } from "../../base/key-id.js";
 import type { ArrivalRules } from "../../links/arrival.js";
+import { isReadOnlyCaller } from "../../links/link.js";
+import { replacingReaped } from "../../links/reaped-elsewhere.js";
 import type { Storage, StorageError } from "../../ports/storage.js";
 import type { AskCopies, ShownCopy, StoreCopies } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
@@ -9,7 +12,7 @@ import type { Fence } from "../membership/fence.js";
 import type { Placements } from "../membership/placements.js";
 import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
-import type { States } from "../replica/states.js";
+import type { Parsed, States } from "../replica/states.js";
 import { DISK_FULL, NOT_AGREED } from "./feed-service.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
 
@@ -52,8 +55,10 @@ export class CopyService {
   }
 
   *store(ask: StoreCopies, from: string): Task<Message> {
-    if (this.options.linked.agreedOn(ask) === undefined) return NOT_AGREED;
-    return { kind: "link-stored", problems: yield* all(ask.states.map((sent) => this.#merge(sent, from))) };
+    const link = this.options.linked.agreedOn(ask);
+    if (link === undefined) return NOT_AGREED;
+    const merges = ask.states.map((sent) => this.#merge(sent, from, isReadOnlyCaller(link)));
+    return { kind: "link-stored", problems: yield* all(merges) };
   }
 
   /** The state itself is left out if the asking member has it already, or if the reply has no `room` left for it. */
@@ -74,9 +79,10 @@ export class CopyService {
    * Gives the problem in words, or "" when the state is on disk. It also stores the tombstone of a key that is absent here,
    * because an older state may be on its way from a third site.
    */
-  *#merge(sent: StoreCopies["states"][number], from: string): Task<string> {
+  *#merge(sent: StoreCopies["states"][number], from: string, isReadOnly: boolean): Task<string> {
     const { placements, fence, replica, states, linked, arrivalRules } = this.options;
-    const [key, arrived] = [placements.keyOf(sent.id), states.receive(sent.body)];
+    const [key, received] = [placements.keyOf(sent.id), states.receive(sent.body)];
+    const arrived = received && isReadOnly ? yield* this.#replacingReaped(key, received) : received;
     if (!fence.admits(key.partition, sent, from)) return MOVED;
     if (arrived === undefined) return PROBLEMS.refused;
     if (linked.environment.injectedBugs.has("absent-tombstone-dropped") && replica.glance(key) === "absent")
@@ -91,5 +97,12 @@ export class CopyService {
     );
     if (!fence.serves(key.partition, sent)) return MOVED;
     return problem ? `says that ${problem}` : PROBLEMS[status];
+  }
+
+  *#replacingReaped(key: KeyId, arrived: Parsed): Task<Parsed> {
+    const { replica, states, linked } = this.options;
+    const held = recordOf(yield* wait<Held>((done) => replica.read(key, done)));
+    const state = held && replacingReaped(arrived.state, states.stateOf(held), linked.environment.clock.wallMs());
+    return state === undefined ? arrived : { state, body: states.encode(state) };
   }
 }

@@ -5,6 +5,7 @@ import { limits } from "../../base/limits.js";
 import { waitFor, type Task } from "../../base/task.js";
 import type { Cursor } from "../../links/feed.js";
 import { isCalling, linkBucketsProblem, linkNameProblem, type Pairing, type SiteLink } from "../../links/link.js";
+import { coverageText, isNarrow, isSameNarrowing, linkPrefixProblem, narrowingOf } from "../../links/narrowing.js";
 import {
   isTokenTaken,
   pair,
@@ -56,6 +57,11 @@ export interface Agreement {
 /** Ends a connection only so that the next one begins with what is in force now. */
 export const CHANGED: Halt = { state: "offline", reason: "the link or its buckets were changed" };
 
+const TOO_EARLY: Halt = {
+  state: "blocked",
+  reason: "a link with a prefix, or a read-only one, needs release 0.4 or later at both sites",
+};
+
 export const INVALID_GREETING = invalid("a greeting that no site can give");
 
 export class Handshake {
@@ -77,6 +83,7 @@ export class Handshake {
     const [{ environment, linked }, { channel }, calls] = [this.options, this, isCalling(this.link)];
     if (calls) this.#greet();
     const { greeting: other, wallMs: otherMs } = yield* channel.next("hello");
+    if (isNarrow(this.link.terms) && !other.knowsNarrowing) yield* this.#refuseEarlier(other);
     if (!calls && other.side.link === "") return yield* this.#answerProbe(other);
     const pairing = yield* this.#judge(other, otherMs);
     if (calls) {
@@ -108,9 +115,16 @@ export class Handshake {
         resyncs: this.resyncs,
         keepDeletesMs: terms.keepDeletesMs,
       },
+      ...{ ...narrowingOf(terms), knowsNarrowing: true },
       buckets: terms.buckets.map((name) => ({ name, settings: linked.settingsOf(name) })),
     };
     this.channel.send({ kind: "hello", greeting, wallMs: wallOf(environment.clock) });
+  }
+
+  /** Its probe is refused too, so that it does not store the link (I1075). */
+  *#refuseEarlier({ side }: Greeting): Task {
+    this.isGreeted = side.link !== "";
+    yield* this.channel.quit(TOO_EARLY);
   }
 
   /** A site that is about to add the link only asks what its token is for. */
@@ -131,10 +145,10 @@ export class Handshake {
     return halt === undefined ? pairing : yield* channel.quit(halt);
   }
 
-  #bucketsHalt({ buckets }: Greeting): Halt | undefined {
-    const { link } = this;
-    const [own, other] = [link.terms.buckets.join(", "), buckets.map(({ name }) => name).join(", ")];
-    if (own !== other) return this.#blocked(`the link is for ${own}, but at ${siteText(link, false)} for ${other}`);
+  #bucketsHalt(greeting: Greeting): Halt | undefined {
+    const [{ link }, buckets] = [this, greeting.buckets.map(({ name }) => name)];
+    const [own, other] = [coverageText(link.terms), coverageText({ ...greeting, buckets })];
+    if (link.terms.buckets.join() !== buckets.join() || !isSameNarrowing(link.terms, greeting)) return this.#blocked(`the link is for ${own}, but at ${siteText(link, false)} for ${other}`);
     const obstacle = this.options.linked.obstacle(link);
     return obstacle === undefined ? undefined : this.#blocked(obstacle);
   }
@@ -186,11 +200,11 @@ export class Handshake {
   }
 }
 
-export function isValidGreeting({ side, name, resyncs, buckets }: Greeting): boolean {
+export function isValidGreeting({ side, name, resyncs, buckets, prefix }: Greeting): boolean {
   return (
     [side.cluster, side.link].every((id) => /^[0-9a-f]{1,16}$/.test(id)) &&
     resyncs < 2 ** 30 &&
-    (linkNameProblem(name) ?? linkBucketsProblem(buckets.map((bucket) => bucket.name))) === undefined &&
+    (linkNameProblem(name) ?? linkPrefixProblem(prefix) ?? linkBucketsProblem(buckets.map((bucket) => bucket.name))) === undefined &&
     buckets.every((bucket, at) => bucket.name > (buckets[at - 1]?.name ?? "")) &&
     buckets.every(({ settings }) => parseSettings(settings) !== undefined)
   );

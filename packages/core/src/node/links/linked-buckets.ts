@@ -1,8 +1,8 @@
 /** What the settings of a link's buckets mean for it. States cross only between members that merge them by the same rules (I650). */
 import { Writer } from "../../base/bytes.js";
 import { NO_STAMP } from "../../base/hlc.js";
-import { kindOfId } from "../../base/key-id.js";
-import { isCalling, sourcesOf, type SiteLink } from "../../links/link.js";
+import { kindOfId, namesOf } from "../../base/key-id.js";
+import { isCalling, isReadOnlyCaller, sourcesOf, widerProblem, type SiteLink } from "../../links/link.js";
 import { pairingText, type Greeting } from "../../links/pairing.js";
 import { sourcesAfter, sourcesThrough } from "../../links/sources.js";
 import type { OfLink } from "../../wire/link-messages.js";
@@ -10,6 +10,7 @@ import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { LinkFacts } from "../membership/link-facts.js";
+import { idProblem } from "../rpc/message-check.js";
 import { alteredBy, isBinding, parseSettings, sharedOf, type ToldSettings } from "./shared-settings.js";
 
 export interface Adoption extends ToldSettings {
@@ -54,7 +55,14 @@ export class LinkedBuckets {
   }
 
   /** Why states of the link's buckets can't cross now. */
-  obstacle({ terms }: SiteLink): string | undefined {
+  obstacle(link: SiteLink): string | undefined {
+    const { terms } = link;
+    // Two members may have made the links at the same time.
+    for (const bucket of isCalling(link) ? [] : terms.buckets) {
+      const called = this.links.narrowCallOf(bucket);
+      const problem = called && widerProblem(bucket, terms, called.terms);
+      if (problem !== undefined) return problem;
+    }
     const consistent = terms.buckets.find((bucket) => this.buckets.config(bucket).consistency === "consistent");
     if (consistent !== undefined) return `the bucket ${consistent} is consistent`;
     if (this.environment.injectedBugs.has("link-despite-floor")) return undefined;
@@ -81,8 +89,23 @@ export class LinkedBuckets {
     return link && this.obstacle(link) === undefined && this.shapeOf(link) === shape ? link : undefined;
   }
 
-  covers({ terms }: SiteLink, id: Uint8Array): boolean {
-    const bucket = this.buckets.nameOf(id);
-    return terms.buckets.includes(bucket) && kindOfId(id) === this.buckets.kindOf(bucket);
+  /** Why the other site may not send this key. */
+  offerProblem(link: SiteLink, id: Uint8Array): string | undefined {
+    const bucket = idProblem(this.environment.primitives, id) === undefined ? this.buckets.nameOf(id) : "";
+    if (!link.terms.buckets.includes(bucket) || kindOfId(id) !== this.buckets.kindOf(bucket))
+      return "a key that is not of the link's buckets";
+    if (this.environment.injectedBugs.has("foreign-offer-accepted")) return undefined;
+    if (link.terms.readOnly && !isCalling(link)) return "a change over a read-only link";
+    return this.#isInPrefix(link, id) ? undefined : "a key outside the link's prefix";
+  }
+
+  /** Whether this site may name a key of the link's buckets to the other. */
+  mayOffer(link: SiteLink, id: Uint8Array): boolean {
+    if (this.environment.injectedBugs.has("foreign-key-offered")) return true;
+    return !isReadOnlyCaller(link) && this.#isInPrefix(link, id);
+  }
+
+  #isInPrefix({ terms: { prefix } }: SiteLink, id: Uint8Array): boolean {
+    return prefix === "" || namesOf(this.environment.primitives, id).key.startsWith(prefix);
   }
 }

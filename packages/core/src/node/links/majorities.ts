@@ -110,6 +110,21 @@ export class Majorities {
     return (yield* this.#run(keys, round, "one-owner-read")).map((poll) => this.#merged(poll));
   }
 
+  /**
+   * Stores the states that were read on a majority, if one lacks them. A read-only caller does not offer them back, and would
+   * keep a version permanently that this site loses with a single owner (I1076).
+   */
+  *settle(of: OfLink, keys: readonly KeyToRead[], reads: readonly KeyRead[]): Task<KeyRead[]> {
+    const unsettled = reads.flatMap((read, at) =>
+      "body" in read && read.digests.some((digest) => digest !== read.kept)
+        ? { id: (keys[at] as KeyToRead).id, body: read.body, at }
+        : [],
+    );
+    const [settled, problems] = [[...reads], yield* this.store(of, unsettled)];
+    for (const [place, { at }] of unsettled.entries()) if (problems[place]) settled[at] = { problem: problems[place] };
+    return settled;
+  }
+
   #merged(poll: Poll<KeyToRead, ShownCopy>): KeyRead {
     const { states, buckets } = this.options;
     const copies = [...poll.answers.values()];

@@ -9,7 +9,6 @@ import type { Room } from "../../links/room.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
-import { idProblem } from "../rpc/message-check.js";
 import { unexpected } from "./channel.js";
 import type { Agreement } from "./handshake.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
@@ -37,13 +36,15 @@ export class Receiver {
   ) {}
 
   offer(message: LinkMessage<"offer">): void {
-    const { environment, linked } = this.options;
+    const { linked } = this.options;
     const [{ link, channel }, { batch, keys }] = [this.agreement, message];
     if (this.#batches.has(batch) || this.#batches.size >= linkLimits.batchesMax) throw unexpected(message);
     if (keys.length === 0 || (keys.length > 1 && roomFor(keys) > 2 * linkLimits.batchBytesMax))
       throw new MalformedError("a batch that is empty or too large");
-    if (keys.some(({ id }) => idProblem(environment.primitives, id) !== undefined || !linked.covers(link, id)))
-      throw new MalformedError("a key that is not of the link's buckets");
+    for (const { id } of keys) {
+      const problem = linked.offerProblem(link, id);
+      if (problem !== undefined) throw new MalformedError(problem);
+    }
     this.#batches.add(batch);
     channel.scope.start(this.#receive(batch, keys), () => this.#batches.delete(batch));
   }

@@ -3,8 +3,9 @@ import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { operands } from "../../base/shell.js";
-import { isCalling, type SiteLink } from "../../links/link.js";
+import { COPY_ANEW, isCalling, type SiteLink } from "../../links/link.js";
 import { plainText } from "../../links/messages.js";
+import type { Narrowing } from "../../links/narrowing.js";
 import { restoredHalt, type Halt } from "../../links/pairing.js";
 import { parseLike, unlessMalformed } from "../../links/shapes.js";
 import { clusterIdText } from "../api/identity.js";
@@ -15,7 +16,7 @@ import { FACT_VERSION } from "../membership/facts.js";
 import type { Membership } from "../membership/membership.js";
 import { wallOf } from "./handshake.js";
 
-export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | "via" | "lagMs"> {
+export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | keyof Narrowing | "via" | "lagMs"> {
   /** Exceeds that of all reports which its author knew. */
   readonly serial: number;
   /** The terms under which it was made. After an operator's change, it says nothing about the state. */
@@ -64,7 +65,7 @@ export class LinkReports {
 
   view(link: SiteLink): LinkView {
     const { identity, clock } = this.options.environment;
-    const [{ name, to, buckets, tokenAt }, all] = [link.terms, this.#heard(link)];
+    const [{ name, to, buckets, prefix, readOnly, tokenAt }, all] = [link.terms, this.#heard(link)];
     const current = all.filter(({ terms }) => terms === termsText(link));
     const holder = current.find((report) => this.#holds(report));
     const { serial: _serial, terms: _terms, ...shown } = holder ?? { ...NOTHING, via: "" };
@@ -73,7 +74,7 @@ export class LinkReports {
     const restored = restoredHalt(link, clusterIdText(identity.clusterId));
     const { state, reason } = restored ?? holder ?? haltOf(link, current[0]);
     const advice = state === "diverged" ? `. ${adviceFor(link, restored)}` : "";
-    return { name, to, buckets, ...shown, ...times, lagMs, state, reason: reason + advice };
+    return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + advice };
   }
 
   /** Times from a clock that was ahead would hide all later ones. */
@@ -136,6 +137,7 @@ function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state"
 }
 
 function adviceFor(link: SiteLink, restored: Halt | undefined): string {
+  if (link.terms.readOnly) return `To go on, ${COPY_ANEW}`;
   const [name, { to, insecure }] = [operands(link.terms.name), link.terms];
   const flags = `${link.ca ? " --ca FILE" : ""}${insecure ? " --insecure" : ""}`;
   // A backup has no key for the token.

@@ -1,5 +1,5 @@
 /** One direction of a connection: offers the keys of the backlog, and sends the states that the other site wants. */
-import type { Task } from "../../base/task.js";
+import { run, waitFor, type Task } from "../../base/task.js";
 import { sizeProblem } from "../../links/arrival.js";
 import { offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
@@ -94,11 +94,18 @@ export class Sender {
     const { epochs, majorities } = this.options;
     const epoch = epochs.enter();
     try {
-      return yield* majorities.read(
-        this.agreement.of,
-        keys.map((key) => this.#toRead(key)),
-        room,
-      );
+      const { link, of } = this.agreement;
+      const asked = keys.map((key) => this.#toRead(key));
+      const reads = yield* majorities.read(of, asked, room);
+      if (!link.terms.readOnly || this.options.environment.injectedBugs.has("unsettled-state-sent")) return reads;
+      // The end of the connection does not recall the writes, so they have an epoch of their own.
+      const storing = epochs.enter();
+      return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {
+        run(majorities.settle(of, asked, reads), (settled) => {
+          epochs.leave(storing);
+          done(settled);
+        });
+      });
     } finally {
       epochs.leave(epoch);
     }

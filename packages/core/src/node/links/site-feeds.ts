@@ -3,6 +3,7 @@ import { sleep, waitFor, type Task } from "../../base/task.js";
 import { FeedReading, type Backlog } from "../../links/backlog.js";
 import { feedName, type Cursor } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
+import { isReadOnlyCaller } from "../../links/link.js";
 import { rolledBack } from "../../links/pairing.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { FeedSaid } from "../../wire/link-messages.js";
@@ -12,12 +13,14 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Agreement } from "./handshake.js";
+import type { LinkedBuckets } from "./linked-buckets.js";
 import { problemOf, type MemberCalls } from "./member-calls.js";
 
 export interface SiteFeedsOptions {
   readonly environment: Environment;
   readonly membership: Membership;
   readonly buckets: Buckets;
+  readonly linked: LinkedBuckets;
   readonly memberCalls: MemberCalls;
 }
 
@@ -81,9 +84,16 @@ export class SiteFeeds {
     return atMs > this.#gaveUpAtMs && atMs !== Infinity ? Math.floor(atMs) : 0;
   }
 
+  /** False if the cursors have only passed keys that the link leaves out. */
+  get hasUnsavedKeys(): boolean {
+    return this.unsaved().cursors.some((cursor) => cursor.count !== this.#savedOf(cursor).count);
+  }
+
   /** What the other site has yet to save. */
   unsaved(): { cursors: Cursor[]; gone: number[] } {
     const { memberTable } = this.options.membership;
+    if (isReadOnlyCaller(this.agreement.link) && this.options.environment.injectedBugs.has("read-only-unreleased"))
+      return { cursors: [], gone: [] };
     const cursors = [...this.#sources.values()].flatMap(({ feeds }) => feeds.map(({ crossed }) => crossed));
     const instances = new Set([...this.#saved.values()].map(({ instance }) => instance));
     return {
@@ -158,18 +168,22 @@ export class SiteFeeds {
     source.isBusy = false;
   }
 
+  /** The cursor passes the keys that a narrow link leaves out, and counts only the others (I1071). */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
+    const [{ environment, linked }, { link }] = [this.options, this.agreement];
     const { pages, mark, waitedMs, steadyMs } = said;
-    const end = this.options.environment.injectedBugs.has("position-without-end") ? 0n : said.end;
-    this.#gaveUpAtMs = Math.max(this.#gaveUpAtMs, this.options.environment.clock.monotonicMs() - steadyMs);
+    const end = environment.injectedBugs.has("position-without-end") ? 0n : said.end;
+    this.#gaveUpAtMs = Math.max(this.#gaveUpAtMs, environment.clock.monotonicMs() - steadyMs);
     source.entriesLeft = 0;
-    for (const [at, { entries, hasMore, keys }] of pages.slice(0, source.feeds.length).entries()) {
-      const [feed, last] = [source.feeds[at] as FeedReading, entries.at(-1)];
+    for (const [at, { entries: all, hasMore, keys }] of pages.slice(0, source.feeds.length).entries()) {
+      const entries = all.filter(({ id }) => linked.mayOffer(link, id));
+      if (entries[0] !== all[0] && environment.injectedBugs.has("cursor-stuck-at-filtered")) continue;
+      const [feed, last] = [source.feeds[at] as FeedReading, all.at(-1)];
       const { read } = feed;
       const cursor = last ? { ...read, reached: last.number, end, mark, count: read.count + entries.length } : read;
       this.backlog.add(feed, entries, cursor, hasMore ? 0 : askedMs + waitedMs);
-      // In a first copy, the keys that are not read yet. Later, at most the changes since.
-      if (hasMore)
+      // In a first copy, the keys that are not read yet. Later, at most the changes since. Both would count foreign keys.
+      if (hasMore && link.terms.prefix === "" && !isReadOnlyCaller(link))
         source.entriesLeft +=
           keys > cursor.count ? keys - cursor.count : Math.max(0, Math.min(keys, Number(end - cursor.reached)));
     }

@@ -63,6 +63,8 @@ export const versionKey = "state/version";
 const statePrefix = "state/";
 
 export const FACT_VERSION = 1;
+/** Release 0.3 would read the terms of a narrow link as those of a wide one. With this version it only passes them on (I1075). */
+export const NARROW_TERMS_VERSION = 2;
 /** The value of a fact whose key says all. */
 export const YES = /* @__PURE__ */ Uint8Array.of(FACT_VERSION, 1);
 /** For stored facts and this node's own: later than each time at which one can have been accepted. */
@@ -143,6 +145,7 @@ export function factProblem(
 }
 
 export function isKnownVersion(key: string, value: Uint8Array): boolean {
+  if (key.startsWith(linkPrefix) && value[0] === NARROW_TERMS_VERSION) return true;
   return key.startsWith(tokenPrefix) ? isTokenVersion(value[0]) : value[0] === FACT_VERSION;
 }
 

@@ -3,12 +3,14 @@ import { compareBytes, equalBytes, Reader, Writer } from "../../base/bytes.js";
 import { fail, ok } from "../../base/failure.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
 import type { Primitives } from "../../base/primitives.js";
-import { EXAMPLE_PARTS, linkBucketsProblem, linkNameProblem, type LinkParts, type SiteLink } from "../../links/link.js";
+import { EXAMPLE_PARTS, isCalling, linkBucketsProblem, linkNameProblem } from "../../links/link.js";
+import type { LinkParts, LinkTerms, SiteLink } from "../../links/link.js";
+import { isNarrow, WIDE } from "../../links/narrowing.js";
 import { successorOf } from "../../links/rivals.js";
 import { parseLike, unlessMalformed } from "../../links/shapes.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "./fact-store.js";
-import { FACT_VERSION, factProblem, linkPrefix } from "./facts.js";
+import { FACT_VERSION, factProblem, isKnownVersion, linkPrefix, NARROW_TERMS_VERSION } from "./facts.js";
 
 const NO_LINKS: readonly SiteLink[] = [];
 
@@ -18,6 +20,8 @@ export class LinkFacts {
   readonly #parts = new Map<string, Partial<SiteLink>>();
   readonly #links = new Map<string, SiteLink>();
   readonly #byBucket = new Map<string, readonly SiteLink[]>();
+  /** By bucket, until the next change. Each write asks. */
+  #narrowCalls: ReadonlyMap<string, SiteLink> | undefined;
   /** By id, until the next change. Each tick asks for every link. */
   readonly #successors = new Map<string, SiteLink | undefined>();
   readonly listeners = new Set<() => void>();
@@ -48,6 +52,16 @@ export class LinkFacts {
     return this.#byBucket.get(bucket) ?? NO_LINKS;
   }
 
+  /** The narrow link by which this site calls another for the bucket. */
+  narrowCallOf(bucket: string): SiteLink | undefined {
+    this.#narrowCalls ??= new Map(
+      this.all()
+        .filter((link) => isCalling(link) && isNarrow(link.terms))
+        .flatMap((link) => link.terms.buckets.map((each) => [each, link])),
+    );
+    return this.#narrowCalls.get(bucket);
+  }
+
   successorOf(link: SiteLink): SiteLink | undefined {
     if (link.pairing !== undefined) return undefined;
     if (!this.#successors.has(link.id)) this.#successors.set(link.id, successorOf(link, this.all()));
@@ -58,7 +72,7 @@ export class LinkFacts {
   publish<Part extends keyof LinkParts>(id: string, part: Part, content: LinkParts[Part], reply: Reply<true>): void {
     const key = `${linkPrefix}${id}/${part}`;
     const writer = new Writer(this.primitives.text);
-    writer.u8(FACT_VERSION);
+    writer.u8(part === "terms" && isNarrow(content as LinkTerms) ? NARROW_TERMS_VERSION : FACT_VERSION);
     writer.uvarint(this.stamp(this.#newest.get(key)?.stamp ?? NO_STAMP));
     writer.string(JSON.stringify(content));
     const value = writer.take();
@@ -80,11 +94,12 @@ export class LinkFacts {
 
   #learn(key: string, value: Uint8Array): void {
     const [id = "", part = ""] = key.slice(linkPrefix.length).split("/");
-    if (value[0] !== FACT_VERSION || !Object.hasOwn(EXAMPLE_PARTS, part)) return;
+    if (!isKnownVersion(key, value) || !Object.hasOwn(EXAMPLE_PARTS, part)) return;
     const reader = new Reader(this.primitives.text, value, 1);
     const [stamp, known] = [readStamp(reader), this.#newest.get(key)];
     if (known !== undefined && (stamp - known.stamp || compareBytes(value, known.value)) <= 0) return;
-    const content = unlessMalformed(() => parseLike(EXAMPLE_PARTS[part as keyof LinkParts], reader.string()));
+    const [example, defaults] = [EXAMPLE_PARTS[part as keyof LinkParts], part === "terms" ? WIDE : undefined];
+    const content = unlessMalformed(() => parseLike(example, reader.string(), defaults));
     const parts = { ...this.#parts.get(id), [part]: content };
     const { terms } = parts;
     if (content === undefined || (terms && (linkNameProblem(terms.name) ?? linkBucketsProblem(terms.buckets)))) return;
@@ -95,6 +110,7 @@ export class LinkFacts {
 
   #apply(id: string, link: SiteLink | undefined): void {
     this.#successors.clear();
+    this.#narrowCalls = undefined;
     for (const bucket of this.#links.get(id)?.terms.buckets ?? [])
       this.#byBucket.set(
         bucket,

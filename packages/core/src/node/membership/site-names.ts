@@ -65,7 +65,10 @@ export class SiteNames {
   }
 
   /** `ownName`: what the other site calls this one. */
-  hear({ id: link, terms }: SiteLink, ownName: string, instances: readonly ToldInstance[]): void {
+  hear(over: SiteLink, ownName: string, instances: readonly ToldInstance[]): void {
+    const { id: link, terms } = over;
+    // A read-only caller writes no version, and must not rename the sites that do.
+    if (terms.readOnly && !isCalling(over)) return;
     this.#consider(OWN + link, { site: ownName, hops: 0, link });
     for (const { instance, hops, site } of instances) {
       if (hops >= directoryLimits.hopsMax || (hops > 0 && this.#ownInstances.has(instance))) continue;
@@ -100,9 +103,11 @@ export class SiteNames {
     return this.#own.instances;
   }
 
-  /** A neighbour learns nothing of links that share no bucket with its own. */
+  /** A neighbour learns nothing of links that share no key with its own. */
   #concerns({ id, terms }: SiteLink, { link }: Naming): boolean {
-    return link !== id && this.links.get(link)?.terms.buckets.some((each) => terms.buckets.includes(each)) === true;
+    const other = link === id ? undefined : this.links.get(link)?.terms;
+    if (other === undefined || !other.buckets.some((each) => terms.buckets.includes(each))) return false;
+    return other.prefix.startsWith(terms.prefix) || terms.prefix.startsWith(other.prefix);
   }
 
   #consider(key: string, heard: Naming): void {
@@ -110,9 +115,15 @@ export class SiteNames {
     const hasRoom =
       this.#known.size < directoryLimits.namesMax &&
       (this.#countByLink.get(heard.link) ?? 0) < directoryLimits.ofLinkMax;
-    if (!(known ? replaces(heard, known, this.links.get(known.link) !== undefined) : hasRoom)) return;
+    if (!(known ? replaces(heard, known, this.#stands(known, heard)) : hasRoom)) return;
     this.#set(key, { ...heard, serial: (known?.serial ?? 0) + 1 });
     this.#save(key);
+  }
+
+  /** Of two links to one site, such as `hq` and `hq-prices`, the one that is not read-only gives it its name. */
+  #stands(known: Naming, heard: Naming): boolean {
+    const [old, other] = [this.links.get(known.link)?.terms, this.links.get(heard.link)?.terms];
+    return old !== undefined && !(old.readOnly && other?.readOnly === false && heard.hops === known.hops);
   }
 
   /** One write of a key at a time, so that a faulty site cannot pile them up. */

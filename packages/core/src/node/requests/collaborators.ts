@@ -14,6 +14,7 @@ import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Hints } from "../handoff/hints.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
+import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { SiteNames } from "../membership/site-names.js";
@@ -105,8 +106,14 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly actors: Actors;
 }
 
+/** Deciding whether a key may be written at all. */
+export interface WriteCheckParts extends Pick<Environment, "primitives"> {
+  readonly buckets: Pick<Buckets, "configOf" | "nameOf" | "isStray">;
+  readonly linkFacts: Pick<LinkFacts, "narrowCallOf">;
+}
+
 /** Functions on available keys, which read a key before they write it. */
-export interface FunctionParts extends Pick<
+export interface FunctionParts extends WriteCheckParts, Pick<
   Environment,
   "injectedBugs" | "self" | "settings" | "clock" | "primitives"
 > {
@@ -160,7 +167,7 @@ export interface RegisterParts extends Pick<Environment, "settings" | "clock" | 
 
 /** Choosing the way of a request. */
 export interface CoordinatorParts
-  extends BatchParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
+  extends BatchParts, WriteCheckParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
   readonly running: FunctionParts;

@@ -26,7 +26,7 @@ import { EMPTY_STATE } from "../../versions/key-state.js";
 import { withSharedExpiry } from "../../versions/shared-expiry.js";
 import { isExpired, type Sibling } from "../../versions/sibling.js";
 import { timedReadRefusal } from "./clock-check.js";
-import { kindRefusal, tableRefusal } from "./kind-check.js";
+import { kindRefusal, writeRefusal } from "./kind-check.js";
 import { readQuorum, writeQuorum } from "./quorum-plan.js";
 import { recordOf } from "../replica/held.js";
 import type { Copy } from "../replica/states.js";
@@ -151,8 +151,7 @@ export class Coordinator {
   /** `final`: a register's receipts for this write that its state may not cover, because its bucket was deleted. */
   #put(request: Request, command: PutCommand, reply: Reply<PutDone>, final: readonly Receipt[]): void {
     const { key } = request;
-    const { buckets } = this.node;
-    const refusal = tableRefusal(buckets.nameOf(key.id), request.door) ?? kindRefusal(buckets, request);
+    const refusal = writeRefusal(this.node, request);
     if (refusal !== undefined) return reply(refusal);
     const done = this.#remembering(command, reply);
     if (done === undefined) return;

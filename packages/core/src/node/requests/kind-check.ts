@@ -1,9 +1,10 @@
-/** Refuses a request whose id is of another kind than the keys of its bucket (I356), and a write that could spoil a table. */
+/** Refuses a request whose id is of another kind than the keys of its bucket (I356), and a write that could spoil a table or could not be replicated. */
 import { fail, type Outcome } from "../../base/failure.js";
-import { isItem, isRegister } from "../../base/key-id.js";
-import { isTableBucket, notOrderedText, SYSTEM_BUCKET } from "../../base/names.js";
+import { isItem, isRegister, namesOf } from "../../base/key-id.js";
+import { isTableBucket, notOrderedText, quote, SYSTEM_BUCKET } from "../../base/names.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
+import type { WriteCheckParts } from "./collaborators.js";
 import { denial } from "./denials.js";
 
 /** The node's own requests are not checked. Nor is one that another member has checked and forwarded, unless this node knows more. */
@@ -35,8 +36,27 @@ export function kindRefusal(
   );
 }
 
+/** Every write of a client passes here: a put, delete or patch, that of a document, and a function on a key's versions. */
+export function writeRefusal(node: WriteCheckParts, request: Request): Outcome<never> | undefined {
+  const bucket = node.buckets.nameOf(request.key.id);
+  return tableRefusal(bucket, request.door) ?? linkRefusal(node, bucket, request) ?? kindRefusal(node.buckets, request);
+}
+
+/** Such a write would stay at this site, while the link says that both have the same (I1073). */
+function linkRefusal({ linkFacts, primitives }: WriteCheckParts, bucket: string, { key, door }: Request): Outcome<never> | undefined {
+  const terms = linkFacts.narrowCallOf(bucket)?.terms;
+  if (terms === undefined || door === "node") return undefined;
+  const { name, prefix, readOnly } = terms;
+  if (readOnly)
+    return fail("bucket-linked", `the bucket ${bucket} is a read-only copy over the link ${name}; write at the other site`);
+  const named = namesOf(primitives, key.id).key;
+  if (named.startsWith(prefix)) return undefined;
+  const detail = `the link ${name} replicates only keys of ${bucket} that begin with ${quote(prefix)}, so ${quote(named)} can't be changed at this site`;
+  return fail("bucket-linked", detail);
+}
+
 /** Only DynamoDB's door checks that a value is an item with the right key, so clients of the others can't write one (I449). */
-export function tableRefusal(bucket: string, door: Request["door"]): Outcome<never> | undefined {
+function tableRefusal(bucket: string, door: Request["door"]): Outcome<never> | undefined {
   if (!isTableBucket(bucket) || door === "dynamodb" || door === "member" || door === "node") return undefined;
   return fail("forbidden", tableText(bucket));
 }

@@ -16,6 +16,8 @@ const REST_MS = { entry: 5, read: 100 };
 interface Visit {
   readonly links: readonly SiteLink[];
   readonly horizon: Horizon;
+  /** Then the horizon of a key may be later than that of the bucket. */
+  readonly hasPrefixes: boolean;
   readonly atMs: number;
   restMs: number;
   isResting: boolean;
@@ -57,7 +59,9 @@ export class HeldRecords {
   isHeld(id: Uint8Array, sinceMs: number, dueMs: number): boolean {
     const visit = this.#visitOf(id);
     if (visit === undefined || visit.isResting) return visit !== undefined;
-    const { link, writtenMs, otherMs } = visit.horizon;
+    const horizon = visit.hasPrefixes ? this.holds.horizonOf(this.#names.of(id), id) : visit.horizon;
+    if (horizon === undefined) return false;
+    const { link, writtenMs, otherMs } = horizon;
     // A stamp from a clock that was far ahead does not tell when the record was written.
     const isRecent = sinceMs > writtenMs && sinceMs <= this.environment.clock.wallMs() + limits.clockSkewMaxMs;
     return (isRecent || dueMs > otherMs) && this.note({ id, sinceMs }, link, "entry");
@@ -84,7 +88,8 @@ export class HeldRecords {
     const horizon = this.#visits.has(bucket) ? undefined : this.holds.horizonOf(bucket);
     if (horizon !== undefined) {
       const [links, atMs] = [this.holds.links.of(bucket), this.environment.clock.monotonicMs()];
-      this.#visits.set(bucket, { links, horizon, atMs, restMs: 0, isResting: false, oldest: undefined });
+      const hasPrefixes = links.some(({ terms }) => terms.prefix !== "");
+      this.#visits.set(bucket, { links, horizon, hasPrefixes, atMs, restMs: 0, isResting: false, oldest: undefined });
     }
     return this.#visits.get(bucket);
   }

@@ -1,6 +1,6 @@
 /** Keeps the dead records of a linked bucket until each of its links has released them (I648). */
 import { Reader, Writer } from "../../base/bytes.js";
-import { BucketNames } from "../../base/key-id.js";
+import { BucketNames, namesOf } from "../../base/key-id.js";
 import { seal, unseal } from "../../base/sealed.js";
 import type { Cursor, FeedNumber } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
@@ -64,16 +64,24 @@ export class LinkHolds {
   holderOf(id: Uint8Array, number: FeedNumber | undefined, dueMs: number): SiteLink | undefined {
     if (this.links.isEmpty || this.environment.injectedBugs.has("reaping-ignores-links")) return undefined;
     const bucket = this.#names.of(id);
-    return this.links.of(bucket).find((link) => {
+    return this.#linksOf(bucket, id).find((link) => {
       const isReleased = number !== undefined && number <= this.releaseOf(link, bucket).released.number;
       return !isReleased || dueMs > this.#timesOf(link).otherMs;
     });
   }
 
-  /** Undefined if the bucket is not linked. */
-  horizonOf(bucket: string): Horizon | undefined {
+  /** A link holds no key outside its prefix, so a device that is away delays only its own tombstones (I1071). */
+  #linksOf(bucket: string, id: Uint8Array | undefined): readonly SiteLink[] {
+    const all = this.links.of(bucket);
+    if (id === undefined || all.every(({ terms }) => terms.prefix === "")) return all;
+    const { key } = namesOf(this.environment.primitives, id);
+    return all.filter(({ terms }) => key.startsWith(terms.prefix));
+  }
+
+  /** Of the whole bucket, or of one of its keys. Undefined if that is not linked. */
+  horizonOf(bucket: string, id?: Uint8Array): Horizon | undefined {
     let found: Horizon | undefined;
-    for (const link of this.links.of(bucket)) {
+    for (const link of this.#linksOf(bucket, id)) {
       const { otherMs, keepMs } = this.#timesOf(link);
       const own = { link, writtenMs: otherMs - keepMs, stepMs: keepMs / STEPS };
       const furthest = found === undefined || own.writtenMs < found.writtenMs ? own : found;

@@ -1,6 +1,6 @@
 /** `link`: merges buckets with those of another cluster (decision 85). */
 import type { LinkStatus } from "@kvorum/core";
-import { operands } from "@kvorum/core/checks";
+import { coverageText, operands, quote } from "@kvorum/core/checks";
 import { Argument, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
@@ -14,6 +14,8 @@ import { printable } from "../output.js";
 
 interface LinkOptions extends ClientOptions, LinkTokenOptions {
   readonly bucket?: readonly string[];
+  readonly prefix?: string;
+  readonly readOnly?: boolean;
   readonly keepDeletes?: number;
   readonly to?: readonly string[];
   readonly ca?: string;
@@ -25,7 +27,7 @@ type Action = keyof typeof optionsOf;
 
 /** Those that an action takes, beside the options of all client commands. */
 const optionsOf = {
-  invite: ["bucket", "keepDeletes"],
+  invite: ["bucket", "prefix", "readOnly", "keepDeletes"],
   add: ["to", "linkToken", "linkTokenFile", "ca", "insecure", "merge"],
   list: [],
   wait: ["timeout"],
@@ -53,6 +55,8 @@ export function addLinkCommand(program: Command, cli: Cli): void {
     .addArgument(new Argument("<action>").choices(Object.keys(optionsOf)))
     .argument("[name]", "of the link at this site; usually that of the other site")
     .option("--bucket <bucket,…>", "invite: the buckets of the link", items)
+    .option("--prefix <prefix>", "invite: replicate only the keys that begin with it; it ends in / or :")
+    .option("--read-only", "invite: replicate only from this site to the other")
     .option(
       "--keep-deletes <duration>",
       "invite: how long a tombstone stays after the other site has it (default: 2d; at least 10m)",
@@ -103,9 +107,11 @@ async function list(cli: Cli, api: KvorumApi, options: LinkOptions): Promise<voi
 }
 
 async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
-  const { bucket: buckets = [], keepDeletes } = options;
+  const { bucket: buckets = [], prefix, readOnly, keepDeletes } = options;
   if (buckets.length === 0) throw usageError("--bucket is missing, such as --bucket carts,stock");
-  const order = { buckets, keepDeletes: keepDeletes && keepDeletes / 1_000 };
+  // An unset variable in a script must not open the whole bucket.
+  if (prefix === "") throw usageError("--prefix is empty; leave it out to link all keys");
+  const order = { buckets, prefix, readOnly, keepDeletes: keepDeletes && keepDeletes / 1_000 };
   const link = await api.submit<LinkStatus & { readonly token: string }>("PUT", pathOf(name), order);
   if (options.json === true) return await cli.printJson(link);
   await cli.print(`${link.token}\n`);
@@ -113,7 +119,7 @@ async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptio
   const token = cli.io.stdout.isTTY === true && cli.io.stderr.isTTY === true ? link.token : "TOKEN";
   const ca = api.http.security.tls === undefined ? "" : " --ca ca.crt";
   cli.say(
-    `This token is for ${printable(link.buckets.join(", "))}, and is shown only now. It replaces any earlier one of this link.`,
+    `This token is for ${printable(coverageText(link))}, and is shown only now. It replaces any earlier one of this link.`,
   );
   cli.say("Run this at the other site, with a name for this site and an address that it can reach:");
   cli.say(`  ${cli.command("link add")} NAME --to ${operands(api.http.url)}${ca} --link-token ${token}`);
@@ -137,14 +143,16 @@ async function report(cli: Cli, api: KvorumApi, changed: LinkStatus, options: Li
   if (options.merge === true) cli.say(MERGE_WARNING);
   const link = await afterConnecting(api, changed);
   if (options.json === true) return await cli.printJson(link);
-  cli.say(printable(`the link ${link.name} for ${link.buckets.join(", ")} is ${stateText(link)}`));
+  cli.say(printable(`the link ${link.name} for ${coverageText(link)} is ${stateText(link)}`));
+  if (options.merge === true && link.prefix)
+    cli.say(printable(`keys that do not begin with ${quote(link.prefix)} stay at their site; the calling site can read its own, but not change them`));
   if (link.state !== "diverged") cli.say(`to wait for all keys: ${cli.command("link wait")} ${operands(link.name)}`);
 }
 
 async function wait(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
   const link = await waitForSync(cli, api, name, options.timeout ?? WAIT_MS, options.json !== true);
   if (options.json === true) return await cli.printJson(link);
-  cli.say(printable(`${name}: all earlier writes to ${link.buckets.join(", ")} are on both sites`));
+  cli.say(printable(`${name}: all earlier writes to ${coverageText(link)} are on both sites`));
 }
 
 async function remove(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {

@@ -1,6 +1,6 @@
 /** The status of links, for people. */
 import type { LinkState, LinkStatus } from "@kvorum/core";
-import { durationText, shownNames } from "@kvorum/core/checks";
+import { durationText, narrowingText, shownNames } from "@kvorum/core/checks";
 import type { Cli } from "../cli.js";
 import { asTyped } from "../examples.js";
 import { plural, printable, type Colours } from "../output.js";
@@ -12,7 +12,7 @@ export function linkTable({ colours, invocation }: Cli, links: readonly LinkStat
     printable(link.name),
     stateCell(link.state, colours),
     durationText(link.lagSeconds * 1_000) + (link.syncedAt === null ? ", never synced" : ""),
-    ...[link.buckets.join(" "), link.via ?? "-", link.to ?? "(calls this site)"].map(printable),
+    ...[bucketsCell(link), link.via ?? "-", link.to ?? "(calls this site)"].map(printable),
   ]);
   const notes = links.flatMap(notesOn).map((note) => `${asTyped(printable(note), invocation)}\n`);
   const table = columns(colours, ["link", "state", "lag", "buckets", "via", "to"], rows);
@@ -36,6 +36,11 @@ function notesOn(link: LinkStatus): string[] {
   const details = detailsOf(isRepeated ? { ...link, reason: null } : link);
   const keys = link.failedKeys.map((failed) => `  ${shownNames(failed)}: ${failed.reason}`);
   return details === "" ? [] : [`${link.name}: ${details}`, ...keys];
+}
+
+function bucketsCell(link: LinkStatus): string {
+  const narrowing = narrowingText(link);
+  return link.buckets.join(" ") + (narrowing && ` (${narrowing})`);
 }
 
 function stateCell(state: LinkState, colours: Colours): string {

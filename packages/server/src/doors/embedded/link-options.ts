@@ -1,6 +1,7 @@
 /** The option `links` of `open`, with the checks that need no data folder. */
 import { warnOfUnknown } from "@kvorum/client/internal";
-import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, type StandingOrder } from "@kvorum/core";
+import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, linkPrefixProblem } from "@kvorum/core";
+import type { StandingOrder } from "@kvorum/core";
 import { checkLinkTarget } from "../../links/target.js";
 import { ConfigError } from "../../config/config-error.js";
 import { inCalls } from "./link-words.js";
@@ -13,6 +14,10 @@ export interface LinkOptions {
   readonly token: string;
   /** All buckets of the invitation. They can't change later. */
   readonly buckets: readonly string[];
+  /** The invitation's `--prefix`. Writes of other keys in these buckets are refused with `bucket-linked`. */
+  readonly prefix?: string | undefined;
+  /** The invitation's `--read-only`. All writes to these buckets are refused with `bucket-linked`. */
+  readonly readOnly?: boolean | undefined;
   /** The certificate of the other site's authority in PEM, if the system does not trust it. */
   readonly ca?: string | Uint8Array | undefined;
   /** Allows `http://` beyond loopback, where others can read the token and the data. */
@@ -31,6 +36,8 @@ const shapes: Record<keyof LinkOptions, readonly [words: string, fits: (value: u
   to: ["an address such as https://hq.example, or a list of them", (value) => isText(value) || isTexts(value)],
   token: ["the text that `kvorum link invite` has printed", isText],
   buckets: ["a list of the invitation's buckets", isTexts],
+  prefix: ["the invitation's prefix, such as shop7/", (value) => value === undefined || isText(value)],
+  readOnly: ["true or false", isFlag],
   ca: ["the contents of a PEM file", (value) => value === undefined || isText(value) || ArrayBuffer.isView(value)],
   insecure: ["true or false", isFlag],
   merge: ["true or false", isFlag],
@@ -65,13 +72,15 @@ function orderOf(name: string, given: unknown, isNodeInsecure: boolean): Standin
   for (const [option, [words, fits]] of Object.entries(shapes))
     if (!fits(Reflect.get(given, option))) throw new ConfigError(`links.${name}.${option} must be ${words}`);
 
-  const { to, token, buckets, ca, insecure, merge } = given as LinkOptions;
+  const { to, token, buckets, prefix = "", readOnly, ca, insecure, merge } = given as LinkOptions;
   const pem = typeof ca === "object" ? new TextDecoder().decode(ca) : ca;
   const target = checkLinkTarget({ to: [to].flat().join(), token: token.trim(), ca: pem, insecure }, isNodeInsecure);
   if (!target.ok) throw linkError(name, target.failure.detail);
-  const order = { ...target.value, buckets: [...new Set(buckets)].sort(), merge };
-  const problem = linkBucketsProblem(order.buckets) ?? linkOrderProblem(order);
+  const order = { ...target.value, buckets: [...new Set(buckets)].sort(), prefix, readOnly, merge };
+  const problem = linkBucketsProblem(order.buckets) ?? linkPrefixProblem(prefix) ?? linkOrderProblem(order);
   if (problem !== undefined) throw linkError(name, problem);
+  if (readOnly === true && merge === true)
+    throw linkError(name, "a read-only link can't merge, because nothing goes to the inviting site");
   return order;
 }
 

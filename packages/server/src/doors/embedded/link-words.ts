@@ -8,6 +8,7 @@ export function inCalls(text: string): string {
     .replaceAll(COMMAND, (_, verb: string, rest: string) => callOf(verb, rest.split(" ").filter(Boolean)))
     .replaceAll(/\bremove th(?:e|at) link\b(?! \()/g, "$& (`kv.links.remove`)")
     .replaceAll(/`kvorum bucket (\S+) --conflicts lww`/g, '`kv.configure("$1", { conflicts: "lww" })`')
+    .replaceAll(/`kvorum bucket (\S+) --delete`/g, '`kv.deleteBucket("$1")`')
     .replaceAll(/(?<= )(?<!`kvorum [^`]*)--(merge|insecure)(?![\w-])/g, "`$1: true`")
     .replaceAll(/(?<= )--ca(?![\w-])/g, "the option `ca`");
 }

@@ -1,13 +1,14 @@
 /** After the healing, the sites become equal, reap their tombstones, fall silent, and hold what the clients were told (I666). */
-import { limits, valued, type LinkMessage, type Sibling } from "@kvorum/core";
+import { formatDot, limits, valued, type LinkMessage, type Sibling } from "@kvorum/core";
 import type { Excuse } from "../../excuses.js";
 import { waitingJobs } from "../../world/waiting-jobs.js";
 import { EPOCH_MS } from "../../world/wall-clock.js";
 import { described, tagIn, type SiteWrite } from "../ledger.js";
 import type { LinkedWorld } from "../linked-world.js";
 import { editsIn, paperOf } from "../papers.js";
-import type { Site } from "../site.js";
+import type { Copy, Site } from "../site.js";
 import { copyText } from "./disk-watch.js";
+import { isReadOnly, sharersOf, STAYS_OUTSIDE } from "./narrowing.js";
 
 const REST_MS = 120_000;
 const LOOK_MS = 1_000;
@@ -69,11 +70,23 @@ function firstKey({ ledger, sites }: LinkedWorld, isWrong: (key: string) => bool
   return `${key}: ${held.join("; ")}`;
 }
 
-/** Each site reaps an expired value at its own time. */
-function isEqual({ sites, timeline }: LinkedWorld, key: string): boolean {
-  const copies = sites.flatMap((site) => site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0]));
-  const hasExpired = ({ expiresAtMs = Infinity }: Sibling): boolean => expiresAtMs < EPOCH_MS + timeline.nowMs;
-  return new Set(copies.map((copy) => (copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest))).size === 1;
+/**
+ * Each site reaps an expired value at its own time. A read-only caller may remember versions that the inviting site has
+ * reaped, so it must have the same values, but not the same vector.
+ */
+function isEqual(world: LinkedWorld, key: string): boolean {
+  const hasExpired = ({ expiresAtMs = Infinity }: Sibling): boolean => expiresAtMs < EPOCH_MS + world.timeline.nowMs;
+  const stateOf = (copy: Copy | undefined): unknown => (copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest);
+  const valuesOf = (copy: Copy | undefined): string =>
+    (copy ? valued(copy.state) : []).flatMap((each) => (hasExpired(each) ? [] : formatDot(each.dot))).join();
+  const copies = new Map(world.sites.map((site) => [site, site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0])]));
+  const agree = (some: readonly Site[], shown: typeof stateOf): boolean =>
+    new Set(some.flatMap((site) => copies.get(site)).map(shown)).size === 1;
+  return world.sites.every((site) => {
+    const sharers = sharersOf(world, site, key);
+    if (isReadOnly(world, site)) return agree([site], stateOf) && agree(sharers, valuesOf);
+    return agree(sharers.filter((each) => !isReadOnly(world, each)), stateOf);
+  });
 }
 
 /** After its time has leapt, a site keeps expired values for a day (decision 29). */
@@ -89,11 +102,16 @@ function hasDead(site: Site, key: string, onlyTombstones: boolean): boolean {
 
 function judgeKey(world: LinkedWorld, key: string): void {
   const { ledger, disks, sites } = world;
-  const writes = ledger.writes.filter((write) => write.key === key);
+  const all = ledger.writes.filter((write) => write.key === key);
   for (const site of sites) {
+    const sharers = sharersOf(world, site, key);
+    const writes = all.filter((write) => sharers.includes(write.site));
     const [copy] = site.copiesOf(key, site.ownersOf(key));
     const values = copy === undefined ? [] : valued(copy.state);
     const tags = key.startsWith("papers/") ? editsIn(paperOf(ledger, site, key, values)) : values.map(tagIn);
+    // A twin has the foreign keys of the site from whose backup it was made.
+    for (const write of site.name === "twin" ? [] : all)
+      if (!writes.includes(write) && tags.includes(write.tag)) ledger.report(STAYS_OUTSIDE, `${site.name} has ${described(write)}`);
     for (const write of writes.filter(({ kind }) => kind !== "delete")) {
       const later = writes.filter(({ replaces, outcome }) => outcome !== "not-done" && replaces.includes(write.tag));
       const version = disks.versionOf(key, write.tag);

@@ -5,6 +5,7 @@ import { described, tagIn, type Ledger, type SiteWrite } from "../ledger.js";
 import type { Line } from "../line.js";
 import type { Site } from "../site.js";
 import type { DiskWatch } from "./disk-watch.js";
+import { carries } from "./narrowing.js";
 
 const LOOK_MS = 500;
 /** Members agree on the time only so closely. */
@@ -26,6 +27,7 @@ export function* watchStatus(line: Line, ledger: Ledger, disks: DiskWatch): Erra
     for (const write of ledger.writes) {
       const { site, outcome, endMs } = write;
       if (outcome !== "done" || endMs < checkedMs || endMs >= syncedMs || (site !== caller && site !== host)) continue;
+      if (!carries(line, site, write.key)) continue;
       write.isSynced = true;
       ledger.mark("syncedAt was checked");
       if (!hasArrived(write, otherOf(site), disks))

@@ -1,5 +1,5 @@
 /** The stage of a directed scenario with linked sites, named a, b and c. They share the bucket `carts` once they are linked. */
-import type { InjectedBug, LinkMessage } from "@kvorum/core";
+import { WIDE, type InjectedBug, type LinkMessage } from "@kvorum/core";
 import type { Violation } from "../../run/result.js";
 import type { RunOptions } from "../../run/runner.js";
 import type { SceneOptions } from "../../scenarios/scene.js";
@@ -20,6 +20,8 @@ export interface LinkedScenario {
   /** Default: two sites of one member. */
   readonly sites?: readonly Partial<WorldShape>[];
   readonly keepDeletesMs?: number;
+  /** After this time it has waited in vain. */
+  readonly playMs?: number;
   readonly play: (scene: LinkedScene, ...sites: Site[]) => Errand;
 }
 
@@ -34,9 +36,10 @@ export class LinkedScene extends LinkOperator {
   }
 
   /** Links two sites, and waits until they are in sync. Calls reach the member `door`. */
-  *join(caller: Site, host: Site, { merge = false, door = "n1" } = {}): Errand<Line> {
+  *join(caller: Site, host: Site, { merge = false, door = "n1", narrowing = WIDE } = {}): Errand<Line> {
     const line = this.world.addLine(caller, host, DELAY_MS);
     line.door = door;
+    line.narrowing = narrowing;
     yield* this.link(line, merge);
     yield* this.wait(line);
     return line;
@@ -54,6 +57,14 @@ export class LinkedScene extends LinkOperator {
     yield* until(() => site.copiesOf(KEY).length === 0);
   }
 
+  /** Restarts a site of one member with a bug of its own, or without it again. */
+  *spoil(site: Site, bug: InjectedBug | undefined): Errand {
+    if (bug === undefined) site.plants.clear();
+    else site.plants.add(bug);
+    yield* this.restart(site);
+    this.world.faulty[bug === undefined ? "delete" : "add"](site);
+  }
+
   *restart(site: Site, member = "n1"): Errand {
     site.crash(member, "power");
     site.start(member);
@@ -66,7 +77,7 @@ export function playLinked(
   seed: number,
   options: RunOptions & Pick<SceneOptions, "excused">,
 ): readonly Violation[] {
-  const { sites: shapes = [{}, {}], keepDeletesMs = 500 } = scenario;
+  const { sites: shapes = [{}, {}], keepDeletesMs = 500, playMs = PLAY_MS } = scenario;
   const world = new LinkedWorld(seed, options);
   const { timeline, ledger } = world;
   const sites = shapes.map((shape, at) =>
@@ -74,7 +85,7 @@ export function playLinked(
   );
   timeline.until(() => sites.every(({ settled }) => settled), PLAY_MS, 100);
   const isOver = world.begin(scenario.play(new LinkedScene(world, ["carts"], keepDeletesMs), ...sites));
-  if (!timeline.until(isOver, PLAY_MS, 100))
+  if (!timeline.until(isOver, playMs, 100))
     ledger.report("comes-to-rest", `the scenario waits in vain. ${linkProblems(world).join("; ")}`);
   healSites(world);
   judgeSites(world, REST_MS);

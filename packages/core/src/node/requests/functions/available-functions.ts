@@ -11,7 +11,7 @@ import type { VersionsOperation } from "../../api/functions.js";
 import type { Request } from "../../api/request.js";
 import type { FunctionParts } from "../collaborators.js";
 import { notOwner, type Forwarding } from "../forwarding.js";
-import { kindRefusal, tableRefusal } from "../kind-check.js";
+import { writeRefusal } from "../kind-check.js";
 import { writeQuorum } from "../quorum-plan.js";
 import { livingOwners } from "./quorum-or-one.js";
 import type { Rounds } from "./rounds.js";
@@ -30,10 +30,10 @@ export class AvailableFunctions {
   }
 
   run(request: Request, operation: VersionsOperation, isRetry: boolean, reply: Reply<FunctionReply>): void {
-    const { self, buckets, primitives, settings } = this.node;
+    const { self, primitives, settings } = this.node;
     const { function: called, argument, name } = operation;
     const { id } = request.key;
-    const refusal = tableRefusal(buckets.nameOf(id), request.door) ?? kindRefusal(buckets, request);
+    const refusal = writeRefusal(this.node, request);
     if (refusal !== undefined) return reply(refusal);
     if (isRegister(id)) return reply(fail("bad-parameter", "the keys of a consistent bucket have no siblings"));
     const named = name && { id: operationIdOf(primitives, name.id.toString(16)), check: BigInt(name.check >>> 0) };
@@ -79,8 +79,8 @@ export class AvailableFunctions {
     tag: OperationTag | undefined,
     reply: Reply<FunctionReply>,
   ): void {
-    const { self, buckets } = this.node;
-    const refusal = request.placement.all.includes(self) ? kindRefusal(buckets, request) : notOwner(self);
+    const { self } = this.node;
+    const refusal = request.placement.all.includes(self) ? writeRefusal(this.node, request) : notOwner(self);
     if (refusal === undefined) this.#runHere(request, operation, tag, reply);
     else reply(refusal);
   }

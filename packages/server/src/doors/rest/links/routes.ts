@@ -53,12 +53,12 @@ function put(exchange: Exchange, name: string, body: Uint8Array): void {
 }
 
 function invite(exchange: Exchange, name: string, document: unknown): void {
-  const { buckets, keepDeletes } = checkDocument(linkInvitation, document);
+  const { buckets, prefix, readOnly, keepDeletes } = checkDocument(linkInvitation, document);
   const keepDeletesMs = keepDeletes === undefined ? undefined : keepDeletesMsOf(keepDeletes);
   requireBuckets(exchange, buckets);
   const token = tokenText(randomBytes(TOKEN_BYTES));
   exchange.ask<LinkView>(
-    (reply) => exchange.door.node.linkAdmin.invite(name, { buckets, token, keepDeletesMs }, reply),
+    (reply) => exchange.door.node.linkAdmin.invite(name, { buckets, prefix, readOnly, token, keepDeletesMs }, reply),
     (view) => answer(exchange, view, { change: "invite", keepDeletesMs }, token),
   );
 }
@@ -90,7 +90,9 @@ function remove(exchange: Exchange, name: string): void {
 /** The request's own audit line has only its path, and so does not tell which data goes where. */
 function answer(exchange: Exchange, view: LinkView, about: object, token?: string): void {
   const { door, caller } = exchange;
-  door.log("info", "audit", { door: "http", by: caller.name, link: view.name, buckets: view.buckets.join(), ...about });
+  const { name: link, buckets, prefix, readOnly } = view;
+  const narrowing = { ...(prefix !== "" && { prefix }), ...(readOnly && { readOnly }) };
+  door.log("info", "audit", { door: "http", by: caller.name, link, buckets: buckets.join(), ...narrowing, ...about });
   exchange.json(200, { ...statusOf(exchange, view), token });
 }
 

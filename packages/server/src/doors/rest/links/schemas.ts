@@ -5,6 +5,10 @@ import { count, timestamp } from "../openapi/schema-parts.js";
 
 export const linkInvitation = z.strictObject({
   buckets: z.array(z.string()).meta({ description: "Available buckets, plain or ordered" }),
+  prefix: z.string().optional().meta({
+    description: "Replicate only the keys that begin with it. It ends in / or :, and never changes",
+  }),
+  readOnly: z.boolean().optional().meta({ description: "Replicate only from this site to the other. It never changes" }),
   keepDeletes: z.union([z.number(), z.string()], "expected seconds, or a duration such as 7d").optional().meta({
     description:
       "How long a tombstone stays after the other site has it: seconds, or a duration such as 7d. At least ten minutes; left out: two days, or what the link has",
@@ -29,6 +33,8 @@ export const linkStatus = z.object({
   name: z.string(),
   to: z.string().nullable().meta({ description: "Null at the inviting site" }),
   buckets: z.array(z.string()),
+  prefix: z.string().nullable().meta({ description: "Only keys that begin with it are replicated. Null for all keys" }),
+  readOnly: z.boolean().meta({ description: "Whether changes go only from the inviting site to the calling one" }),
   state: z.enum(linkStates),
   reason: z.string().nullable().meta({ description: "Why it is not live, for people" }),
   via: z.string().nullable().meta({ description: "The member that holds the connection" }),

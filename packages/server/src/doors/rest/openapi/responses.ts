@@ -27,6 +27,7 @@ export const write: ProblemName[] = [
   "too-many-siblings",
   "idempotency-mismatch",
   "clock-skew",
+  "bucket-linked",
   "storage-full",
 ];
 
