@@ -3,7 +3,7 @@
  * with the token's grant key (decision 87). This file has what the signer and the members must agree on.
  */
 import { sharedLimits } from "../base/limits.js";
-import { bucketProblem, keyProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
+import { bucketProblem, keyPrefixProblem, keyProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
 import { hexOf } from "./token.js";
 
 const grantRights = ["read", "list", "write"] as const;
@@ -84,9 +84,7 @@ function entryProblem(entry: unknown): string | undefined {
 
 function prefixProblem(prefix: unknown): string | undefined {
   if (typeof prefix !== "string") return `prefix is a string, not ${shown(prefix)}`;
-  if (prefix === "") return undefined;
-  if (prefix.endsWith("/") || prefix.endsWith(":")) return keyProblem(prefix, true);
-  return `the prefix ${quote(prefix)} must end in / or :, because the prefix "ada" would also cover "adam"`;
+  return keyPrefixProblem(prefix);
 }
 
 function shown(value: unknown): string {

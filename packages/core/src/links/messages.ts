@@ -59,7 +59,10 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
       writer.string(JSON.stringify(greeting));
       writer.u48(wallMs);
     },
-    read: (reader) => ({ greeting: parseLike(EMPTY_GREETING, reader.string(), GREETING_DEFAULTS), wallMs: reader.u48() }),
+    read: (reader) => ({
+      greeting: parseLike(EMPTY_GREETING, reader.string(), GREETING_DEFAULTS),
+      wallMs: reader.u48(),
+    }),
   },
   resume: {
     write: (writer, { cursors }) => writeCursors(writer, cursors),

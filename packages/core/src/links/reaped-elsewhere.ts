@@ -9,7 +9,9 @@ import { isExpired } from "../versions/sibling.js";
 export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number): KeyState | undefined {
   // A state without a new version may only have been overtaken by a later one.
   if (arrived.siblings.every(({ dot }) => held.vector.covers(dot))) return undefined;
-  const reaped = held.siblings.filter((each) => (each.deleted || isExpired(each, nowMs)) && !arrived.vector.covers(each.dot));
+  const reaped = held.siblings.filter(
+    (each) => (each.deleted || isExpired(each, nowMs)) && !arrived.vector.covers(each.dot),
+  );
   if (reaped.length === 0) return undefined;
   return { siblings: arrived.siblings, vector: reaped.reduce((vector, { dot }) => vector.with(dot), arrived.vector) };
 }

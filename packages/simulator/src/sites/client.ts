@@ -128,7 +128,9 @@ export class SiteClient {
     write.isStrict = reply?.kind === "put-done" && reply.fallbacks === 0 && w === undefined;
     const isRefused = failure?.code === "bucket-linked";
     if (isRefused) world.ledger.mark(REFUSED);
-    if (isRefused ? line !== undefined && carries(line, site, key) : write.outcome === "done" && wasBarred && isBarred())
+    if (
+      isRefused ? line !== undefined && carries(line, site, key) : write.outcome === "done" && wasBarred && isBarred()
+    )
       world.ledger.report("narrow-callers-refuse", `${described(write)} is ${write.outcome} at ${via}`);
     if (reply?.kind === "put-done" && reply.fallbacks > 0) world.ledger.mark("a fallback took a linked write");
     world.tell(`${described(write)}, after [${replaces.join(", ")}]: ${write.outcome} ${failure?.detail ?? ""}`);

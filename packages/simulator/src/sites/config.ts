@@ -52,15 +52,27 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
     const nodes = own.pick(at === large ? [2, 3, 3, 4] : layout === "pair" ? [1, 1, 1, 2, 3] : [1, 1, 1, 1, 1, 2, 3]);
     const narrowing = narrowings[at] as Narrowing;
     const begins = at === 0 ? "used" : own.pick(["bare", "empty", narrowing.readOnly ? "empty" : "used"] as const);
-    return { ...drawSite(own, nodes, goesBack && at === troubled), operations: STEPS / callees.length, calls, begins, narrowing };
+    return {
+      ...drawSite(own, nodes, goesBack && at === troubled),
+      operations: STEPS / callees.length,
+      calls,
+      begins,
+      narrowing,
+    };
   });
   const hasWrongClocks =
-    trouble === "clock" || sites.some(({ families, clockOffsetMs = 0 }) => families.includes("clock") || Math.abs(clockOffsetMs) > 300);
+    trouble === "clock" ||
+    sites.some(({ families, clockOffsetMs = 0 }) => families.includes("clock") || Math.abs(clockOffsetMs) > 300);
   // Real clocks differ by far less than `keepDeletes`. Here a reaped delete could outrank a later write at a read-only caller.
   const lacksLatest = hasWrongClocks && narrowings.some(({ readOnly }) => readOnly);
   return {
     ...{ layout, sites, trouble, troubled, activeMs: ACTIVE_MS },
-    buckets: ["carts", ...(["items", "latest", "papers"] as const).filter((name) => rng.chance(0.5) && !(name === "latest" && lacksLatest))],
+    buckets: [
+      "carts",
+      ...(["items", "latest", "papers"] as const).filter(
+        (name) => rng.chance(0.5) && !(name === "latest" && lacksLatest),
+      ),
+    ],
     keepDeletesMs: rng.pick([500, 500, 2_000]),
     delayMs: rng.pick([2, 20, 50, 150]),
     awaitsExpiry: rng.chance(0.02),
@@ -70,7 +82,9 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
 /** For each site. A narrow caller invites only links that are at least as narrow, so a triangle has none. */
 function drawNarrowings(rng: Rng, layout: keyof typeof layouts, mayBeReadOnly: boolean): Narrowing[] {
   const [drawn, isWide] = [[WIDE], layout === "triangle" || rng.chance(0.4)];
-  const choices = ["", "", ...PREFIXES].flatMap((prefix) => [false, mayBeReadOnly].map((readOnly) => ({ prefix, readOnly })));
+  const choices = ["", "", ...PREFIXES].flatMap((prefix) =>
+    [false, mayBeReadOnly].map((readOnly) => ({ prefix, readOnly })),
+  );
   for (const host of layouts[layout])
     drawn.push(isWide ? WIDE : rng.pick(choices.filter((choice) => isWithin(choice, drawn[host] as Narrowing))));
   return drawn;

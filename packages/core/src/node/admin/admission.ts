@@ -55,7 +55,11 @@ export class Admission {
   admit(join: Join, { hello: { credential: token } }: Link, reply: Reply<Message>): void {
     if (join.protocol < 3) return reply(refused(tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0")));
     if (join.protocol < 4 && this.#options.linkFacts.all().some(({ terms }) => isNarrow(terms)))
-      return reply(refused(`this cluster has a link with a prefix, or a read-only one, which needs release 0.4; upgrade this node to kvorum ${RELEASE}, and start it again`));
+      return reply(
+        refused(
+          `this cluster has a link with a prefix, or a read-only one, which needs release 0.4; upgrade this node to kvorum ${RELEASE}, and start it again`,
+        ),
+      );
     const joiner = `${join.name}/${join.instance}/${token}`;
     const replies = this.#waiting.get(joiner) ?? [];
     this.#waiting.set(joiner, replies);

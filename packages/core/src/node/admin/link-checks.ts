@@ -6,7 +6,15 @@ import { bucketCommand, isItemsBucket, tableBucket } from "../../base/names.js";
 import { operands } from "../../base/shell.js";
 import { sleep, type Task } from "../../base/task.js";
 import { linkLimits } from "../../links/limits.js";
-import { COPY_ANEW, isCalling, linkBucketsProblem, linkNameProblem, tableProblem, widerProblem, type SiteLink } from "../../links/link.js";
+import {
+  COPY_ANEW,
+  isCalling,
+  linkBucketsProblem,
+  linkNameProblem,
+  tableProblem,
+  widerProblem,
+  type SiteLink,
+} from "../../links/link.js";
 import { coverageText, isNarrow, isSameNarrowing, linkPrefixProblem, type Narrowing } from "../../links/narrowing.js";
 import type { Environment } from "../environment.js";
 import type { KeyLister } from "../lists/key-lister.js";
@@ -48,7 +56,8 @@ export class LinkChecks {
   *refusalOf(wanted: WantedLink, known: SiteLink | undefined): Task<Outcome<never> | undefined> {
     let refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
     if (wanted.readOnly && wanted.merge) refusal ??= NO_READ_ONLY_MERGE;
-    if (!known && isNarrow(wanted)) refusal ??= yield* this.options.quorum.releaseRefusal("links with a prefix, and read-only ones,");
+    if (!known && isNarrow(wanted))
+      refusal ??= yield* this.options.quorum.releaseRefusal("links with a prefix, and read-only ones,");
     for (const bucket of known ? [] : wanted.buckets) refusal ??= yield* this.#bucketRefusal(bucket, wanted);
     return refusal;
   }
@@ -121,7 +130,8 @@ function namesRefusal({ name, buckets, prefix }: WantedLink): Outcome<never> | u
 
 function renewalRefusal(wanted: WantedLink, known: SiteLink): Outcome<never> | undefined {
   const [{ name, buckets, calls }, { terms }] = [wanted, known];
-  if (isCalling(known) === calls && terms.buckets.join() === buckets.join() && isSameNarrowing(terms, wanted)) return undefined;
+  if (isCalling(known) === calls && terms.buckets.join() === buckets.join() && isSameNarrowing(terms, wanted))
+    return undefined;
   const role = isCalling(known) ? "calls another site" : "invites another site";
   return refused(
     `the link ${name} ${role} for ${coverageText(terms)}; use another name, or end that link first with \`kvorum link remove ${operands(name)}\``,

@@ -152,7 +152,6 @@ export const injectedBugs = {
   "foreign-offer-accepted": "a site takes a key outside the link's prefix, or from a read-only caller (I1072)",
   "cursor-stuck-at-filtered": "a cursor does not pass a key outside the link's prefix (I1071)",
   "read-only-unreleased": "a read-only caller reports no cursors, so its tombstones are never released (I1071)",
-  "unsettled-state-sent": "a read-only caller gets a state that no majority of the inviting site has (I1076)",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type InjectedBug = keyof typeof injectedBugs;

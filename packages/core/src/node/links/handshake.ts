@@ -148,7 +148,8 @@ export class Handshake {
   #bucketsHalt(greeting: Greeting): Halt | undefined {
     const [{ link }, buckets] = [this, greeting.buckets.map(({ name }) => name)];
     const [own, other] = [coverageText(link.terms), coverageText({ ...greeting, buckets })];
-    if (link.terms.buckets.join() !== buckets.join() || !isSameNarrowing(link.terms, greeting)) return this.#blocked(`the link is for ${own}, but at ${siteText(link, false)} for ${other}`);
+    if (link.terms.buckets.join() !== buckets.join() || !isSameNarrowing(link.terms, greeting))
+      return this.#blocked(`the link is for ${own}, but at ${siteText(link, false)} for ${other}`);
     const obstacle = this.options.linked.obstacle(link);
     return obstacle === undefined ? undefined : this.#blocked(obstacle);
   }
@@ -204,7 +205,8 @@ export function isValidGreeting({ side, name, resyncs, buckets, prefix }: Greeti
   return (
     [side.cluster, side.link].every((id) => /^[0-9a-f]{1,16}$/.test(id)) &&
     resyncs < 2 ** 30 &&
-    (linkNameProblem(name) ?? linkPrefixProblem(prefix) ?? linkBucketsProblem(buckets.map((bucket) => bucket.name))) === undefined &&
+    (linkNameProblem(name) ?? linkPrefixProblem(prefix) ?? linkBucketsProblem(buckets.map((bucket) => bucket.name))) ===
+      undefined &&
     buckets.every((bucket, at) => bucket.name > (buckets[at - 1]?.name ?? "")) &&
     buckets.every(({ settings }) => parseSettings(settings) !== undefined)
   );

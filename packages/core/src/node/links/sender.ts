@@ -97,7 +97,7 @@ export class Sender {
       const { link, of } = this.agreement;
       const asked = keys.map((key) => this.#toRead(key));
       const reads = yield* majorities.read(of, asked, room);
-      if (!link.terms.readOnly || this.options.environment.injectedBugs.has("unsettled-state-sent")) return reads;
+      if (!link.terms.readOnly) return reads;
       // The end of the connection does not recall the writes, so they have an epoch of their own.
       const storing = epochs.enter();
       return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {

@@ -113,10 +113,8 @@ export interface WriteCheckParts extends Pick<Environment, "primitives"> {
 }
 
 /** Functions on available keys, which read a key before they write it. */
-export interface FunctionParts extends WriteCheckParts, Pick<
-  Environment,
-  "injectedBugs" | "self" | "settings" | "clock" | "primitives"
-> {
+export interface FunctionParts
+  extends WriteCheckParts, Pick<Environment, "injectedBugs" | "self" | "settings" | "clock" | "primitives"> {
   readonly putting: PutParts;
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "gather">;

@@ -43,12 +43,19 @@ export function writeRefusal(node: WriteCheckParts, request: Request): Outcome<n
 }
 
 /** Such a write would stay at this site, while the link says that both have the same (I1073). */
-function linkRefusal({ linkFacts, primitives }: WriteCheckParts, bucket: string, { key, door }: Request): Outcome<never> | undefined {
+function linkRefusal(
+  { linkFacts, primitives }: WriteCheckParts,
+  bucket: string,
+  { key, door }: Request,
+): Outcome<never> | undefined {
   const terms = linkFacts.narrowCallOf(bucket)?.terms;
   if (terms === undefined || door === "node") return undefined;
   const { name, prefix, readOnly } = terms;
   if (readOnly)
-    return fail("bucket-linked", `the bucket ${bucket} is a read-only copy over the link ${name}; write at the other site`);
+    return fail(
+      "bucket-linked",
+      `the bucket ${bucket} is a read-only copy over the link ${name}; write at the other site`,
+    );
   const named = namesOf(primitives, key.id).key;
   if (named.startsWith(prefix)) return undefined;
   const detail = `the link ${name} replicates only keys of ${bucket} that begin with ${quote(prefix)}, so ${quote(named)} can't be changed at this site`;

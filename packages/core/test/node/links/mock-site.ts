@@ -27,12 +27,13 @@ export class MockSite {
   constructor(
     readonly sites: Sites,
     name = "mock",
+    readonly narrowing = {},
   ) {
-    this.token = sites.invite("hq", name);
+    this.token = sites.invite("hq", name, narrowing);
   }
 
-  /** Each call makes a new pairing. */
-  call(): this {
+  /** Each call makes a new pairing. `claims` replace fields of its greeting. */
+  call(claims = {}): this {
     const joiner = new FrameJoiner(text);
     this.socket?.close();
     [this.heard, this.halt] = [[], undefined];
@@ -46,7 +47,8 @@ export class MockSite {
     const side = { cluster: "abc", link: "def", mergeAt: ++this.#count };
     const buckets = [{ name: "b", settings: '{"conflicts":"siblings","sources":"00000abc"}' }];
     const { instance } = this.sites.node("hq").membership.memberTable.members()[0];
-    this.say({ kind: "hello", greeting: { ...EMPTY_GREETING, side, name: "hq", buckets }, wallMs: this.#wallMs });
+    const greeting = { ...EMPTY_GREETING, side, name: "hq", buckets, ...this.narrowing, ...claims };
+    this.say({ kind: "hello", greeting, wallMs: this.#wallMs });
     this.say({ kind: "resume", cursors: [{ ...CURSOR, instance }] });
     this.await("ready");
     this.say({ kind: "ready" });
@@ -63,11 +65,11 @@ export class MockSite {
     return place() < 0 ? undefined : this.heard.splice(place(), 1)[0];
   }
 
-  offer(id: string, bytes: number): number {
+  offer(id: string | Uint8Array, bytes: number): number {
     this.say({
       kind: "offer",
       batch: ++this.#count,
-      keys: [{ id: this.sites.site("hq").bytes(id), digest: 0n, bytes }],
+      keys: [{ id: typeof id === "string" ? this.sites.site("hq").bytes(id) : id, digest: 0n, bytes }],
     });
     return this.#count;
   }

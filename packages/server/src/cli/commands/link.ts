@@ -145,7 +145,11 @@ async function report(cli: Cli, api: KvorumApi, changed: LinkStatus, options: Li
   if (options.json === true) return await cli.printJson(link);
   cli.say(printable(`the link ${link.name} for ${coverageText(link)} is ${stateText(link)}`));
   if (options.merge === true && link.prefix)
-    cli.say(printable(`keys that do not begin with ${quote(link.prefix)} stay at their site; the calling site can read its own, but not change them`));
+    cli.say(
+      printable(
+        `keys that do not begin with ${quote(link.prefix)} stay at their site; the calling site can read its own, but not change them`,
+      ),
+    );
   if (link.state !== "diverged") cli.say(`to wait for all keys: ${cli.command("link wait")} ${operands(link.name)}`);
 }
 

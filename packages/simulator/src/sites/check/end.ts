@@ -76,16 +76,22 @@ function firstKey({ ledger, sites }: LinkedWorld, isWrong: (key: string) => bool
  */
 function isEqual(world: LinkedWorld, key: string): boolean {
   const hasExpired = ({ expiresAtMs = Infinity }: Sibling): boolean => expiresAtMs < EPOCH_MS + world.timeline.nowMs;
-  const stateOf = (copy: Copy | undefined): unknown => (copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest);
+  const stateOf = (copy: Copy | undefined): unknown =>
+    copy?.state.siblings.every(hasExpired) ? undefined : copy?.digest;
   const valuesOf = (copy: Copy | undefined): string =>
     (copy ? valued(copy.state) : []).flatMap((each) => (hasExpired(each) ? [] : formatDot(each.dot))).join();
-  const copies = new Map(world.sites.map((site) => [site, site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0])]));
+  const copies = new Map(
+    world.sites.map((site) => [site, site.ownersOf(key).map((owner) => site.copiesOf(key, [owner])[0])]),
+  );
   const agree = (some: readonly Site[], shown: typeof stateOf): boolean =>
     new Set(some.flatMap((site) => copies.get(site)).map(shown)).size === 1;
   return world.sites.every((site) => {
     const sharers = sharersOf(world, site, key);
     if (isReadOnly(world, site)) return agree([site], stateOf) && agree(sharers, valuesOf);
-    return agree(sharers.filter((each) => !isReadOnly(world, each)), stateOf);
+    return agree(
+      sharers.filter((each) => !isReadOnly(world, each)),
+      stateOf,
+    );
   });
 }
 
@@ -111,7 +117,8 @@ function judgeKey(world: LinkedWorld, key: string): void {
     const tags = key.startsWith("papers/") ? editsIn(paperOf(ledger, site, key, values)) : values.map(tagIn);
     // A twin has the foreign keys of the site from whose backup it was made.
     for (const write of site.name === "twin" ? [] : all)
-      if (!writes.includes(write) && tags.includes(write.tag)) ledger.report(STAYS_OUTSIDE, `${site.name} has ${described(write)}`);
+      if (!writes.includes(write) && tags.includes(write.tag))
+        ledger.report(STAYS_OUTSIDE, `${site.name} has ${described(write)}`);
     for (const write of writes.filter(({ kind }) => kind !== "delete")) {
       const later = writes.filter(({ replaces, outcome }) => outcome !== "not-done" && replaces.includes(write.tag));
       const version = disks.versionOf(key, write.tag);

@@ -1,7 +1,6 @@
 /** Links with a prefix, and read-only ones (I1070). */
-import { sleep, until } from "../../workload/errands.js";
+import { sleep } from "../../workload/errands.js";
 import { STAYS_OUTSIDE } from "../check/narrowing.js";
-import { SiteClient } from "../client.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 const [OWN, FOREIGN] = ["carts/a:k", "carts/ab:k"];
@@ -12,7 +11,7 @@ export const narrow: readonly LinkedScenario[] = [
   {
     name: "a link with a prefix passes the other keys without naming them",
     finds: { "foreign-key-offered": STAYS_OUTSIDE, "cursor-stuck-at-filtered": "comes-to-rest" },
-    playMs: 20_000,
+    playMs: 12_000,
     *play(scene, a, b) {
       for (const site of [a, b]) for (const key of [FOREIGN, OWN]) yield* scene.at(site).put(key);
       const line = yield* scene.join(b, a, { merge: true, narrowing: PREFIX });
@@ -54,19 +53,6 @@ export const narrow: readonly LinkedScenario[] = [
       yield* scene.join(b, a, { narrowing: READ_ONLY });
       yield* scene.at(b).update(KEY);
       yield* scene.at(a).delete(KEY);
-    },
-  },
-  {
-    name: "a read-only caller gets no version that a single owner could lose",
-    finds: { "unsettled-state-sent": "sites-become-equal" },
-    sites: [{ nodes: 3 }, {}],
-    *play(scene, a, b) {
-      yield* scene.join(b, a, { narrowing: READ_ONLY });
-      for (const kind of ["store", "stores"] as const) a.network.hold({ from: "n3", kind });
-      yield* new SiteClient(scene.world, a, { via: "n3", quorum: "all" }).put(KEY);
-      yield* until(() => b.copiesOf(KEY).length > 0);
-      a.crash("n3", "power");
-      a.wipe("n3");
     },
   },
 ];

@@ -8,7 +8,10 @@ export const linkInvitation = z.strictObject({
   prefix: z.string().optional().meta({
     description: "Replicate only the keys that begin with it. It ends in / or :, and never changes",
   }),
-  readOnly: z.boolean().optional().meta({ description: "Replicate only from this site to the other. It never changes" }),
+  readOnly: z
+    .boolean()
+    .optional()
+    .meta({ description: "Replicate only from this site to the other. It never changes" }),
   keepDeletes: z.union([z.number(), z.string()], "expected seconds, or a duration such as 7d").optional().meta({
     description:
       "How long a tombstone stays after the other site has it: seconds, or a duration such as 7d. At least ten minutes; left out: two days, or what the link has",
