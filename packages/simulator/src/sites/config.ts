@@ -60,19 +60,9 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
       narrowing,
     };
   });
-  const hasWrongClocks =
-    trouble === "clock" ||
-    sites.some(({ families, clockOffsetMs = 0 }) => families.includes("clock") || Math.abs(clockOffsetMs) > 300);
-  // Real clocks differ by far less than `keepDeletes`. Here a reaped delete could outrank a later write at a read-only caller.
-  const lacksLatest = hasWrongClocks && narrowings.some(({ readOnly }) => readOnly);
   return {
     ...{ layout, sites, trouble, troubled, activeMs: ACTIVE_MS },
-    buckets: [
-      "carts",
-      ...(["items", "latest", "papers"] as const).filter(
-        (name) => rng.chance(0.5) && !(name === "latest" && lacksLatest),
-      ),
-    ],
+    buckets: ["carts", ...(["items", "latest", "papers"] as const).filter(() => rng.chance(0.5))],
     keepDeletesMs: rng.pick([500, 500, 2_000]),
     delayMs: rng.pick([2, 20, 50, 150]),
     awaitsExpiry: rng.chance(0.02),

@@ -3,7 +3,7 @@ import { all, wait, type Task } from "../../base/task.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { ArrivalRules } from "../../links/arrival.js";
 import { isReadOnlyCaller } from "../../links/link.js";
-import { replacingReaped } from "../../links/reaped-elsewhere.js";
+import { isHiddenBy, replacingReaped } from "../../links/reaped-elsewhere.js";
 import type { Storage, StorageError } from "../../ports/storage.js";
 import type { AskCopies, ShownCopy, StoreCopies } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
@@ -28,6 +28,7 @@ export interface CopyServiceOptions {
 
 export const NO_STATE = new Uint8Array();
 const MOVED = "knows other owners of the key";
+const UNREAPED = "has yet to reap an earlier delete of the key";
 const PROBLEMS = {
   durable: "",
   full: "has a full disk",
@@ -82,9 +83,10 @@ export class CopyService {
   *#merge(sent: StoreCopies["states"][number], from: string, isReadOnly: boolean): Task<string> {
     const { placements, fence, replica, states, linked, arrivalRules } = this.options;
     const [key, received] = [placements.keyOf(sent.id), states.receive(sent.body)];
-    const arrived = received && isReadOnly ? yield* this.#replacingReaped(key, received) : received;
+    if (received === undefined) return PROBLEMS.refused;
+    const arrived = isReadOnly ? yield* this.#pastReaped(key, received) : received;
     if (!fence.admits(key.partition, sent, from)) return MOVED;
-    if (arrived === undefined) return PROBLEMS.refused;
+    if (arrived === undefined) return UNREAPED;
     if (linked.environment.injectedBugs.has("absent-tombstone-dropped") && replica.glance(key) === "absent")
       if (arrived.state.siblings.every(({ deleted }) => deleted)) return "";
     // Without other owners, the other site's state is all that can heal a damaged record (I662).
@@ -99,10 +101,13 @@ export class CopyService {
     return problem ? `says that ${problem}` : PROBLEMS[status];
   }
 
-  *#replacingReaped(key: KeyId, arrived: Parsed): Task<Parsed> {
+  /** What a read-only caller merges (reaped-elsewhere.ts). Undefined if its tombstone would hide the value, which then waits. */
+  *#pastReaped(key: KeyId, arrived: Parsed): Task<Parsed | undefined> {
     const { replica, states, linked } = this.options;
-    const held = recordOf(yield* wait<Held>((done) => replica.read(key, done)));
-    const state = held && replacingReaped(arrived.state, states.stateOf(held), linked.environment.clock.wallMs());
-    return state === undefined ? arrived : { state, body: states.encode(state) };
+    const held = states.stateOf(recordOf(yield* wait<Held>((done) => replica.read(key, done))));
+    const nowMs = linked.environment.clock.wallMs();
+    const state = replacingReaped(arrived.state, held, nowMs);
+    if (isHiddenBy(held, state, linked.buckets.modeOf(key.id), nowMs)) return undefined;
+    return state === arrived.state ? arrived : { state, body: states.encode(state) };
   }
 }

@@ -176,3 +176,23 @@ test.each(["deleted", "expired"])(
     expect(till.node("n1").cluster().tombstones.count).toBe(0);
   },
 );
+
+test("I1076: a value that --merge brings back reaches a read-only caller that still has its tombstone", () => {
+  const { sites, hq, till } = world();
+  const sendOld = () => expect(new MockSite(sites).call().send("k", bodyOf([version(1)]))).toBe("");
+  sendOld();
+  hq.wait((done) => hq.node("n1").linkAdmin.remove("mock", done));
+  sites.link("till", "hq", { ...READ_ONLY, keepDeletesMs: 1_000 });
+  sites.invite("till", "pad", READ_ONLY);
+  hq.put("n1", "k", undefined, { context: hq.contextOf("n1", "k") });
+  sites.timeline.until(() => hq.node("n1").cluster().tombstones.reaped === 1, 200_000, "reaped", 1_000);
+  sendOld();
+  sites.timeline.run(3_000);
+  expect(sites.status("hq", "till")).toMatchObject({
+    state: "syncing",
+    reason: expect.stringContaining("yet to reap"),
+  });
+  till.wait((done) => till.node("n1").linkAdmin.remove("pad", done));
+  sites.wait("till", "hq");
+  expect(till.values("n1", "k")).toEqual(["v"]);
+});

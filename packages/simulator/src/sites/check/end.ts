@@ -124,7 +124,9 @@ function judgeKey(world: LinkedWorld, key: string): void {
       const version = disks.versionOf(key, write.tag);
       const by = later.find(({ outcome }) => outcome === "done") ?? later.find(wasAcknowledged);
       if (!tags.includes(write.tag)) {
-        if (wasAcknowledged(write) && later.length === 0 && !mayHaveEnded(world, write, version))
+        // No other site's clock protects a key that no link covers.
+        const mayHaveExpired = sharers.length === 1 && hasLeapt(site) && version?.expiresAtMs !== undefined;
+        if (wasAcknowledged(write) && later.length === 0 && !mayHaveExpired && !mayHaveEnded(world, write, version))
           ledger.report("no-acknowledged-write-lost", `${site.name} lacks ${described(write)}`, ifUndone(write));
       } else if (by !== undefined) {
         const what = `${site.name} has ${described(write)} after ${described(by)}`;
