@@ -15,7 +15,7 @@ const ROWS = [
   ["Repair", /^kvorum_(hints|read_repairs|antientropy|tombstone)/],
   ["Store", /^kvorum_store/],
   ["Memory", /^kvorum_memory/],
-  ["Connections", /^kvorum_(http|peer)/],
+  ["Connections", /^kvorum_(http|peer|websocket)/],
   ["Process", /^(process|nodejs)_/],
   ["Links", /^kvorum_link/],
   ["Other", /./],

@@ -32,7 +32,7 @@ import { addLinkMetrics } from "../../packages/server/dist/observability/metrics
 import { addDoorMetrics } from "../../packages/server/dist/observability/metrics/door-metrics.js";
 import { addMemoryMetrics } from "../../packages/server/dist/observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../../packages/server/dist/observability/metrics/node-metrics.js";
-import { addPeerMetrics } from "../../packages/server/dist/observability/metrics/peer-metrics.js";
+import { addPeerMetrics, addWebSocketMetrics } from "../../packages/server/dist/observability/metrics/peer-metrics.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -270,6 +270,12 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "httpIdleTimeoutMs",
     "httpWatchersMax",
     "watchersMax",
+    "webClientPieceBytesMax",
+    "webClientPingMs",
+    "webClientSilenceMs",
+    "webClientWaitMs",
+    "webClientProgressBytes",
+    "webClientIdleMs",
     "httpEventStreamsMax",
     "hintsMax",
     "suspectAfterMs",
@@ -343,6 +349,7 @@ function metrics(): string[] {
   addLinkMetrics(registry, () => []);
   addDiskMetrics(registry, "");
   addPeerMetrics(registry, unused, 0);
+  addWebSocketMetrics(registry, unused);
   addMemoryMetrics(registry, unused);
   addDoorMetrics(registry, "http", { count: 0, bytes: 0, cut: 0 }, 0);
   // prom-client's types lack the labels, and our own histograms have neither those nor a type.

@@ -485,13 +485,14 @@ export const limits = /* @__PURE__ */ (() =>
     webClientPieceBytesMax: 64 * 1024,
     /** How often a node pings a client's WebSocket, so that proxies keep it open. */
     webClientPingMs: 10_000,
-    /** How long such a client may send nothing, not even a pong, or read nothing. */
+    /** How long a client over a WebSocket may send nothing, not even a pong, or read nothing. */
     webClientSilenceMs: 20_000,
-    /** Within this time it must greet, and send the rest of a request that it has begun, or so many more bytes of it. */
+    /** How long it may take to greet, and to send the next `webClientProgressBytes` of a request. */
     webClientWaitMs: 10_000,
+    /** So a request may arrive over a line of 7 kbit/s. */
     webClientProgressBytes: 8 * 1024,
-    /** It is closed after this time without a request. The timers of a hidden tab run only once a minute. */
+    /** A client's WebSocket is closed after this time without a request. The timers of a hidden tab run only once a minute. */
     webClientIdleMs: 90_000,
-    /** How long the last frames may take to reach it. */
+    /** How long the last frames may take to reach such a client. */
     webClientLingerMs: 3_000,
   } as const))();

@@ -24,6 +24,7 @@ import type { RiskReport } from "./admin/risk-report.js";
 import { ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
+import type { Door } from "./api/request.js";
 import type { Cuts } from "./backups/cuts.js";
 import type { Boot } from "./boot/boot.js";
 import { serveClient, serveItems } from "./client-service.js";
@@ -236,13 +237,13 @@ export class Dispatcher {
       case "run-function":
         return this.#runFunction(message, link, deadlineMs, answer);
       case "transact":
-        return api.transact(message, { door: "client", timeoutMs: deadlineMs }, (outcome) =>
+        return api.transact(message, { door: doorOf(link), timeoutMs: deadlineMs }, (outcome) =>
           answer(messageOf(outcome)),
         );
       case "client-range":
       case "client-entries":
       case "client-find":
-        return serveItems(api, message, { door: "client", timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
+        return serveItems(api, message, { door: doorOf(link), timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
           answer(messageOf(outcome)),
         );
       case "changes":
@@ -286,11 +287,12 @@ export class Dispatcher {
     return membership.memberTable.refusalOf(name, instance) !== undefined;
   }
 
-  #command(command: GetCommand | PutCommand, { hello: from, hangup }: Link, deadlineMs: number, answer: Answer): void {
+  #command(command: GetCommand | PutCommand, link: Link, deadlineMs: number, answer: Answer): void {
     const { environment, api, fence, buckets } = this.#options;
-    const door = from.role === "member" ? "member" : "client";
+    const { hello: from, hangup } = link;
+    const door = from.role === "member" ? "member" : doorOf(link);
     // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
-    const isOrdered = door === "client" && command.id.includes(SLASH) && buckets.configOf(command.id).ordered === true;
+    const isOrdered = door !== "member" && command.id.includes(SLASH) && buckets.configOf(command.id).ordered === true;
     const problem = commandProblem(environment.primitives, command, isOrdered);
     // A member has checked the command before it forwarded it.
     if (problem !== undefined && door === "member") throw invalid(command, problem);
@@ -312,7 +314,7 @@ export class Dispatcher {
     else
       api.put(
         request,
-        door === "client" ? withFirstRecord(command, buckets, environment.primitives.text) : command,
+        door !== "member" ? withFirstRecord(command, buckets, environment.primitives.text) : command,
         reply,
       );
   }
@@ -340,6 +342,10 @@ export class Dispatcher {
     if (refusal !== undefined) return answer(messageOf(refusal));
     this.#options.admission.admit(join, link, (outcome) => answer(messageOf(outcome)));
   }
+}
+
+function doorOf({ isWebSocket }: Link): Door {
+  return isWebSocket === true ? "websocket" : "client";
 }
 
 function invalid(message: Message, problem: string): MalformedError {

@@ -23,6 +23,8 @@ export interface Link {
   readonly protocol: number;
   /** Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
+  /** Whether it came through the HTTP port. */
+  readonly isWebSocket?: boolean | undefined;
   readonly hangup: Hangup;
   /** Answers the request `requestId` on the same connection. Like any frame, the answer is lost if the connection is. */
   reply(requestId: number, message: Message): void;

@@ -25,6 +25,7 @@ export interface Pipe {
   readonly reached: boolean;
   /** Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
+  readonly isWebSocket?: boolean;
   send(clusterId: bigint, envelope: Envelope): SendResult;
   /** A place for frames that this pipe has to send later. */
   hold(): HeldFrames;
@@ -114,6 +115,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
 
   get certified(): Certified | undefined {
     return this.pipe.certified;
+  }
+
+  get isWebSocket(): boolean | undefined {
+    return this.pipe.isWebSocket;
   }
 
   get hello(): Hello {

@@ -47,7 +47,7 @@ import { addDiskMetrics, diskSpace } from "../observability/metrics/disk-metrics
 import { addLinkMetrics } from "../observability/metrics/link-metrics.js";
 import { addMemoryMetrics } from "../observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../observability/metrics/node-metrics.js";
-import { addPeerMetrics } from "../observability/metrics/peer-metrics.js";
+import { addPeerMetrics, addWebSocketMetrics } from "../observability/metrics/peer-metrics.js";
 import { RequestMeter } from "../observability/metrics/request-meter.js";
 import { spanObserver } from "../observability/metrics/spans.js";
 import { watchUsage } from "../observability/metrics/usage.js";
@@ -281,6 +281,7 @@ async function startOn(
     },
   });
   const webClients = new WebClients(tcpOptions, server.context);
+  if (config.http !== undefined) addWebSocketMetrics(metrics.registry, () => webClients.stats);
   let rest: RestDoor | undefined;
   let node: Node | undefined;
   let isStarted = false;

@@ -41,9 +41,12 @@ export class PeerMemory {
 
 export class ConnectionMemory implements HeldMemory {
   readonly #account: MemoryAccount;
+  readonly #spareBytes: number;
   readonly #clock: Clock;
 
-  constructor(account: MemoryAccount, clock: Clock) {
+  /** `spareBytes`: what it must leave to new connections. */
+  constructor(account: MemoryAccount, clock: Clock, spareBytes = 0) {
+    this.#spareBytes = spareBytes;
     this.#account = account;
     this.#clock = clock;
     // While nothing waits for the other side, a request of it may be in progress: then this connection is not closed.
@@ -55,7 +58,7 @@ export class ConnectionMemory implements HeldMemory {
     const waitsFor = isWaiting ? "peer" : "node";
     if (this.#account.waitsFor !== waitsFor) this.#account.wait(waitsFor, nowMs);
     this.#account.moved(movedBytes);
-    if (bytes > 0) return this.#account.take(bytes, nowMs);
+    if (bytes > 0) return this.#account.take(bytes, nowMs, this.#spareBytes);
     this.#account.release(-bytes);
     return true;
   }

@@ -3,15 +3,15 @@
  * make this node hold, and tells when the client keeps it waiting (I1042).
  */
 import { EventEmitter } from "node:events";
-import type { Socket } from "node:net";
-import { limits, type Clock, type MemoryAccount } from "@kvorum/core";
+import { limits } from "@kvorum/core";
 import type { WebSocket } from "ws";
+import type { Connection } from "../http/connections.js";
 
 const PIECE_BYTES = limits.webClientPieceBytesMax;
 /** What Node takes for each read beside its bytes. */
 const CHUNK_BYTES = 256;
 /** Memory counts in these steps, so that ordinary requests cost nothing. */
-const STEP_BYTES = 4 * 1024;
+const STEP_BYTES = 16 * 1024;
 /** A message that is nearly complete, the next read, and the overhead of both. */
 const UNDELIVERED_BYTES_MAX = 4 * PIECE_BYTES;
 /** The header of a short WebSocket frame from a client. */
@@ -24,9 +24,9 @@ export class PieceStream extends EventEmitter {
   readonly connecting = false;
   /** Pongs do not count, so a client that only answers pings is idle. */
   bytesRead = 0;
+  /** The rule that the client has broken, if that has ended the stream. */
+  violation: string | undefined;
   readonly #socket: WebSocket;
-  readonly #account: MemoryAccount;
-  readonly #clock: Clock;
   /** Since the last complete frame: the bytes that were passed on, and those that wait in `ws` or were only framing. */
   #deliveredBytes = 0;
   #undeliveredBytes = 0;
@@ -43,25 +43,26 @@ export class PieceStream extends EventEmitter {
   #grown: { readonly atMs: number; readonly bytes: number } | undefined;
   #writingSinceMs: number | undefined;
 
-  /** `carrier`: the connection below the WebSocket. */
-  constructor(socket: WebSocket, carrier: Socket, account: MemoryAccount, clock: Clock) {
+  /** `below`: the HTTP connection that has become this WebSocket. */
+  constructor(
+    socket: WebSocket,
+    readonly below: Connection,
+  ) {
     super();
     this.#socket = socket;
-    this.#account = account;
-    this.#clock = clock;
-    this.#heardMs = this.#pingedMs = clock.monotonicMs();
-    carrier.prependListener("data", (chunk: Buffer) => this.#arrived(chunk.length));
-    carrier.on("data", () => this.#count());
+    this.#heardMs = this.#pingedMs = below.clock.monotonicMs();
+    below.socket.prependListener("data", (chunk: Buffer) => this.#arrived(chunk.length));
+    below.socket.on("data", () => this.#count());
     socket.on("message", (piece, isBinary) => this.#receive(piece as Buffer, isBinary));
     socket.on("ping", (data) => this.#receiveEmpty(data));
     socket.on("pong", (data) => this.#receiveEmpty(data));
-    socket.on("error", ({ message }) => this.emit("violation", message));
+    socket.on("error", ({ message }) => this.#refuse(message));
     socket.on("close", () => this.emit("close"));
   }
 
   /** One piece at a time, so that a slow reader is told from one that reads nothing. */
   write(bytes: Uint8Array, done: (error?: Error | null) => void): void {
-    this.#writingSinceMs = this.#clock.monotonicMs();
+    this.#writingSinceMs = this.below.clock.monotonicMs();
     this.#socket.send(bytes.subarray(0, PIECE_BYTES), (error) => {
       this.#writingSinceMs = undefined;
       if (error || bytes.length <= PIECE_BYTES) done(error);
@@ -111,14 +112,14 @@ export class PieceStream extends EventEmitter {
   }
 
   #arrived(bytes: number): void {
-    this.#heardMs = this.#clock.monotonicMs();
+    this.#heardMs = this.below.clock.monotonicMs();
     this.#chunkBytes = bytes;
     this.#chunks++;
     this.#undeliveredBytes += bytes;
   }
 
   #receive(piece: Buffer, isBinary: boolean): void {
-    if (!isBinary) return void this.emit("violation", "a text message; only binary ones are taken");
+    if (!isBinary) return this.#refuse("a text message; only binary ones are taken");
     if (piece.length === 0) return this.#receiveEmpty(piece);
     this.#deliver(piece.length);
     this.#chunks = 0;
@@ -129,7 +130,7 @@ export class PieceStream extends EventEmitter {
 
   #receiveEmpty(data: Buffer): void {
     this.#deliver(data.length);
-    if (++this.#empties > EMPTY_MAX) this.emit("violation", "too many pings, pongs or empty messages");
+    if (++this.#empties > EMPTY_MAX) this.#refuse("too many pings, pongs or empty messages");
   }
 
   #deliver(bytes: number): void {
@@ -139,11 +140,18 @@ export class PieceStream extends EventEmitter {
   /** The bytes of an incomplete frame are counted by its connection. */
   #count(): void {
     if (this.#undeliveredBytes > UNDELIVERED_BYTES_MAX + this.#deliveredBytes)
-      return void this.emit("violation", "too many fragments");
+      return this.#refuse("too many fragments");
     const bytes = this.#undeliveredBytes + this.#carriedBytes + this.#chunks * CHUNK_BYTES;
     const change = bytes - (bytes % STEP_BYTES) - this.#heldBytes;
     this.#heldBytes += change;
-    if (change < 0) this.#account.release(-change);
-    else if (change > 0 && !this.#account.take(change, this.#heardMs)) this.destroy();
+    const { account, spareBytes } = this.below;
+    if (change < 0) account.release(-change);
+    else if (change > 0 && !account.take(change, this.#heardMs, spareBytes)) this.destroy();
+  }
+
+  /** Ends it at once: `ws` would go on with the messages that it has read. */
+  #refuse(violation: string): void {
+    this.violation ??= violation;
+    this.emit("close");
   }
 }

@@ -3,8 +3,7 @@
  * that listens nowhere and admits only the role `client` (I1040). Their number and memory count as HTTP's (I1041).
  */
 import type { IncomingMessage } from "node:http";
-import { limits, ThrottledLog } from "@kvorum/core";
-import type { Certified, Hello } from "@kvorum/core";
+import { limits, ThrottledLog, type Frame, type PipeHandler } from "@kvorum/core";
 import type { WebSocket } from "ws";
 import { formatAddress } from "../config/address.js";
 import type { Connection } from "../http/connections.js";
@@ -13,6 +12,7 @@ import { offers, webSocketAcceptor, type Acceptor } from "../http/upgrades.js";
 import { ConnectionMemory } from "../transport/peer-memory.js";
 import { TcpNetwork } from "../transport/tcp-network.js";
 import type { TcpNetworkOptions, TcpStats } from "../transport/tcp-options.js";
+import type { TcpSession } from "../transport/tcp-peer.js";
 import { PieceStream } from "./piece-stream.js";
 import { WebConnection } from "./web-connection.js";
 
@@ -26,6 +26,8 @@ const SOCKET_OPTIONS = {
   perMessageDeflate: false,
 } as const;
 
+const SHOWN_CHARS = 200;
+const REFUSED = "a client's WebSocket was refused";
 const ONLY_CLIENTS = `${CLIENT_PATH} admits only clients; members use the port of --listen`;
 const TOO_MANY = "too many connections: try another node, or give this one more --memory";
 
@@ -35,8 +37,6 @@ export class WebClients {
   readonly #log: ThrottledLog;
   /** Made for the first client, since it has a timer. */
   #network: TcpNetwork | undefined;
-  /** The connection whose greeting is being judged. */
-  #greeting: Connection | undefined;
 
   /** `options`: those of the peer port. */
   constructor(options: TcpNetworkOptions, http: HttpContext) {
@@ -58,8 +58,8 @@ export class WebClients {
   noteRefusal(request: IncomingMessage, why: string): void {
     if (!offers(request, CLIENT_PROTOCOL)) return;
     const { socket, url = "" } = request;
-    const path = (url.split("?")[0] as string).slice(0, 200);
-    this.#log.write("warn", "a client's WebSocket was refused", { from: socket.remoteAddress, path, why });
+    const path = (url.split("?")[0] as string).slice(0, SHOWN_CHARS);
+    this.#log.write("warn", REFUSED, { from: socket.remoteAddress, path, why });
   }
 
   /** Call this after the node has stopped, as for the peer port (I1043). */
@@ -69,33 +69,40 @@ export class WebClients {
   }
 
   #serve(socket: WebSocket, connection: Connection): void {
-    const { clock } = this.#http;
-    const { socket: carrier, account } = connection;
-    const from = formatAddress({ host: carrier.remoteAddress ?? "unknown", port: carrier.remotePort ?? 0 });
-    const stream = new PieceStream(socket, carrier, account, clock);
-    const handle = (run: () => void): void => {
-      if (session.isGreeted) return run();
-      this.#greeting = connection;
-      run();
-      this.#greeting = undefined;
-      if (session.isGreeted) session.pipe.memory = new ConnectionMemory(account, clock);
+    const { remoteAddress: host = "unknown", remotePort: port = 0 } = connection.socket;
+    const stream = new PieceStream(socket, connection);
+    const handler: PipeHandler = {
+      frame: (frame) => {
+        stream.framed();
+        if (session.isGreeted) session.frame(frame);
+        else this.#greet(session, frame, connection);
+      },
+      closed: (reason, malformed) =>
+        session.closed(stream.violation ?? reason, malformed || stream.violation !== undefined),
     };
     this.#network ??= this.#openNetwork();
-    const session = this.#network.adopt(from, (...given) => new WebConnection(stream, carrier, handle, ...given));
-    stream.on("violation", (reason: string) => {
-      if (session.pipe.open) this.#log.write("warn", "a connection sent an invalid message", { address: from, reason });
-      session.pipe.destroy(reason);
-    });
+    const session: TcpSession = this.#network.adopt(
+      formatAddress({ host, port }),
+      (options, _, stats) => new WebConnection(stream, options, handler, stats),
+    );
     connection.outlivesServer = true;
     // Until it has greeted, it is among the first to be closed for room.
     connection.expects(true);
   }
 
-  #admit(hello: Hello, certified: Certified | undefined): string | undefined {
-    const refusal = hello.role === "client" ? this.#options.handler.admit(hello, certified) : ONLY_CLIENTS;
-    if (refusal !== undefined || this.#http.connections.beginLasting(this.#greeting as Connection)) return refusal;
-    this.#log.write("warn", "a client's WebSocket was refused", { why: TOO_MANY });
-    return TOO_MANY;
+  /** Only a client that was admitted keeps one of the lasting places. */
+  #greet(session: TcpSession, frame: Frame, connection: Connection): void {
+    const { connections, clock } = this.#http;
+    const hasPlace = connections.beginLasting(connection);
+    if (hasPlace) session.frame(frame);
+    else session.refuse(TOO_MANY);
+    if (session.isGreeted) {
+      session.pipe.memory = new ConnectionMemory(connection.account, clock, connection.spareBytes);
+      return;
+    }
+    connections.endLasting(connection);
+    const why = hasPlace ? session.handshake.reason.slice(0, SHOWN_CHARS) : TOO_MANY;
+    this.#log.write("warn", REFUSED, { from: connection.socket.remoteAddress, why });
   }
 
   #openNetwork(): TcpNetwork {
@@ -113,7 +120,7 @@ export class WebClients {
       },
       // Without `challenge` and `markers`, nothing that is meant for members leaves here.
       handler: {
-        admit: (hello, certified) => this.#admit(hello, certified),
+        admit: (hello, certified) => (hello.role === "client" ? handler.admit(hello, certified) : ONLY_CLIENTS),
         receive: (envelope, link) => handler.receive(envelope, link),
         refused: () => {},
         lost: () => {},

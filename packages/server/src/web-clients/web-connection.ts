@@ -1,32 +1,22 @@
 /** The frames of one client over a WebSocket. */
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
-import type { Certified, Envelope, Frame, SendResult } from "@kvorum/core";
+import type { Certified, Envelope, SendResult } from "@kvorum/core";
 import { PeerConnection, type OpenPipe } from "../transport/peer-connection.js";
 import type { PieceStream } from "./piece-stream.js";
 
 export class WebConnection extends PeerConnection {
-  readonly #stream: PieceStream;
-  readonly #carrier: Socket;
+  readonly isWebSocket = true;
 
-  /** `carrier`: the connection below the WebSocket. `handle` runs the handler of each frame. */
   constructor(
-    stream: PieceStream,
-    carrier: Socket,
-    handle: (run: () => void) => void,
-    ...[options, handler, stats]: Parameters<OpenPipe>
+    readonly stream: PieceStream,
+    ...rest: Parameters<OpenPipe>
   ) {
-    const frame = (each: Frame): void => {
-      stream.framed();
-      handle(() => handler.frame(each));
-    };
-    super(stream as unknown as Socket, options, { frame, closed: handler.closed.bind(handler) }, stats);
-    this.#stream = stream;
-    this.#carrier = carrier;
+    super(stream as unknown as Socket, ...rest);
   }
 
   override get certified(): Certified | undefined {
-    return certifiedBy(this.#carrier);
+    return certifiedBy(this.stream.below.socket);
   }
 
   /** The client reaches only its URL, and its user need not learn the members' addresses (I1040). */
@@ -38,7 +28,7 @@ export class WebConnection extends PeerConnection {
 
   override check(nowMs: number): void {
     super.check(nowMs);
-    const overdue = this.open ? this.#stream.check(nowMs) : undefined;
+    const overdue = this.open ? this.stream.check(nowMs) : undefined;
     if (overdue !== undefined) this.destroy(overdue);
   }
 }

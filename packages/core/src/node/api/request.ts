@@ -9,8 +9,16 @@ import type { Hangup } from "../../ports/hangup.js";
 import type { Placement } from "../../ring/placement.js";
 import type { Trace, TracedAnswer, TracedHint, TracedQuestion } from "../../base/trace.js";
 
-/** How the request arrived. `node`: this node itself needs the answer, for example for a list of keys. */
-export type Door = "http" | "dynamodb" | "client" | "embedded" | "member" | "node";
+/**
+ * How the request arrived. `client`: at the peer port. `node`: this node itself needs the answer, for example for a list
+ * of keys.
+ */
+export type Door = "http" | "dynamodb" | "client" | "websocket" | "embedded" | "member" | "node";
+
+/** Whether the request came in a frame of the peer protocol, and its answer is encoded at once. */
+export function isInFrame(door: Door): boolean {
+  return door === "client" || door === "websocket" || door === "member";
+}
 
 /** Where a request comes from, and how it shall be answered. */
 export interface RequestOptions {

@@ -11,7 +11,7 @@ import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 import { bodyIn, digestIn } from "../../replication/record.js";
 import type { DigestSaid, KeyAsked } from "../../wire/shared/shared-messages.js";
-import type { Request } from "../api/request.js";
+import { isInFrame, type Request } from "../api/request.js";
 import type { Replica } from "../replica/replica.js";
 import type { Copy } from "../replica/states.js";
 import type { Calls } from "../rpc/calls.js";
@@ -264,7 +264,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
    */
   #copyOf(record: Uint8Array): Copy {
     const { door, operation } = this.order.request;
-    const isLent = operation === "get" && (door === "client" || door === "member");
+    const isLent = operation === "get" && isInFrame(door);
     return { body: bodyIn(isLent ? record : this.reads.copies.copy(record)), digest: digestIn(record) };
   }
 

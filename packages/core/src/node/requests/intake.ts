@@ -9,7 +9,7 @@ import type { Faults } from "../../ports/faults.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
 import type { Transact } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
-import { Request, type RequestObserver, type RequestOptions } from "../api/request.js";
+import { isInFrame, Request, type RequestObserver, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
@@ -106,7 +106,7 @@ export class Intake {
     reply: Reply<T>,
     begin: (answer: Reply<T>) => void,
   ): void {
-    const held = request.door === "client" || request.door === "member" ? bytes : 0;
+    const held = isInFrame(request.door) ? bytes : 0;
     const refusal = this.#writeRefusal(held);
     if (refusal === undefined) this.take(request, this.#holding(held, reply), begin);
     else this.#answering(request, reply)(refusal);
@@ -130,7 +130,7 @@ export class Intake {
     reply: Reply<T>,
     begin: (leftMs: number, answer: Reply<T>) => void,
   ): void {
-    const held = door === "client" ? valueBytesOf(operations) : 0;
+    const held = isInFrame(door) ? valueBytesOf(operations) : 0;
     if (operations.some(isWrite)) this.takeWrites(held, timeoutMs, reply, begin);
     else this.takeTimed(timeoutMs, reply, begin);
   }

@@ -1,7 +1,7 @@
 /** Metrics of the peer protocol: its connections with members and clients, and what is sent over them. */
 import type { Registry } from "prom-client";
 import { addDoorMetrics } from "./door-metrics.js";
-import { addCounters } from "./readings.js";
+import { addCounters, addGauges } from "./readings.js";
 
 export interface PeerTraffic {
   readonly inbound: number;
@@ -45,5 +45,18 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic, byt
     ],
     ["kvorum_peer_malformed_total", "Connections that were closed because of invalid bytes", (now) => now.malformed],
     ["kvorum_peer_refused_total", "Connections that one side did not accept", (now) => now.refused],
+  ]);
+}
+
+/** `stats` is undefined until the first client has come. Their memory counts as HTTP's. */
+export function addWebSocketMetrics(registry: Registry, stats: () => PeerTraffic | undefined): void {
+  addGauges(registry, stats, [
+    ["kvorum_websocket_connections", "Clients at `/v1/client`; they are among HTTP's", (now) => now?.inbound ?? 0],
+  ]);
+  addCounters(registry, stats, [
+    ["kvorum_websocket_sent_bytes_total", "Bytes sent to these clients", (now) => now?.bytesSent ?? 0],
+    ["kvorum_websocket_received_bytes_total", "Bytes received from them", (now) => now?.bytesReceived ?? 0],
+    ["kvorum_websocket_malformed_total", "Connections that were closed because of invalid bytes", (now) => now?.malformed ?? 0],
+    ["kvorum_websocket_refused_total", "Greetings that were refused, for their token or for lack of room", (now) => now?.refused ?? 0],
   ]);
 }

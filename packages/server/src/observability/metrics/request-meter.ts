@@ -40,6 +40,7 @@ export class RequestMeter {
       protocol: link.protocol,
       hangup: link.hangup,
       certified: link.certified,
+      isWebSocket: link.isWebSocket,
       reply: (id, answer) => {
         const failure = answer.kind === "failed" ? answer.failure : undefined;
         // Each value of a batch is a put. Those that were not stored come again alone.
