@@ -151,7 +151,7 @@ export class Cluster {
     return `127.0.0.1:${this.basePort + 2 * this.names.indexOf(name) + door}`;
   }
 
-  #credentials(): Pick<ConnectOptions, "token" | "tls"> {
+  #credentials(): Pick<ConnectOptions, "tls"> & { readonly token?: string } {
     if (!this.options.isSecure) return {};
     const read = (...path: string[]): string => readFileSync(join(this.folder, ...path), "utf8");
     return { token: read("n1", "admin-token").trim(), tls: { ca: read("certs", "ca.crt") } };

@@ -11,7 +11,7 @@ const DRAIN_LOOK_MS = 10;
 
 /** Browsers do not tell a page why an opening has failed. */
 const LIKELY_CAUSES =
-  "check that a node of release 0.4 or later runs there, that its --http-origins allows this page's origin, and that each proxy passes WebSocket upgrades of /v1/client on";
+  "check that a node of release 0.4 or later runs there, that its --cors-origin allows this page's origin, and that each proxy passes WebSocket upgrades of /v1/client on";
 
 interface Events {
   data: Uint8Array;

@@ -1,10 +1,13 @@
 /** A connection to the peer port, or from it. Unlike that of a client, it can hold frames back until the other side has proven to be a member. */
 import type { Socket } from "node:net";
-import { FrameConnection, type FrameConnectionOptions } from "@kvorum/client/internal";
+import { distrustOf, FrameConnection, type FrameConnectionOptions } from "@kvorum/client/internal";
 import { HeldFrames, type Pipe, type PipeHandler } from "@kvorum/core";
 
 export class PeerConnection extends FrameConnection implements Pipe {
-  declare readonly socket: Socket;
+  /** Why TLS has refused the other side's certificate, if it has. */
+  get distrust(): string | undefined {
+    return distrustOf(this.socket);
+  }
 
   hold(): HeldFrames {
     return new HeldFrames(this.options.slabs.text, this.options);

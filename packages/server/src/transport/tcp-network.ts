@@ -14,7 +14,6 @@
 import { createServer, type Server, type Socket } from "node:net";
 import {
   dial,
-  distrustOf,
   frameStats,
   SendTurn,
   SlabPool,
@@ -250,7 +249,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   /** To the node, a certificate that TLS has refused looks like none. */
   causeOf(session: TcpSession, refusal: string): string {
-    const why = session.handshake.refusal === "unauthorized" ? distrustOf(session.pipe.socket) : undefined;
+    const why = session.handshake.refusal === "unauthorized" ? session.pipe.distrust : undefined;
     return why === undefined ? refusal : `${refusalWords.distrusted} of the connecting side: ${why}`;
   }
 

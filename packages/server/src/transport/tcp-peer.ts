@@ -52,9 +52,9 @@ export class TcpPeer {
    */
   isCrowded(): boolean {
     if (this.session?.isAdmitted !== true) return false;
-    const { socket, queuedBytes } = this.session.pipe;
+    const { socket, queuedBytes, streamBytes } = this.session.pipe;
     const before = this.#movedBytes;
-    this.#movedBytes = socket.bytesRead + socket.bytesWritten;
+    this.#movedBytes = socket.bytesRead + streamBytes - queuedBytes;
     return queuedBytes >= CROWDED_BYTES || this.#movedBytes - before >= CROWDED_BYTES;
   }
 

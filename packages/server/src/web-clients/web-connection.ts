@@ -1,6 +1,5 @@
 /** The frames of one client over a WebSocket. */
-import type { Socket } from "node:net";
-import { certifiedBy } from "@kvorum/client/internal";
+import { certifiedBy, distrustOf } from "@kvorum/client/internal";
 import type { Certified, Envelope, SendResult } from "@kvorum/core";
 import { PeerConnection, type OpenPipe } from "../transport/peer-connection.js";
 import type { PieceStream } from "./piece-stream.js";
@@ -12,11 +11,15 @@ export class WebConnection extends PeerConnection {
     readonly stream: PieceStream,
     ...rest: Parameters<OpenPipe>
   ) {
-    super(stream as unknown as Socket, ...rest);
+    super(stream, ...rest);
   }
 
   override get certified(): Certified | undefined {
     return certifiedBy(this.stream.below.socket);
+  }
+
+  override get distrust(): string | undefined {
+    return distrustOf(this.stream.below.socket);
   }
 
   /** The client reaches only its URL, and its user need not learn the members' addresses (I1040). */

@@ -119,11 +119,11 @@ describe("a connection is closed at once", () => {
     ["for empty fragments", ({ socket }) => repeat(200, () => socket.send(Buffer.alloc(0), { fin: false }))],
     [
       "for empty fragments around each byte of a request",
-      ({ socket }) => {
-        for (const byte of frameOf(putsOf(MIB), 1).subarray(0, 500)) {
-          repeat(120, () => socket.send(Buffer.alloc(0), { fin: false }));
-          socket.send(Buffer.of(byte));
-        }
+      ({ carrier }) => {
+        // Frames of the WebSocket, with a mask of zeros: a first fragment, further ones, and the last with one byte.
+        const fragments = [2, 0x80, 0, 0, 0, 0, ...Array.from({ length: 120 }, () => [0, 0x80, 0, 0, 0, 0]).flat()];
+        for (const byte of frameOf(putsOf(MIB), 1).subarray(0, 500))
+          carrier.write(Buffer.of(...fragments, 0x80, 0x81, 0, 0, 0, 0, byte));
       },
     ],
   ])("%s", async (_, misbehave) => {

@@ -1,8 +1,9 @@
 // tier: short
 /** Clients over a WebSocket at real nodes: who gets in, what they learn, and that any member serves them (I1040, I1043, I1044). */
 import { connect, json } from "@kvorum/client";
-import { descriptors, type Hello } from "@kvorum/core";
+import type { Hello } from "@kvorum/core";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { descriptors } from "../../../core/src/wire/messages.js";
 import { PieceStream } from "../../src/web-clients/piece-stream.js";
 import { useDoors } from "../dynamodb/door.js";
 import { Sites } from "../embedded/sites.js";
@@ -129,7 +130,9 @@ describe("four members with tokens", () => {
     for (const watch of watches) for await (const { value } of watch) if (value?.count === 44) break;
 
     await doors.stop(3);
-    await expect(clients[0].documents("counts").put("many", {}, { w: 4 })).rejects.toThrow();
+    const keys = Array.from({ length: 30 }, (_, each) => `k${each}`);
+    const failed = await clients[0].documents("counts").getMany(keys, { r: "all", sloppy: false, timeout: 500 });
+    expect(failed.some(({ error }) => error !== undefined)).toBe(true);
     const text = Buffer.concat(sent).toString("latin1");
     expect(text).toContain("ada");
     expect(text).not.toContain("127.0.0.1");
