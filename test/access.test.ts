@@ -4,6 +4,7 @@
  * credential, with a wrong one, and with one for another bucket; and everything that a user needs to work with tokens
  * and certificates.
  */
+import { execFileSync } from "node:child_process";
 import { readFile, stat } from "node:fs/promises";
 import { Agent } from "node:https";
 import { join } from "node:path";
@@ -359,6 +360,37 @@ describe("with TLS", () => {
     expect((await db.listTables({})).TableNames).toEqual([]);
     const stranger = new DynamoDB({ ...reaching, credentials: { ...credentials, secretAccessKey: "wrong" } });
     await expect(stranger.listTables({})).rejects.toMatchObject({ name: "InvalidSignatureException" });
+    db.destroy();
+  });
+
+  it("I1023: every member takes the guide's grant from Python, and logs its user, but DynamoDB's API takes none", async () => {
+    const made = await run(["token", "create", "app", "--grants", "--right", "read,write"], admin());
+    const [, KVORUM_GRANT_KEY = ""] = /^KVORUM_GRANT_KEY=(.*)$/m.exec(made.stdout) ?? [];
+    expect((await run(["token", "list"], admin())).stdout).toMatch(/^app .* read write \(grants\)/m);
+    const guide = await readFile(new URL("../docs/guide/grants.md", import.meta.url), "utf8");
+    const [, program = ""] = /```python\n(.*?)```/s.exec(guide) ?? [];
+    const env = { PATH: process.env["PATH"], KVORUM_GRANT_KEY };
+    const grant = execFileSync("python3", ["-c", program], { env, encoding: "utf8" }).trim();
+
+    await using client = await connectWith({ token: grant });
+    await client.documents("user-todos").put("ada", { title: "milk" });
+    for (const { http } of cluster().nodes) {
+      const statuses = ["ada", "adam"].map((key) => as(grant, "GET", kv("user-todos", key), http.port));
+      expect(await Promise.all(statuses)).toEqual([200, 403]);
+    }
+    expect((await run(["get", "user-todos", "ada"], grant)).stdout).toContain("milk");
+    await until("the log names the user", async () => {
+      await as(grant, "GET", kv("user-todos", "adam"));
+      return cluster()
+        .node(0)
+        .log.some((line) => line.includes('"by":"app/ada"'));
+    });
+
+    const requestHandler = { httpsAgent: new Agent({ ca: await readFile(cluster().authority) }) };
+    const accessKeyId = `KVORUM${KVORUM_GRANT_KEY.split("_")[2]?.toUpperCase()}`;
+    const credentials = { accessKeyId, secretAccessKey: KVORUM_GRANT_KEY, sessionToken: grant };
+    const db = new DynamoDB({ endpoint: cluster().node(0).dynamodb, region: "local", requestHandler, credentials });
+    await expect(db.listTables({})).rejects.toMatchObject({ name: "InvalidSignatureException" });
     db.destroy();
   });
 

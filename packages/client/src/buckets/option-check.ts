@@ -9,6 +9,7 @@ import {
   quorumArgProblem,
   isGrant,
   tokenIdOf,
+  tokenIdOfGrantKey,
   ttlProblem,
   writerProblem,
 } from "@kvorum/core/client";
@@ -98,6 +99,8 @@ export function checkOptions(options: object): void {
 
 export function tokenProblem(given: string): string | undefined {
   const text = given.trim();
+  if (tokenIdOfGrantKey(text) !== undefined)
+    return "token is a grant key: keep that on your server, and give clients what signGrant returns";
   return tokenIdOf(text) !== undefined || isGrant(text)
     ? undefined
     : "token is a text that begins with kvorum_, or a grant";

@@ -35,9 +35,11 @@ export const sharedLimits = {
   expiresAtMsMin: 315_532_800_000,
   /** The latest moment at which a value can expire, in milliseconds since the epoch. */
   expiresAtMsMax: 4_000_000_000_000_000,
-  /** The length of a grant and of its user's name, and how far ahead its expiry may be. */
+  /** The length of a grant. */
   grantCharsMax: 3_000,
+  /** The length of the user's name in a grant. */
   grantUserCharsMax: 255,
+  /** How far ahead a grant's expiry may be. */
   grantSecondsMax: 86_400,
   /** The length of an idempotency key. */
   idempotencyKeyBytesMax: 255,

@@ -85,7 +85,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum link list",
   ],
   login: ["kvorum login < ./n1/admin-token"],
-  token: ["kvorum token create shop --right read,write --bucket carts", "kvorum token revoke shop"],
+  token: [
+    "kvorum token create shop --right read,write --bucket carts",
+    "kvorum token create app --grants --right read,list,write --bucket todos",
+    "kvorum token revoke shop",
+  ],
   "join-token": ["kvorum join-token n4 --expires 10m"],
   certs: [
     "kvorum certs init                   # certs/ca.crt, and certs/ca.key: a secret",

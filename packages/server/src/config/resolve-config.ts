@@ -101,8 +101,8 @@ function unreachable(name: "listen" | "http" | "advertise" | "http-advertise", {
   return new ConfigError(`${name} is ${show(host)}, which others cannot dial: give --${advertise} HOST:PORT`);
 }
 
-/** Variables that client commands and tests read, and which are not settings of a node. */
-const OTHER_VARIABLES = /^KVORUM_(URL$|TOKEN$|LINK_TOKEN$|WRITER$|CONFIG$|TEST_)/;
+/** Variables that client commands, applications and tests read, and which are not settings of a node. */
+const OTHER_VARIABLES = /^KVORUM_(URL$|TOKEN$|LINK_TOKEN$|GRANT_KEY$|WRITER$|CONFIG$|TEST_)/;
 /** Variables that Kubernetes and Docker set in containers for a service or link whose name begins with "kvorum". */
 const SERVICE_VARIABLES =
   /^KVORUM_(\w+_)?(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP)(_(PROTO|PORT|ADDR))?)$/;

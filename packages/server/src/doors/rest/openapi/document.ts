@@ -62,7 +62,11 @@ export function openApiDocument(): Json {
     components: {
       schemas: componentSchemas(),
       securitySchemes: {
-        token: { type: "http", scheme: "bearer", description: "A token that kvorum token create has given" },
+        token: {
+          type: "http",
+          scheme: "bearer",
+          description: "A token that kvorum token create has given, or a grant",
+        },
       },
     },
   };

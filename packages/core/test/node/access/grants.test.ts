@@ -1,0 +1,140 @@
+/** Members verify grants that another library has signed (decision 87). */
+import { SignJWT, UnsecuredJWT } from "jose";
+import { expect, it, onTestFinished, vi } from "vitest";
+import type { Access } from "../../../src/node/access/access.js";
+import { Releases } from "../../../src/node/membership/releases.js";
+import type { Outcome } from "../../../src/base/failure.js";
+import type { Message } from "../../../src/wire/messages.js";
+import type { TestCluster } from "../cluster.js";
+import { guarded, stranger, tokenOf } from "./guarded.js";
+
+const ADA = { bucket: "b", key: "ada", rights: ["read", "write"] };
+const accessOf = (cluster: TestCluster, name = "n1"): Access => cluster.member(name).access as Access;
+const add = (cluster: TestCluster, token: Parameters<Access["addToken"]>[0]): Outcome<unknown> =>
+  cluster.wait<Outcome<unknown>>((reply) => accessOf(cluster).addToken(token, reply));
+
+/** Creates a token, and returns a function that signs a valid grant, except for what it is given. */
+function signerOf(cluster: TestCluster, about: Parameters<typeof tokenOf>[1] = {}, name = "app", grants = true) {
+  const token = { ...tokenOf(name, { rights: ["read", "list", "write"], ...about }), grants };
+  expect(add(cluster, token)).toMatchObject({ ok: true });
+  const grantKey = accessOf(cluster).grantKeyOf(token) as string;
+  return (claims = {}, header = {}, key = grantKey): Promise<string> =>
+    new SignJWT({ sub: "ada", exp: secondsOf(cluster) + 60, allow: [ADA], ...claims })
+      .setProtectedHeader({ alg: "HS256", kid: token.id, ...header })
+      .sign(new TextEncoder().encode(key));
+}
+
+const secondsOf = (cluster: TestCluster): number => Math.floor(accessOf(cluster).nowMs() / 1_000);
+const get = (cluster: TestCluster, key: string): Message => ({
+  ...{ kind: "get", id: cluster.id("b", key), r: undefined, sloppy: true, local: false, hops: 0 },
+});
+
+it("I1020: a grant is refused with the cause, unless all of it is valid", async () => {
+  const cluster = guarded(1);
+  const [access, sign, now] = [accessOf(cluster), signerOf(cluster), secondsOf(cluster)];
+  const entry = (fields: object) => sign({ allow: [ADA, { ...ADA, ...fields }] });
+  const [head, , signature] = (await sign()).split(".");
+  const [, wider] = (await entry({ key: "bob" })).split(".");
+  const refused: [string | Promise<string>, string][] = [
+    [sign({}, { alg: "HS512" }), "HS256"],
+    [new UnsecuredJWT({ sub: "ada", exp: now + 60, allow: [ADA] }).encode(), "HS256"],
+    [sign({}, { kid: undefined }), "kid"],
+    [sign({}, { b64: true, crit: ["b64"] }), "crit"],
+    [sign({}, { kid: "0123456789ab" }), "signature"],
+    [sign({}, {}, "another key"), "signature"],
+    [`${head}.${wider}.${signature}`, "signature"],
+    [`${head}.${wider}.`, "signature"],
+    [signerOf(cluster, {}, "without", false)(), "signature"],
+    [sign({ exp: undefined }), "needs exp"],
+    [sign({ exp: now }), "expired"],
+    [sign({ exp: now + 86_400 + 60 }), "more than a day"],
+    [sign({ nbf: now + 50 }), "nbf"],
+    [sign({ sub: undefined }), "sub is"],
+    [sign({ sub: "ada\nbob" }), "sub is"],
+    [sign({ allow: undefined }), "allow is"],
+    [sign({ allow: [null] }), "allow[0]"],
+    [entry({ sort: "1" }), 'allow[1]: unknown field "sort"'],
+    [entry({ key: undefined }), "either key or prefix"],
+    [entry({ prefix: "" }), "either key or prefix"],
+    [entry({ key: "" }), "key is empty"],
+    [entry({ key: undefined, prefix: null }), "prefix is a string"],
+    [entry({ key: undefined, prefix: "ada" }), "must end in / or :"],
+    [entry({ rights: ["configure"] }), "rights is"],
+    [entry({ bucket: "*" }), "a bucket's name"],
+    [entry({ bucket: "_kvorum" }), "the cluster itself"],
+    [entry({ key: "k".repeat(2_500) }), "limit is 3000"],
+  ];
+  for (const [grant, cause] of refused) {
+    const credential = { token: await grant };
+    expect([access.identify(credential), access.grantProblem(credential)]).toEqual([
+      undefined,
+      expect.stringContaining(cause),
+    ]);
+    // Only then can a member that has missed a token be wrong.
+    expect([cause, access.isUnheardOf(credential)]).toEqual([cause, cause === "signature"]);
+  }
+  const usual = await sign({ exp: now + 86_400, iat: now, nbf: now, iss: "shop" }, { typ: "JWT" });
+  expect(access.identify({ token: usual })?.name).toBe("app/ada");
+});
+
+it("I1021: a request needs its right in one entry of the grant, and in the token", async () => {
+  const cluster = guarded(1);
+  const red = { bucket: "b", prefix: "red/", rights: ["read", "list"] };
+  const sign = signerOf(cluster, { rights: ["read", "list", "observe"], buckets: ["b"] });
+  const ada = accessOf(cluster).identify({ token: await sign({ allow: [ADA, red, { ...ADA, bucket: "c" }] }) });
+  const readable = [{ key: "ada" }, { key: "red/" }, { key: "red/1" }, { prefix: "red/" }, { prefix: "red/1" }, "none"];
+  const others = [{ key: "adam" }, { key: "ad" }, { prefix: "ada" }, { prefix: "red" }, { prefix: "" }, undefined];
+  expect([...readable, ...others].filter((keys) => ada?.may("read", "b", keys))).toEqual(readable);
+  const own = { key: "ada" };
+  const asked = [
+    ["list", "b", own],
+    ["write", "b", own],
+    ["read", "c", own],
+    ["read", "*", own],
+    ["read"],
+    ["observe"],
+  ];
+  expect(asked.filter((question) => ada?.may(...question))).toEqual([]);
+});
+
+it("I1026: every member takes a grant of the greatest length, also after a restart, but no other cluster does", async () => {
+  const cluster = guarded(3);
+  const sign = signerOf(cluster);
+  const grants = await Promise.all(Array.from({ length: 20 }, (_, n) => sign({ more: "x".repeat(2_068 + n) })));
+  const credential = grants.findLast(({ length }) => length <= 3_000);
+  expect(credential?.length).toBeGreaterThan(2_997);
+  cluster.stop("n3");
+  cluster.restart("n3");
+  cluster.settle();
+  for (const name of ["n1", "n2", "n3"]) {
+    const client = stranger(cluster, { credential }, name);
+    expect([client.ask(get(cluster, "ada")), client.ask(get(cluster, "adam"))]).toEqual(["got", "forbidden"]);
+  }
+  expect(stranger(cluster, { credential }).ask({ ...get(cluster, "ada"), explain: true })).toBe("forbidden");
+  // As in a restored cluster: the same tokens, and another key of the members.
+  cluster.stop("n3");
+  cluster.memberKeys.set("n3", new Uint8Array(32));
+  cluster.restart("n3");
+  cluster.timeline.run(1_000);
+  expect(accessOf(cluster, "n3").tokens()).toContainEqual(expect.objectContaining({ name: "app", grants: true }));
+  expect(accessOf(cluster, "n3").identify({ token: credential })).toBeUndefined();
+});
+
+it.each(["expiry", "revocation"])("I1025: %s ends a grant on an open connection", async (end) => {
+  const cluster = guarded(3);
+  const client = stranger(cluster, { credential: await signerOf(cluster)({ exp: secondsOf(cluster) + 5 }) }, "n3");
+  expect(client.ask(get(cluster, "ada"))).toBe("got");
+  if (end === "expiry") cluster.timeline.run(5_000);
+  else cluster.wait((reply) => accessOf(cluster, "n2").revokeTokens("app", reply));
+  expect([client.ask(get(cluster, "ada")), client.ask({ kind: "ring" })]).toEqual(["unauthorized", "unauthorized"]);
+});
+
+it("I1027: a grant key is refused while a member runs release 0.3, and for a token that has nothing to grant", () => {
+  const cluster = guarded(3);
+  const detailOf = (outcome: Outcome<unknown>): string => (outcome.ok ? "created" : outcome.failure.detail);
+  expect(detailOf(add(cluster, { ...tokenOf("app", { rights: ["observe"] }), grants: true }))).toContain("read, list");
+  const protocolOf = vi.spyOn(Releases.prototype, "protocolOf").mockImplementation((name) => (name === "n3" ? 3 : 4));
+  onTestFinished(() => protocolOf.mockRestore());
+  expect(detailOf(add(cluster, { ...tokenOf("app"), grants: true }))).toMatch(/^grants need .*0\.4.* n3$/);
+  expect(detailOf(add(cluster, tokenOf("app")))).toBe("created");
+});
