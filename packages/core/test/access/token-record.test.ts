@@ -9,7 +9,7 @@ import { testPrimitives } from "../primitives.js";
 
 const id = "0123456789ab";
 const time = fc.constantFrom(0, 1, 2, 1_700_000_000_000);
-const record: fc.Arbitrary<TokenRecord> = fc.record({
+const withoutGrants: fc.Arbitrary<TokenRecord> = fc.record({
   id: fc.constant(id),
   kind: fc.constantFrom("access" as const, "join" as const),
   name: fc.constantFrom("a", "b"),
@@ -21,6 +21,9 @@ const record: fc.Arbitrary<TokenRecord> = fc.record({
   revokedAtMs: time,
   usedBy: fc.constantFrom(0, 1, 2),
 });
+const record = withoutGrants.chain((token) =>
+  fc.constantFrom<TokenRecord>(token, { ...token, kind: "access", grants: true }),
+);
 
 it("a record comes back from its bytes", () => {
   fc.assert(
