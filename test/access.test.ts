@@ -365,8 +365,8 @@ describe("with TLS", () => {
 
   it("I1023: every member takes the guide's grant from Python, and logs its user, but DynamoDB's API takes none", async () => {
     const made = await run(["token", "create", "app", "--grants", "--right", "read,write"], admin());
-    const [, KVORUM_GRANT_KEY = ""] = /^KVORUM_GRANT_KEY=(.*)$/m.exec(made.stdout) ?? [];
-    expect((await run(["token", "list"], admin())).stdout).toMatch(/^app .* read write \(grants\)/m);
+    const [, KVORUM_GRANT_KEY = ""] = /^KVORUM_GRANT_KEY=(.*)$/m.exec(made.stdout.toString()) ?? [];
+    expect((await run(["token", "list"], admin())).stdout.toString()).toMatch(/^app .* read write \(grants\)/m);
     const guide = await readFile(new URL("../docs/guide/grants.md", import.meta.url), "utf8");
     const [, program = ""] = /```python\n(.*?)```/s.exec(guide) ?? [];
     const env = { PATH: process.env["PATH"], KVORUM_GRANT_KEY };
@@ -378,7 +378,7 @@ describe("with TLS", () => {
       const statuses = ["ada", "adam"].map((key) => as(grant, "GET", kv("user-todos", key), http.port));
       expect(await Promise.all(statuses)).toEqual([200, 403]);
     }
-    expect((await run(["get", "user-todos", "ada"], grant)).stdout).toContain("milk");
+    expect((await run(["get", "user-todos", "ada"], grant)).stdout.toString()).toContain("milk");
     await until("the log names the user", async () => {
       await as(grant, "GET", kv("user-todos", "adam"));
       return cluster()

@@ -56,10 +56,12 @@ it("a record with invalid names is refused", () => {
     expect(tokenProblem({ ...valid, ...wrong })).toBeDefined();
 });
 
-it("I540: only a record with a prefix has a version that earlier releases pass on unread", () => {
+it("I540: only a record with a prefix or a grant key has a version that earlier releases pass on unread", () => {
   fc.assert(
     fc.property(record, (token) => {
-      expect(encodeToken(testPrimitives, token)[0]).toBe(token.buckets.includes("z*") ? 2 : 1);
+      expect(encodeToken(testPrimitives, token)[0]).toBe(
+        token.grants === true ? 3 : token.buckets.includes("z*") ? 2 : 1,
+      );
     }),
   );
 });
