@@ -1,10 +1,14 @@
-/** Programs that check what Kvorum gives to others. They are no packages of npm, so a machine may have none and no way to install them. */
+/** Programs that check what Kvorum gives to others. `npm ci` does not install them, so a machine may have none and no way to install them. */
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { TestContext } from "vitest";
 
 type Name =
   | "actionlint"
+  | "bun"
+  | "deno"
+  | "workerd"
+  | "openapi-python-client"
   | "helm"
   | "nginx"
   | "promtool"
