@@ -30,6 +30,8 @@ const changed = [
   // still `Listed` or `Sorted` and has a cursor too, and a schema's input has a type parameter, which writes also take.
   /^type \S+\.(entries|range)\(\)<> (can be (Listed|Sorted)|needs only \{sort, value, version\})$/,
   /^type (\S+\.schema<> can be unknown|Transaction\.put\(3\) can be NoInfer<T>)$/,
+  // Nodes take the same requests. The OpenAPI document describes them in forms that generators of clients understand.
+  /^route \w+ \S+ (header If-None-Match = \*|header Kvorum-TTL (= none|as integer)|body \*\/\* )$/,
 ];
 
 it("no exported name or type, flag, setting, route, field, exit code or metric of a release is gone", async () => {

@@ -113,7 +113,18 @@ test("no schema has an id that points elsewhere", () => {
   for (const one of Object.values(api.components.schemas)) {
     expect(one).not.toHaveProperty("$schema");
     expect(one).not.toHaveProperty("$id");
-    expect(one).toHaveProperty("type", "object");
+    expect(one["type"] === "object" || "allOf" in one).toBe(true);
+  }
+});
+
+// test/packages/generated-client.test.ts runs a real generator.
+test("parameters and bodies have forms that generated clients can send", () => {
+  for (const { it } of operationsOf()) {
+    for (const { name, in: place, schema } of it.parameters ?? []) {
+      expect(schema, name).not.toHaveProperty("default");
+      if (place === "header") expect(schema["type"], name).toBeTypeOf("string");
+    }
+    for (const type of Object.keys(it.requestBody?.content ?? {})) expect(type).toMatch(/json$|octet-stream$/);
   }
 });
 

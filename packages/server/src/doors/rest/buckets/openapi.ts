@@ -22,7 +22,10 @@ export const bucketOperations: readonly OperationDescription[] = [
       parameters.timeout,
     ],
     responses: {
-      "200": { description: "A page of keys, or with values=true of entries", content: oneOf("KeyPage", "EntryPage") },
+      "200": {
+        description: "A page of keys, or with values=true of entries",
+        content: oneOf(["KeyPage", "EntryPage"]),
+      },
       ...problems(...read),
     },
   },

@@ -4,8 +4,10 @@ import { DECISION_TYPE } from "./document-writes.js";
 import { ENVELOPE_TYPE } from "./envelope.js";
 import * as parameters from "../openapi/parameters.js";
 import {
+  bytesContent,
   json,
   jsonContent,
+  oneOf,
   problems,
   read,
   withoutContent,
@@ -15,7 +17,6 @@ import {
 import { PROBLEM_TYPE } from "../problem.js";
 
 const KEY = "/v1/kv/{bucket}/{key}";
-const anyBytes = { "*/*": { schema: {} } };
 const keyInPath = [parameters.bucketInPath, parameters.keyInPath, parameters.sort, parameters.sentPath];
 const causal = {
   "Kvorum-Context": parameters.contextHeader,
@@ -35,6 +36,11 @@ const asEnvelope = {
   description: `With siblings=document, ${ENVELOPE_TYPE} returns the envelope of the key after the write`,
 };
 const envelope = jsonContent("Envelope", ENVELOPE_TYPE);
+/** Generators read a response as its first type, so that one has both schemas. */
+const orEnvelope = (name: "ExplainedWrite" | "Problem", type?: string) => ({
+  ...oneOf(["Envelope", name], type),
+  ...envelope,
+});
 const decisionContext: parameters.Parameter = {
   name: "Kvorum-Context",
   in: "header",
@@ -67,14 +73,14 @@ export const keyOperations: readonly OperationDescription[] = [
       ...parameters.conditions,
     ],
     requestBody: {
-      description: "The value: any bytes, kept with their Content-Type",
+      description: "The value: any bytes, kept with their Content-Type, which may also be another than these",
       required: true,
-      content: anyBytes,
+      content: { ...jsonContent("JsonValue"), ...bytesContent() },
     },
     responses: {
       "200": {
         description: "On w disks; the answer with explain=true, or the envelope of a document",
-        content: { ...jsonContent("ExplainedWrite"), ...envelope },
+        content: orEnvelope("ExplainedWrite"),
       },
       "204": { description: "On w disks", headers: written },
       ...problems(...write, ...conditional, "too-large"),
@@ -101,9 +107,9 @@ export const keyOperations: readonly OperationDescription[] = [
         "A JSON Merge Patch (RFC 7396), or changes of counters and sets. A missing key counts as {}. With siblings=document also a decision: an object with a value for each path, or a list of [path, value], in which [path] removes",
       required: true,
       content: {
-        [MERGE_PATCH_TYPE]: { schema: {} },
+        ...jsonContent("MergePatch", MERGE_PATCH_TYPE),
         ...jsonContent("KvorumPatch", KVORUM_PATCH_TYPE),
-        [DECISION_TYPE]: { schema: { type: ["object", "array"] } },
+        ...jsonContent("PathDecision", DECISION_TYPE),
       },
     },
     responses: {
@@ -112,6 +118,7 @@ export const keyOperations: readonly OperationDescription[] = [
         headers: { ...written, "Kvorum-Expires": parameters.expiresHeader },
         content: { "application/json": { schema: {} }, ...envelope },
       },
+      "204": { description: "The decision has deleted the document", headers: written },
       ...problems(
         ...read,
         ...conditional,
@@ -192,14 +199,14 @@ function readOperation(method: "get" | "head"): OperationDescription {
         description:
           "The key has one value, or its siblings were merged: the bytes with their Content-Type, or the envelope if asked for",
         headers: found,
-        ...body({ ...jsonContent("Envelope", ENVELOPE_TYPE), ...anyBytes }),
+        ...body({ ...bytesContent("*/*"), ...envelope }),
       },
-      "300": { description: "Siblings stand", headers: found, ...body(jsonContent("Envelope", ENVELOPE_TYPE)) },
+      "300": { description: "Siblings stand", headers: found, ...body(envelope) },
       "304": { description: "If-None-Match names the value that the key has", headers: found },
       "404": {
         description: "The key has no value. With a Kvorum-Context: it had one",
         headers: causal,
-        ...body({ ...jsonContent("Problem", PROBLEM_TYPE), ...jsonContent("Envelope", ENVELOPE_TYPE) }),
+        ...body(orEnvelope("Problem", PROBLEM_TYPE)),
       },
       ...(isGet ? refusals : withoutContent(refusals)),
     },

@@ -164,3 +164,13 @@ export const kvorumPatch = z.strictObject({
     .optional()
     .meta({ description: "By path, the elements to remove; in an available bucket each path needs the rule set" }),
 });
+
+/** Generators make a class of a schema with `allOf`, and choose a request's Content-Type by the class of its body. */
+const bodyOf = (description: string, schema = {}) => z.unknown().meta({ description, allOf: [schema] });
+
+/** Only for the OpenAPI document. */
+export const jsonBodies = {
+  JsonValue: bodyOf("Any JSON"),
+  MergePatch: bodyOf("A JSON Merge Patch (RFC 7396)"),
+  PathDecision: bodyOf("The chosen value for each path", { type: ["object", "array"] }),
+};

@@ -1,7 +1,15 @@
 /** The operations on the process that answers, as OpenAPI describes them: health, backups, metrics and the console. */
 import { BACKUP_TYPE } from "../backups/routes.js";
 import * as parameters from "../openapi/parameters.js";
-import { json, jsonContent, plain, problems, type OperationDescription, type Response } from "../openapi/responses.js";
+import {
+  bytesContent,
+  json,
+  jsonContent,
+  plain,
+  problems,
+  type OperationDescription,
+  type Response,
+} from "../openapi/responses.js";
 import type { ProblemName } from "../problem.js";
 import { OFFSET_HEADER, SNAPSHOT_HEADER } from "../backups/snapshots.js";
 
@@ -36,7 +44,7 @@ export const nodeOperations: readonly OperationDescription[] = [
       "/v1/backup",
       "getBackup",
       "A snapshot of this node's data folder as one stream; kvorum backup --node makes a folder of it",
-      { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
+      { description: "The snapshot (docs/formats/backup.md)", content: bytesContent(BACKUP_TYPE) },
       ...(["bad-parameter", "not-found", "not-supported", "overloaded", "storage-failed", "stopping"] as const),
     ),
     parameters: resuming,
@@ -46,7 +54,7 @@ export const nodeOperations: readonly OperationDescription[] = [
       "/v1/backup",
       "getChangedBackup",
       "The same without the bytes that the client has: closed files never change, and open ones grow",
-      { description: "The snapshot (docs/formats/backup.md)", content: { [BACKUP_TYPE]: { schema: {} } } },
+      { description: "The snapshot (docs/formats/backup.md)", content: bytesContent(BACKUP_TYPE) },
       ...([
         "bad-parameter",
         "not-found",
@@ -94,7 +102,13 @@ export const nodeOperations: readonly OperationDescription[] = [
   nodeOperation("/v1/openapi.json", "getDescription", "This document", plain("application/json", "OpenAPI 3.1")),
   nodeOperation("/", "getPage", "The web console", plain("text/html", "Its page")),
   {
-    ...nodeOperation("/assets/{file}", "getAsset", "A file of the console", plain("*/*", "The file"), "not-found"),
+    ...nodeOperation(
+      "/assets/{file}",
+      "getAsset",
+      "A file of the console",
+      { description: "The file", content: bytesContent("*/*") },
+      "not-found",
+    ),
     parameters: [parameters.fileInPath],
   },
   nodeOperation(

@@ -3,6 +3,7 @@ import { limits } from "@kvorum/core";
 import { LIFETIME } from "../../../config/duration.js";
 import { itemAnswers, siblingsAnswers } from "../parameters.js";
 
+/** A header's schema has one plain type: generators drop an operation with a union there, or fail to send the header. */
 export interface Parameter {
   readonly name: string;
   readonly in: "path" | "query" | "header";
@@ -99,8 +100,14 @@ export const loseWrites = query(
 
 const quorum = { oneOf: [{ type: "integer", minimum: 1, maximum: 99 }, { enum: ["one", "quorum", "all"] }] } as const;
 
-export function query(name: string, description: string, schema: Parameter["schema"]): Parameter {
-  return { name, in: "query", description, schema };
+/** A default goes into the description. Generated clients would send that of a schema with each request, and some requests refuse the parameter. */
+export function query(
+  name: string,
+  description: string,
+  { default: usual, ...schema }: Parameter["schema"],
+): Parameter {
+  const ending = usual === undefined ? "" : `. Default: ${JSON.stringify(usual)}`;
+  return { name, in: "query", description: description + ending, schema };
 }
 
 export const timeout = query(
@@ -252,13 +259,7 @@ export const ttl: Parameter = {
   in: "header",
   description:
     "Seconds, or a duration such as 30m, until the value is hidden, by the clock of the node that reads, and then forgotten; none: it stays. The bucket's ttl unless given; a patch, and an edit of a document, keep the expiry",
-  schema: {
-    anyOf: [
-      { type: "integer", minimum: 0, maximum: limits.ttlSecondsMax },
-      { type: "string", pattern: LIFETIME.source },
-      { const: "none" },
-    ],
-  },
+  schema: { ...text, pattern: `^\\d+$|${LIFETIME.source}` },
 };
 
 export const patchHeaders: readonly Parameter[] = [
@@ -294,7 +295,7 @@ export const conditions: readonly Parameter[] = [
     in: "header",
     description:
       "Only if the value has none of these ETags, or with * if there is no value; otherwise 412, or for a read 304. Of the writes to an available bucket only PUT takes it, and only *: two concurrent creators may both succeed there, and become siblings",
-    schema: { anyOf: [{ const: "*" }, text] },
+    schema: text,
   },
 ];
 

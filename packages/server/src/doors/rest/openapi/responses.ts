@@ -62,11 +62,16 @@ export function plain(type: string, description: string): Response {
   };
 }
 
+/** Generators know bytes only as `application/octet-stream`, and read a response as the first type that they know. */
+export function bytesContent(...otherTypes: readonly string[]): NonNullable<Response["content"]> {
+  const types = ["application/octet-stream", ...otherTypes];
+  return Object.fromEntries(types.map((type) => [type, { schema: { type: "string", format: "binary" } }]));
+}
+
 export function jsonContent(name: DocumentName, type = "application/json"): NonNullable<Response["content"]> {
   return { [type]: { schema: { $ref: `#/components/schemas/${name}` } } };
 }
 
-export function oneOf(...names: readonly DocumentName[]): NonNullable<Response["content"]> {
-  const schema = { oneOf: names.map((name) => ({ $ref: `#/components/schemas/${name}` })) };
-  return { "application/json": { schema } };
+export function oneOf(names: readonly DocumentName[], type = "application/json"): NonNullable<Response["content"]> {
+  return { [type]: { schema: { oneOf: names.map((name) => ({ $ref: `#/components/schemas/${name}` })) } } };
 }

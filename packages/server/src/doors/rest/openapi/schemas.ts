@@ -18,7 +18,16 @@ import {
   stay,
 } from "../cluster/schemas.js";
 import { indexList } from "../indexes/schemas.js";
-import { entryPage, envelope, explainedWrite, kvorumPatch, openPath, rangePage, trace } from "../keys/schemas.js";
+import {
+  entryPage,
+  envelope,
+  explainedWrite,
+  jsonBodies,
+  kvorumPatch,
+  openPath,
+  rangePage,
+  trace,
+} from "../keys/schemas.js";
 import { count } from "./schema-parts.js";
 
 export const backupOrder = z.strictObject({
@@ -73,6 +82,7 @@ export const problem = z.object({
 
 /** The schemas by name. Generated clients use these names for their types. */
 export const documents = {
+  ...jsonBodies,
   BackupCut: backupCut,
   BackupOrder: backupOrder,
   BucketChange: bucketChange,

@@ -1,14 +1,13 @@
 /** The operations about clients' requests, as OpenAPI describes them. */
 import { json, problems, read, type OperationDescription } from "../openapi/responses.js";
 import * as parameters from "../openapi/parameters.js";
-import type { Parameter } from "../openapi/parameters.js";
 
-const hotLimit: Parameter = {
-  name: "limit",
-  in: "query",
-  description: "How many keys of each member at most",
-  schema: { type: "integer", minimum: 1, maximum: 50, default: 20 },
-};
+const hotLimit = parameters.query("limit", "How many keys of each member at most", {
+  type: "integer",
+  minimum: 1,
+  maximum: 50,
+  default: 20,
+});
 
 export const trafficOperations: readonly OperationDescription[] = [
   {
