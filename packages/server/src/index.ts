@@ -11,5 +11,6 @@ export type { NodeOptions } from "./config/open-options.js";
 export { DataFolderError } from "./data-folder/errors.js";
 export { EmbeddedKvorum } from "./doors/embedded/embedded.js";
 export type { EmbeddedLinks, LinkResyncOptions, LinkWaitOptions } from "./doors/embedded/links.js";
-export { open, type OpenOptions } from "./open.js";
+export { open } from "./open.js";
+export type { OpenOptions } from "./open-node.js";
 export { StorageError } from "./runtime/storage-error.js";
