@@ -1,11 +1,13 @@
 /**
- * Copies our own packages into one that users install, so that npm need not ask a registry for them. The copies lie in a folder `node_modules` with their
+ * Copies our own packages, and some large ones of others, into one that users install, so that npm need not ask a registry for them. The copies lie in a folder `node_modules` with their
  * manifests: Node.js finds them there under their names, and TypeScript takes two copies of one name and version for one.
  */
 import { createHash } from "node:crypto";
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { build, COMPACT, copyShipped } from "./shipped.mjs";
+import { vendor, VENDORED } from "./vendor.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -23,18 +25,25 @@ export function neededBy({ manifest }) {
   return [...new Set(direct.flatMap((each) => [...neededBy(each), each]))];
 }
 
-/** Copies the built packages that `workspace` needs into the folder `modules`. */
+/** The packages that `workspace` and what it carries still need from a registry, with their ranges. */
+export function dependenciesOf(workspace) {
+  const all = [...neededBy(workspace), workspace].flatMap(({ manifest }) =>
+    Object.entries(manifest.dependencies ?? {}),
+  );
+  return Object.fromEntries(all.filter(([name]) => !name.startsWith("@kvorum/") && !VENDORED.includes(name)));
+}
+
+/** Writes the packages that `workspace` carries into the folder `modules`. */
 export async function carryNeeded(workspace, modules) {
+  const { folder, manifest } = workspace;
   for (const each of neededBy(workspace)) await copyPackage(each, join(modules, each.manifest.name));
+  for (const name of VENDORED.filter((each) => each in manifest.dependencies)) await vendor(name, folder, modules);
 }
 
 /** Copies a built package, with `changes` to its manifest. */
 export async function copyPackage(workspace, to, changes = {}) {
-  const { folder, manifest } = workspace;
-  const filter = (path) => basename(path) !== ".tsbuildinfo" && !manifest.files.includes(`!${relative(folder, path)}`);
-  for (const part of manifest.files.filter((name) => !name.startsWith("!"))) {
-    cpSync(join(folder, part), join(to, part), { recursive: true, filter });
-  }
+  const { manifest } = workspace;
+  await copyShipped(workspace, to);
   // No other package carries `kvorum`.
   const exports = manifest.name === "kvorum" ? manifest.exports : await writeSharedEntries(workspace, to);
   // TypeScript takes two copies for different packages if only one has its peers beside it. `peerDependenciesMeta` still names them, as optional.
@@ -58,13 +67,11 @@ async function writeSharedEntries(workspace, to) {
   mkdirSync(join(to, "shared"));
   // In dist/, from where Node.js finds the carried packages.
   const firstCopy = "../dist/first-copy.js";
-  write(firstCopy, [
-    "// If a process loads several copies of this build, all use the first, so that each class exists once.",
+  await bundleModules(join(folder, "dist"), join(to, "dist"), [
     ...entries.map(([, entry], at) => `import * as entry${at} from ".${entry.default}";`),
     `const key = Symbol.for("${manifest.name} ${digestOf(workspace)}");`,
     `export const entries = (globalThis[key] ??= [${entries.map((_, at) => `entry${at}`).join(", ")}]);`,
   ]);
-  await bundleInPlace(join(to, "shared", firstCopy));
   const exports = { ...manifest.exports };
   for (const [at, [path, { types, default: own }]] of entries.entries()) {
     const names = Object.keys(await import(pathToFileURL(join(folder, own)).href));
@@ -72,20 +79,22 @@ async function writeSharedEntries(workspace, to) {
       `import { entries } from "${firstCopy}";`,
       `export const { ${names.join(", ")} } = entries[${at}];`,
     ]);
-    // Only bundlers read `module`. They can leave out unused code if they get the modules themselves.
-    exports[path] = { types, module: own, default: `./shared/${basename(own)}` };
+    // Bundlers get the modules themselves, so that they can leave out unused code and choose `#platform`.
+    exports[path] = { types, module: own, workerd: own, node: `./shared/${basename(own)}`, default: own };
   }
   return exports;
 }
 
-/** Puts the package's modules into the file that imports them all: Node.js takes longer to find hundreds of modules than to run them. */
-async function bundleInPlace(file) {
-  // In a fresh clone, prepare.mjs installs esbuild after it has loaded this module.
-  const { build } = await import("esbuild");
+/** Writes first-copy.js: these lines, with the modules that they import. Node.js takes longer to find hundreds of modules than to run them. */
+async function bundleModules(resolveDir, outdir, lines) {
   await build({
-    ...{ entryPoints: [file], outdir: dirname(file), absWorkingDir: dirname(file), allowOverwrite: true },
-    ...{ bundle: true, splitting: true, packages: "external", format: "esm", platform: "node", target: "node20" },
-    ...{ sourcemap: true, sourcesContent: false, logLevel: "warning" },
+    ...{
+      stdin: { contents: lines.join("\n"), resolveDir },
+      absWorkingDir: resolveDir,
+      outdir,
+      entryNames: "first-copy",
+    },
+    ...{ bundle: true, splitting: true, packages: "external", format: "esm", ...COMPACT },
   });
 }
 

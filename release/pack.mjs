@@ -7,24 +7,21 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { carryNeeded, copyPackage, neededBy, root, workspaces } from "./carry.mjs";
+import { carryNeeded, copyPackage, dependenciesOf, root, workspaces } from "./carry.mjs";
 
 export const published = workspaces.filter(({ manifest }) => manifest.private !== true);
 
 /** The name that npm gives to the tarball of a package. */
 export const tarballOf = ({ name, version }) => `${name.replace("@", "").replace("/", "-")}-${version}.tgz`;
 
-/** Writes a package into the folder `to` as users get it: it carries our other packages, and depends on what these need. */
-export async function assemble(workspace, to) {
+/** Writes a package into the folder `to` as users get it: it carries our other packages and its largest dependencies. */
+async function assemble(workspace, to) {
   const { folder, manifest } = workspace;
-  const carried = neededBy(workspace).map((each) => each.manifest);
-  const dependencies = Object.assign({}, ...[...carried, manifest].map((each) => each.dependencies));
-  for (const { name } of carried) delete dependencies[name];
+  const dependencies = dependenciesOf(workspace);
   // npm signs where a package was built only if its manifest names the repository, which a build on GitHub knows.
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name } = process.env;
   const repository = name && { type: "git", url: `git+${server}/${name}.git`, directory: relative(root, folder) };
-  const files = ["shared", ...manifest.files];
-  await copyPackage(workspace, to, { files, dependencies, devDependencies: undefined, repository });
+  await copyPackage(workspace, to, { dependencies, devDependencies: undefined, repository });
   // npm manages the `node_modules` at the top of a package, and would remove from it what no manifest asks for.
   await carryNeeded(workspace, join(to, "dist/node_modules"));
   copyFileSync(join(folder, "README.md"), join(to, "README.md"));

@@ -5,10 +5,12 @@
  * The root's manifest must name no dependencies: with `-g`, npm 10 and 11 would unpack them into a folder that they replace meanwhile (see `undoGlobalLink`).
  */
 import { spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, unlinkSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
-import { carryNeeded, root, workspaces } from "./carry.mjs";
+import { carryNeeded, dependenciesOf, root, workspaces } from "./carry.mjs";
+import { copyShipped } from "./shipped.mjs";
 
+const server = workspaces.find(({ manifest }) => manifest.name === "kvorum");
 const modules = join(root, "packages/node_modules");
 const { npm_command: command, npm_lifecycle_event: event, npm_config_global_prefix: prefix = "" } = process.env;
 const isClone = /_cacache[\\/]tmp[\\/]git-clone/.test(root);
@@ -38,17 +40,23 @@ function undoGlobalLink() {
  * packages/server/node_modules, and that folder is packed as it is.
  */
 async function carryAll() {
-  const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
-  // The types of Amazon's client are thousands of files, and none of our public types uses them.
-  const filter = (path) => !path.endsWith("/dist-types");
-  for (const [place, { dev, devOptional, link }] of Object.entries(packages)) {
-    const isNeeded = place.startsWith("node_modules/") && !(dev || devOptional || link);
-    if (isNeeded) cpSync(join(root, place), join(root, "packages", place), { recursive: true, filter });
+  const locked = Object.entries(JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages);
+  const names = new Set(Object.keys(dependenciesOf(server)));
+  for (const name of names) {
+    const place = `node_modules/${name}`;
+    if (existsSync(join(root, place))) cpSync(join(root, place), join(modules, name), { recursive: true });
+    const copies = locked.filter(([path]) => `${path}/`.replace("packages/server/", "").startsWith(`${place}/`));
+    for (const [, { dependencies = {} }] of copies) for (const each of Object.keys(dependencies)) names.add(each);
   }
-  await carryNeeded(
-    workspaces.find(({ manifest }) => manifest.name === "kvorum"),
-    modules,
-  );
+  await carryNeeded(server, modules);
+}
+
+/** Only in a clone, whose build has no other use. */
+async function keepOnlyShipped() {
+  const shipped = join(server.folder, "shipped");
+  await copyShipped(server, shipped);
+  rmSync(join(server.folder, "dist"), { recursive: true });
+  renameSync(join(shipped, "dist"), join(server.folder, "dist"));
 }
 
 if (isClone) {
@@ -59,6 +67,7 @@ if (isClone) {
       npm("install", "--ignore-scripts", "--no-save", "--include=dev");
     npm("run", "build");
     await carryAll();
+    await keepOnlyShipped();
   }
 } else if (command !== "exec") {
   // `npx kvorum` in a checkout runs this script too, and must not build. `npm pack` runs it again as `postpack`, to remove the copies.

@@ -1,6 +1,6 @@
 /**
  * Puts the modules of a command into few files, since Node.js takes longer to find and open hundreds of modules than to run them: a node starts with half the
- * processor time. Packages that a node needs stay outside, so that an installation can update them.
+ * processor time. Packages that a node needs stay outside, and so exist once for the command and the library.
  *
  * With `--one-file` (`npm run bundle`) it makes `dist/kvorum.mjs`: the command with everything that it needs, the console included. It runs wherever
  * Node.js does.
@@ -12,11 +12,11 @@ import { collectLicences } from "./licences.js";
 
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const manifest = JSON.parse(readFileSync(pathOf("package.json"), "utf8"));
-const { dependencies, optionalDependencies, peerDependencies, version } = manifest;
+const { dependencies, peerDependencies, version } = manifest;
 /** Small packages of the command line: finding them would take longer than most commands run. */
 const inside = ["commander", "picocolors", "cli-table3"];
 const isOutside = (name) => !name.startsWith("@kvorum/") && !inside.includes(name);
-const external = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies }).filter(isOutside);
+const external = Object.keys({ ...dependencies, ...peerDependencies }).filter(isOutside);
 
 const common = {
   bundle: true,

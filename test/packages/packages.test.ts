@@ -24,6 +24,8 @@ import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
 import { describeManual } from "./manual/manual.js";
+import { describeRuntimes } from "./runtimes/runtimes.js";
+import { describeS3 } from "./s3.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
@@ -59,8 +61,6 @@ async function run(cwd: string, command: string, ...args: string[]): Promise<str
     npm_config_prefer_offline: "true",
     npm_config_audit: "false",
     npm_config_allow_git: "all",
-    // Amazon's client for backups is thousands of files.
-    ...(!isLong && { npm_config_omit: "optional" }),
   };
   const ended = await promisify(execFile)(command, args, { cwd, env }).catch((error: Error & { stdout: string }) => {
     throw new Error(`${error.message}\n${error.stdout}`);
@@ -74,6 +74,10 @@ async function projectWith(...packages: string[]): Promise<string> {
   await run(project, "npm", "install", ...packages);
   expect(read(project, "package-lock.json")).not.toContain("hasInstallScript");
   return project;
+}
+
+async function megabytesOf(project: string): Promise<number> {
+  return Number.parseInt(await run(project, "du", "-sk", "node_modules")) / 1024;
 }
 
 /** Copies a program of this folder into a project, where it imports the client from the package `client`. */
@@ -118,7 +122,9 @@ describe.runIf(isLong)("from a git URL", { timeout }, () => {
   });
 
   it("a project gets the command, the console and the library", async () => {
-    const project = await projectWith(url, ...LIBRARIES);
+    const project = await projectWith(url);
+    expect(await megabytesOf(project)).toBeLessThan(30);
+    await run(project, "npm", "install", ...LIBRARIES);
     await expectAdapters(project, "kvorum");
     await expectWorking(project, "kvorum", 3);
     expect(existsSync(join(project, "node_modules/kvorum/packages/node_modules/@aws-sdk/client-s3"))).toBe(true);
@@ -136,35 +142,29 @@ describe.runIf(isLong)("from a git URL", { timeout }, () => {
   });
 });
 
-/** What `npm run pack` packs, without sources and their maps. npm's time grows with the number of files, and it is much slower than tar. */
-async function packQuickly(): Promise<void> {
-  const program = `import { assemble, published } from "./release/pack.mjs";
-    for (const each of published) await assemble(each, [process.argv[1], each.manifest.name, "package"].join("/"));`;
-  await run(root, process.execPath, "--input-type=module", "--eval", program, work);
-  for (const [name, file] of Object.entries({ kvorum: "kvorum", "@kvorum/client": "kvorum-client" }))
-    await run(
-      join(work, name),
-      "tar",
-      "--exclude=src",
-      "--exclude=*.map",
-      "-czf",
-      join(work, `${file}-${version}.tgz`),
-      "package",
-    );
-}
-
 describe("from a tarball", { timeout }, () => {
   const kvorum = join(work, `kvorum-${version}.tgz`);
   const client = join(work, `kvorum-client-${version}.tgz`);
   let withKvorum: string;
   let withClient: string;
+  let installedMb: number;
   beforeAll(async () => {
-    await (isLong ? run(root, "npm", "run", "pack", "--", work) : packQuickly());
-    [withKvorum, withClient] = [await projectWith(kvorum, ...LIBRARIES), await projectWith(client)];
+    await run(root, "npm", "run", "pack", "--", work);
+    [withKvorum, withClient] = [await projectWith(kvorum), await projectWith(client)];
+    installedMb = await megabytesOf(withKvorum);
+    await run(withKvorum, "npm", "install", ...LIBRARIES);
   }, timeout);
+
+  it("kvorum takes less than 30 MB, and has the licences of the packages that it carries", () => {
+    expect(installedMb).toBeLessThan(30);
+    const s3 = read(withKvorum, "node_modules/kvorum/dist/node_modules/@aws-sdk/client-s3/index.js");
+    expect(s3).toMatch(/^== .*@aws-sdk\/client-s3 .*==\n\nApache License/m);
+  });
 
   // Before the next test adds the client to its project.
   describeManual(kvorum, () => ({ withKvorum, withClient }));
+  describeRuntimes(() => withKvorum);
+  describeS3(() => withKvorum);
 
   it("kvorum works alone, and shares its classes and types with a client beside it", async () => {
     const project = withKvorum;

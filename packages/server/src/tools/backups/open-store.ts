@@ -28,7 +28,7 @@ export async function openStore(
   }
   const address = { bucket, folder: plainFolder(folder, place) };
   // Loaded here, because backups into a folder need no client for S3.
-  const { S3Store } = await import("./s3-store.js").catch(notInstalled);
+  const { S3Store } = await import("./s3-store.js");
   return new S3Store(place, address, env);
 }
 
@@ -41,12 +41,4 @@ function plainFolder(folder: string, place: string): string {
       throw new ConfigError(`${JSON.stringify(place)} leads out of its bucket`);
   }
   return parts.join("/").replace(/\/+$/, "");
-}
-
-function notInstalled(error: NodeJS.ErrnoException): never {
-  if (error.code !== "ERR_MODULE_NOT_FOUND") throw error;
-  throw new ConfigError(
-    "s3:// needs the optional package @aws-sdk/client-s3, which is not installed: run `npm install @aws-sdk/client-s3` where kvorum is installed",
-    { cause: error },
-  );
 }

@@ -1,0 +1,44 @@
+/** Copies the part of a built package that users get. Each file takes a block of the disk and some of npm's time, and most of a build's files are never read. */
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+/** Also finds a module's name in `new URL` or in a constant. */
+const RELATIVE_MODULE = /(?<=")\.\.?\/[^"\n]+(?=\.js")/g;
+const MAP_COMMENT = /^\/\/# sourceMappingURL=.*/m;
+
+/** For bundles. Names stay, for stack traces. */
+export const COMPACT = { minifyWhitespace: true, lineLimit: 200 };
+
+export async function build(options) {
+  // In a fresh clone, prepare.mjs installs esbuild after it has loaded this module.
+  const esbuild = await import("esbuild");
+  await esbuild.build({ platform: "node", target: "node20", logLevel: "warning", ...options });
+}
+
+/** Leaves out sources, their maps, and the modules that no entry point leads to. Only declarations keep their comments, which editors show. */
+export async function copyShipped(workspace, to) {
+  const { folder } = workspace;
+  for (const file of reached(workspace, ".d.ts")) {
+    mkdirSync(join(to, dirname(file)), { recursive: true });
+    writeFileSync(join(to, file), readFileSync(join(folder, file), "utf8").replace(MAP_COMMENT, ""));
+  }
+  const places = { absWorkingDir: folder, outbase: ".", outdir: to };
+  await build({ ...places, entryPoints: reached(workspace, ".js") });
+  if (!existsSync(join(folder, "bin"))) return;
+  // The command runs from its bundle.
+  for (const part of ["bin", "dist/bundle", "dist/console"])
+    cpSync(join(folder, part), join(to, part), { recursive: true });
+  await build({ ...places, ...COMPACT, entryPoints: ["dist/bundle/*.js"] });
+}
+
+/** The files with this extension that the package's entry points lead to. */
+function reached({ folder, manifest }, extension) {
+  const files = new Set();
+  const addNamed = (text, from) => {
+    const paths = (text.match(RELATIVE_MODULE) ?? []).map((name) => join(from, name + extension));
+    for (const path of paths) if (existsSync(join(folder, path))) files.add(path);
+  };
+  addNamed(JSON.stringify([manifest.exports, manifest.imports]), ".");
+  for (const file of files) addNamed(readFileSync(join(folder, file), "utf8"), dirname(file));
+  return [...files];
+}
