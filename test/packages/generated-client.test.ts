@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { installed } from "../support/checker.js";
 import { useCluster } from "../support/cluster.js";
+import { blockOf } from "./manual/pages.js";
 
 const run = promisify(execFile);
 const cluster = useCluster({ count: 1 });
@@ -22,6 +23,8 @@ it("a client is generated without a warning, and puts, gets, patches and deletes
   // The generator's own environment has the libraries that its clients need.
   const python = join(dirname(generator), "python");
   const program = fileURLToPath(new URL("generated-client.py", import.meta.url));
-  const { stdout } = await run(python, ["-B", program, url], { env: { ...process.env, PYTHONPATH: cwd } });
-  expect(stdout).toBe("works\n");
+  const options = { env: { ...process.env, PYTHONPATH: cwd } };
+  expect((await run(python, [program, url], options)).stdout).toBe("works\n");
+  const example = blockOf("docs/guide/runtimes.md", "python").replace("http://127.0.0.1:7400", url);
+  expect(example).toContain(`# → ${(await run(python, ["-c", example], options)).stdout}`);
 });

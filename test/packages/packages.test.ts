@@ -6,6 +6,7 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -86,19 +87,19 @@ function copyProgram(project: string, file: string, client: string): string {
   return file;
 }
 
-async function compile(project: string, file: string, types: string, compiler = "tsc"): Promise<void> {
+async function compile(project: string, files: readonly string[], types: string, compiler = "tsc"): Promise<void> {
   const flags = ["--strict", "--noEmit", "--target", "es2022", "--skipDefaultLibCheck", "--types", types];
   const typeRoots = ["--typeRoots", join(root, "node_modules/@types")];
   // `preserve` resolves modules as bundlers do.
   for (const module of isLong ? ["nodenext", "preserve"] : ["nodenext"]) {
-    await run(project, tool(compiler), ...flags, ...typeRoots, "--module", module, file);
+    await run(project, tool(compiler), ...flags, ...typeRoots, "--module", module, ...files);
   }
 }
 
 /** The command, the types, and a program with an embedded node, a cluster of `nodes` processes and its console. */
 async function expectWorking(project: string, client: string, nodes: number): Promise<void> {
   expect(await run(project, "npx", "--no", "--", "kvorum", "--version")).toContain(version);
-  await compile(project, copyProgram(project, "program.ts", client), "node");
+  if (isLong) await compile(project, [copyProgram(project, "program.ts", client)], "node");
   const smoke = copyProgram(project, "smoke.mjs", client);
   expect(await run(project, process.execPath, smoke, String(nodes))).toContain("works on Node");
 }
@@ -170,12 +171,15 @@ describe("from a tarball", { timeout }, () => {
     const project = withKvorum;
     await expectWorking(project, "kvorum", count(1, 2));
     await expectAdapters(project, "kvorum");
-    await compile(project, copyProgram(project, "with-keyv.ts", "kvorum"), "node");
-    await run(project, "npm", "install", client);
-    await expectAdapters(project, "@kvorum/client");
-    if (isLong) await expectWorking(project, "@kvorum/client", 1);
-    else await compile(project, copyProgram(project, "program.ts", "@kvorum/client"), "node");
-    if (isLong) await compile(project, "program.ts", "node", "tsc6");
+    const place = "node_modules/@kvorum/client";
+    if (isLong) {
+      await run(project, "npm", "install", client);
+      await expectAdapters(project, "@kvorum/client");
+      await expectWorking(project, "@kvorum/client", 1);
+      await compile(project, ["program.ts"], "node", "tsc6");
+    } else cpSync(join(withClient, place), join(project, place), { recursive: true });
+    const programs = [copyProgram(project, "program.ts", "@kvorum/client"), copyProgram(project, "with-keyv.ts", "kvorum")];
+    await compile(project, programs, "node");
     // smoke.mjs loads the client first.
     const otherOrder =
       'if (require("kvorum").KvorumError === require("@kvorum/client").KvorumError) console.log("same")';
@@ -190,7 +194,7 @@ describe("from a tarball", { timeout }, () => {
 
   it("the client works alone", async () => {
     const project = withClient;
-    await compile(project, copyProgram(project, "client-only.ts", "@kvorum/client"), "");
+    await compile(project, [copyProgram(project, "client-only.ts", "@kvorum/client")], "");
     const program = `import { json } from "@kvorum/client"; import { openFake } from "@kvorum/client/testing";
       const bucket = (await openFake()).bucket("b", { codec: json() });
       await bucket.put("k", 7);

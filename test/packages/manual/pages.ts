@@ -13,6 +13,7 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "operating.md": "test/guide-operators.test.ts",
   "kubernetes.md": "test/guide-kubernetes.test.ts",
   "containers.md": "test/manifests.test.ts",
+  "runtimes.md": "test/packages/runtimes/runtimes.ts",
   "proxies.md": "test/link-proxy.test.ts",
 };
 
@@ -55,6 +56,12 @@ export function pagePaths(): string[] {
 export function readPage(path: string): Page {
   const text = readFileSync(join(root, path), "utf8");
   return parsePage(path, ADAPTED[path]?.(text) ?? text);
+}
+
+/** The page's first block in this language. */
+export function blockOf(path: string, language: string): string {
+  const blocks = [...readFileSync(join(root, path), "utf8").matchAll(BLOCK)];
+  return String(blocks.find(([, each]) => each === language)?.[2]);
 }
 
 /** A block that imports the client begins a program, and each other one continues the last. Throws for a block that no test would run. */

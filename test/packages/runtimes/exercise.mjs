@@ -27,7 +27,7 @@ export async function exercise(seed, key) {
     expectEqual((await blobs.get(key)).value.at(199_999), 7);
 
     const notes = kv.bucket("notes", { codec: text(), resolve: resolvers.manual() });
-    for (const value of ["open", "shut"]) await notes.put(key, value);
+    for (const value of ["open", "shut"]) await notes.put(key, value, { context: null });
     expectEqual(await notes.get(key).catch((error) => error instanceof ConflictError), true);
     return "works";
   } finally {

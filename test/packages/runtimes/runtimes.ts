@@ -6,15 +6,18 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { build, type BuildOptions } from "esbuild";
 import * as vite from "vite";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { isLong } from "../../../packages/core/test/counts.js";
 import { openPage, useBrowser } from "../../support/browser.js";
 import { installed } from "../../support/checker.js";
 import { Cluster } from "../../support/cluster.js";
 import { freePort } from "../../support/node.js";
 import { until } from "../../support/until.js";
+import { blockOf } from "../manual/pages.js";
 
 /** Texts that only the server's code has. */
-const SERVER = /lmdb|prom-client|kvorum_members/;
+const SERVER = /lmdb|prom-client|AntiEntropy|anti-entropy/;
+const EXTENSIONS = { cjs: "cjs", esm: "mjs" };
 /** No runtime looks for its updates or reports a crash. */
 const OFFLINE = { DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1", NO_COLOR: "1" };
 
@@ -63,21 +66,22 @@ export function describeRuntimes(projectOf: () => string): void {
       return outfile;
     }
 
-    it.each([
-      ["CommonJS", "main.cjs", { format: "cjs" }],
-      ["ESM", "main.mjs", { format: "esm", minify: true }],
-      ["conditions of the project's own", "own.mjs", { format: "esm", conditions: ["production"] }],
-    ] satisfies [string, string, BuildOptions][])("esbuild with %s", async (_, name, options) => {
-      const file = await bundle("main.mjs", name, { platform: "node", ...options });
+    it.each(["cjs", "esm"] as const)("esbuild, as %s", async (format) => {
+      const file = await bundle("main.mjs", `main.${EXTENSIONS[format]}`, { platform: "node", format, minify: format === "esm" });
       expect(SERVER.exec(readFileSync(file, "utf8"))?.[0]).toBeUndefined();
       expect(await run(process.execPath, file, tcp)).toBe("works\n");
     });
 
-    it.each(["cjs", "esm"] as const)("open() in a bundle of %s names the remedy, which works", async (format) => {
+    it.runIf(isLong)("esbuild, without the condition `module`", async () => {
+      const file = await bundle("main.mjs", "whole.mjs", { platform: "node", format: "esm", conditions: [] });
+      expect(await run(process.execPath, file, tcp)).toBe("works\n");
+    });
+
+    it.each(isLong ? (["cjs", "esm"] as const) : (["cjs"] as const))("open() in a bundle of %s names the remedy, which works", async (format) => {
       const program = `import { open } from "kvorum";
         open({ data: process.argv[2] }).then((kv) => kv.close()).then(() => console.log("closed"), (error) => console.log(String(error)));`;
       writeFileSync(join(sources, "open.mjs"), program);
-      const [name, data] = [format === "cjs" ? "open-bundle.cjs" : "open-bundle.mjs", join(out, format)];
+      const [name, data] = [`open-bundle.${EXTENSIONS[format]}`, join(out, format)];
       const whole = await bundle("open.mjs", name, { platform: "node", format });
       expect(await run(process.execPath, whole, data)).toMatch(/^ConfigError: .*--external:kvorum/);
       cpSync(await bundle("open.mjs", name, { platform: "node", format, external: ["kvorum"] }), join(sources, name));
@@ -89,7 +93,7 @@ export function describeRuntimes(projectOf: () => string): void {
       const warnings: string[] = [];
       const warn = (text: string): void => void warnings.push(text);
       const customLogger = { ...vite.createLogger("silent"), warn, warnOnce: warn };
-      await vite.build({ root: sources, configFile: false, customLogger, ...config });
+      await vite.build({ root: sources, configFile: false, logLevel: "warn", customLogger, ...config });
       expect(warnings).toEqual([]);
     }
 
@@ -122,10 +126,11 @@ export function describeRuntimes(projectOf: () => string): void {
       expect(await run(installed("deno", context), ...flags, "main.mjs", tcp, url)).toBe("works\nworks\n");
     });
 
-    it("workerd, without its modules of Node.js", async (context) => {
+    /** Returns a function that sends a request to the worker. */
+    async function serveInWorkerd(entry: string, context: TestContext): Promise<(path: string) => Promise<string>> {
       const workerd = installed("workerd", context);
       // As Wrangler bundles.
-      await bundle("worker.mjs", "worker.mjs", { format: "esm", conditions: ["workerd", "worker", "browser"] });
+      await bundle(entry, "worker.mjs", { format: "esm", conditions: ["workerd", "worker", "browser"] });
       const address = `127.0.0.1:${await freePort()}`;
       const config = `using Workerd = import "/workerd/workerd.capnp";
         const config :Workerd.Config = (
@@ -139,9 +144,19 @@ export function describeRuntimes(projectOf: () => string): void {
       writeFileSync(join(out, "config.capnp"), config);
       const child = spawn(workerd, ["serve", "config.capnp"], { cwd: out, stdio: ["ignore", "inherit", "inherit"] });
       onTestFinished(() => void child.kill("SIGKILL"));
-      const ask = async (path: string): Promise<string> => (await fetch(`http://${address}/${path}`)).text();
-      expect(await until("workerd answers", () => ask("first").catch(() => false))).toBe("works");
-      expect(await Promise.all([ask("second"), ask("third")])).toEqual(["works", "works"]);
+      await until("workerd listens", () => fetch(`http://${address}/ready`).then((response) => response.text(), () => false));
+      return async (path) => (await fetch(`http://${address}/${path}`)).text();
+    }
+
+    it("workerd, without its modules of Node.js", async (context) => {
+      const ask = await serveInWorkerd("worker.mjs", context);
+      expect([await ask("first"), ...(await Promise.all([ask("second"), ask("third")]))]).toEqual(["works", "works", "works"]);
+    });
+
+    it("the worker of docs/guide/runtimes.md", async (context) => {
+      writeFileSync(join(sources, "guide.mjs"), blockOf("docs/guide/runtimes.md", "js"));
+      const ask = await serveInWorkerd("guide.mjs", context);
+      expect([await ask("a"), await ask("a")]).toEqual(["1", "2"]);
     });
   });
 }
