@@ -178,7 +178,10 @@ describe("from a tarball", { timeout }, () => {
       await expectWorking(project, "@kvorum/client", 1);
       await compile(project, ["program.ts"], "node", "tsc6");
     } else cpSync(join(withClient, place), join(project, place), { recursive: true });
-    const programs = [copyProgram(project, "program.ts", "@kvorum/client"), copyProgram(project, "with-keyv.ts", "kvorum")];
+    const programs = [
+      copyProgram(project, "program.ts", "@kvorum/client"),
+      copyProgram(project, "with-keyv.ts", "kvorum"),
+    ];
     await compile(project, programs, "node");
     // smoke.mjs loads the client first.
     const otherOrder =

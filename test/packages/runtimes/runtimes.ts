@@ -67,7 +67,11 @@ export function describeRuntimes(projectOf: () => string): void {
     }
 
     it.each(["cjs", "esm"] as const)("esbuild, as %s", async (format) => {
-      const file = await bundle("main.mjs", `main.${EXTENSIONS[format]}`, { platform: "node", format, minify: format === "esm" });
+      const file = await bundle("main.mjs", `main.${EXTENSIONS[format]}`, {
+        platform: "node",
+        format,
+        minify: format === "esm",
+      });
       expect(SERVER.exec(readFileSync(file, "utf8"))?.[0]).toBeUndefined();
       expect(await run(process.execPath, file, tcp)).toBe("works\n");
     });
@@ -77,16 +81,19 @@ export function describeRuntimes(projectOf: () => string): void {
       expect(await run(process.execPath, file, tcp)).toBe("works\n");
     });
 
-    it.each(isLong ? (["cjs", "esm"] as const) : (["cjs"] as const))("open() in a bundle of %s names the remedy, which works", async (format) => {
-      const program = `import { open } from "kvorum";
+    it.each(isLong ? (["cjs", "esm"] as const) : (["cjs"] as const))(
+      "open() in a bundle of %s names the remedy, which works",
+      async (format) => {
+        const program = `import { open } from "kvorum";
         open({ data: process.argv[2] }).then((kv) => kv.close()).then(() => console.log("closed"), (error) => console.log(String(error)));`;
-      writeFileSync(join(sources, "open.mjs"), program);
-      const [name, data] = [`open-bundle.${EXTENSIONS[format]}`, join(out, format)];
-      const whole = await bundle("open.mjs", name, { platform: "node", format });
-      expect(await run(process.execPath, whole, data)).toMatch(/^ConfigError: .*--external:kvorum/);
-      cpSync(await bundle("open.mjs", name, { platform: "node", format, external: ["kvorum"] }), join(sources, name));
-      expect(await run(process.execPath, name, data)).toBe("closed\n");
-    });
+        writeFileSync(join(sources, "open.mjs"), program);
+        const [name, data] = [`open-bundle.${EXTENSIONS[format]}`, join(out, format)];
+        const whole = await bundle("open.mjs", name, { platform: "node", format });
+        expect(await run(process.execPath, whole, data)).toMatch(/^ConfigError: .*--external:kvorum/);
+        cpSync(await bundle("open.mjs", name, { platform: "node", format, external: ["kvorum"] }), join(sources, name));
+        expect(await run(process.execPath, name, data)).toBe("closed\n");
+      },
+    );
 
     /** Vite only warns when a page imports a module of Node.js. */
     async function buildWithVite(config: vite.InlineConfig): Promise<void> {
@@ -144,13 +151,22 @@ export function describeRuntimes(projectOf: () => string): void {
       writeFileSync(join(out, "config.capnp"), config);
       const child = spawn(workerd, ["serve", "config.capnp"], { cwd: out, stdio: ["ignore", "inherit", "inherit"] });
       onTestFinished(() => void child.kill("SIGKILL"));
-      await until("workerd listens", () => fetch(`http://${address}/ready`).then((response) => response.text(), () => false));
+      await until("workerd listens", () =>
+        fetch(`http://${address}/ready`).then(
+          (response) => response.text(),
+          () => false,
+        ),
+      );
       return async (path) => (await fetch(`http://${address}/${path}`)).text();
     }
 
     it("workerd, without its modules of Node.js", async (context) => {
       const ask = await serveInWorkerd("worker.mjs", context);
-      expect([await ask("first"), ...(await Promise.all([ask("second"), ask("third")]))]).toEqual(["works", "works", "works"]);
+      expect([await ask("first"), ...(await Promise.all([ask("second"), ask("third")]))]).toEqual([
+        "works",
+        "works",
+        "works",
+      ]);
     });
 
     it("the worker of docs/guide/runtimes.md", async (context) => {
