@@ -27,7 +27,7 @@ export async function emptyPage(
       await keys.write(name, { value: undefined, context: new Uint8Array(), writer: by });
       return true;
     } catch (error) {
-      if (error instanceof NodeFailure && error.problem.code !== "forbidden") return false;
+      if (error instanceof NodeFailure && !["forbidden", "bucket-linked"].includes(error.problem.code)) return false;
       throw error;
     }
   });

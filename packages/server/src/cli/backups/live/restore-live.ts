@@ -2,7 +2,8 @@
  * `kvorum restore --bucket` and `--table`: brings one of them from a backup into a running cluster. The backup runs as a
  * scratch cluster, and the live one changes only after all of the bucket or table was read from there (I973).
  */
-import { isTableBucket, SYSTEM_BUCKET } from "@kvorum/core/checks";
+import type { LinkStatus } from "@kvorum/core";
+import { isTableBucket, narrowingText, quote, SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { DataFolderError } from "../../../data-folder/errors.js";
 import { isName } from "../../../dynamodb/limits.js";
 import { bytesOf } from "../../../tools/backups/catalogue.js";
@@ -124,7 +125,7 @@ class LiveRestore {
     const plan = await sync.plan();
     const needsReplace = sizeOf(plan) > 0 && !replace && (!this.#isResumed || plan.fixed.length > 0);
     if (needsReplace && !dryRun) throw this.#notEmpty();
-    const links = await this.#show(plan, choice, replace || needsReplace);
+    const links = await this.#show(sync, plan, choice, replace || needsReplace);
     if (plan.fixed.length > 0 && (links.length > 0 || plan.target?.settings["isProtected"] === true)) {
       const why = links.length > 0 ? "is linked" : "has deletion protection";
       const detail = `${titleOf(target)} must be recreated, but it ${why}: change that, or restore under another name with --as. Nothing was changed`;
@@ -168,7 +169,7 @@ class LiveRestore {
   }
 
   /** Shows the plan with its warnings. Returns the names of the target's links. */
-  async #show(plan: Plan, { found }: Choice, replaces: boolean): Promise<readonly string[]> {
+  async #show(sync: Sync, plan: Plan, { found }: Choice, replaces: boolean): Promise<readonly string[]> {
     const { cli, options, target } = this;
     const lines = planLines(target, plan, replaces);
     if (changesNothing(plan)) {
@@ -186,13 +187,25 @@ class LiveRestore {
     if (target.noun === "table") return [];
     if (view === undefined)
       cli.say("warning: the token lacks the right observe, so it is not known whether the bucket is linked");
-    const links = (view?.links ?? []).filter(({ buckets }) => buckets.includes(target.name)).map(({ name }) => name);
+    const linked = (view?.links ?? []).filter(({ buckets }) => buckets.includes(target.name));
+    for (const link of linked) if (link.to !== null) await this.#requireWritable(sync, plan, link);
+    const links = linked.map(({ name }) => name);
     if (links.length > 0) {
       cli.say(
         `warning: the bucket is linked with ${printable(links.join(", "))}. Each write and delete of the restore replicates there, and undoes that site's changes too`,
       );
     }
     return links;
+  }
+
+  /** The caller of a narrow link would refuse some of the writes, and the restore would stop half-way. */
+  async #requireWritable(sync: Sync, plan: Plan, link: LinkStatus): Promise<void> {
+    const { name, prefix, readOnly } = link;
+    if (!prefix && !readOnly) return;
+    const barred = await sync.firstChange(plan, (key) => readOnly || !key.startsWith(prefix ?? ""));
+    if (barred === undefined) return;
+    const detail = `the link ${name} (${narrowingText(link)}) allows no change of ${quote(barred.key)} at this site: restore at the inviting site, or under another name with --as. Nothing was changed`;
+    throw failedError("bucket-linked", "Not restored", printable(detail));
   }
 
   async #isConfirmed(): Promise<boolean> {

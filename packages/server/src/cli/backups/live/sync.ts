@@ -114,6 +114,18 @@ export class Sync {
     return { ...counts, failed };
   }
 
+  /** The first key that {@link apply} would write or delete, of those that `matches` accepts. */
+  async firstChange({ target, deleted }: Plan, matches: (key: string) => boolean): Promise<Stored | undefined> {
+    const deletes = this.replaces && deleted > 0 && target ? [this.#surplus(target, this.#noCounts(), () => {})] : [];
+    for (const pages of [this.#due([]), ...deletes]) {
+      for await (const page of pages) {
+        const found = page.find(({ key }) => matches(key));
+        if (found !== undefined) return found;
+      }
+    }
+    return undefined;
+  }
+
   /** Returns how many values have expired. */
   async #readSource(): Promise<number> {
     let expired = 0;
