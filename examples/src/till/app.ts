@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import express, { Router, type ErrorRequestHandler, type Express } from "express";
 import type { EmbeddedKvorum } from "kvorum";
-import type { Product, Sites } from "./sites.js";
+import type { Item, Sites } from "./sites.js";
 
 export function tillApp({ office, till, cable }: Sites): Express {
   return express()
@@ -22,16 +22,20 @@ export function tillApp({ office, till, cable }: Sites): Express {
 
 async function viewOf(kv: EmbeddedKvorum): Promise<object> {
   const products = [];
-  for await (const product of kv.documents<Product>("products").entries()) products.push(product);
+  for await (const item of kv.documents<Item>("stock").entries())
+    products.push({ ...item, price: (await kv.documents<number>("prices").get(productOf(item.key)))?.value });
   const [link] = await kv.links.list();
   return { link, products: products.sort((a, b) => a.key.localeCompare(b.key)) };
 }
 
 function changesAt(kv: EmbeddedKvorum): Router {
-  const products = kv.documents<Product>("products");
+  const products = kv.documents<Item>("stock");
   return Router()
     .patch("/:key", async ({ params, body }, response) => {
       response.json(await products.patch(params.key, body));
+    })
+    .put("/:key/price", async ({ params, body }, response) => {
+      response.json(await kv.documents<number>("prices").update(productOf(params.key), () => Number(body.price)));
     })
     .post("/:key/decision", async ({ params, body }, response) => {
       response.json(await products.decide(params.key, body.answers, { context: body.context }));
@@ -39,6 +43,10 @@ function changesAt(kv: EmbeddedKvorum): Router {
     .delete("/:key", async ({ params }, response) => {
       response.json(await products.delete(params.key));
     });
+}
+
+function productOf(key: string): string {
+  return key.slice(key.indexOf("/") + 1);
 }
 
 const refuse: ErrorRequestHandler = (error: Error, _request, response, _next) => {

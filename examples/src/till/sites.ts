@@ -1,11 +1,12 @@
-/** A head office and a till that share their products. Both run in this process; in real life the office is a cluster, far away. */
+/** A head office and the till of one shop. Both run in this process; in real life the office is a cluster, far away. */
 import { join } from "node:path";
-import { open, type EmbeddedKvorum } from "kvorum";
+import { open, type EmbeddedKvorum, type LinkOptions } from "kvorum";
 import { Cable } from "./cable.js";
 
-export interface Product {
+/** In the bucket `stock`, under `SHOP/PRODUCT`. The bucket `prices` has a number under `PRODUCT`. */
+export interface Item {
   readonly label: string;
-  readonly price: number;
+  readonly shelf: string;
   readonly stock: number;
 }
 
@@ -15,35 +16,45 @@ export interface Sites {
   readonly cable: Cable;
 }
 
-const CATALOGUE: Record<string, Product> = {
-  ink: { label: "Blue ink", price: 8, stock: 40 },
-  lamp: { label: "Desk lamp", price: 59, stock: 5 },
-  pen: { label: "Fountain pen", price: 24, stock: 100 },
+const PRICES = { ink: 8, lamp: 59, pen: 24 };
+const STOCK: Record<string, Item> = {
+  "shop7/ink": { label: "Blue ink", shelf: "A1", stock: 40 },
+  "shop7/lamp": { label: "Desk lamp", shelf: "C2", stock: 5 },
+  "shop7/pen": { label: "Fountain pen", shelf: "A2", stock: 100 },
+  "shop8/pen": { label: "Fountain pen", shelf: "F4", stock: 60 },
 };
 
 export async function openSites(folder: string): Promise<Sites> {
   const office = await open({ data: join(folder, "office"), http: "127.0.0.1:0" });
-  await office.configure("products", { merge: { "/stock": "sum" } });
-  for (const [key, product] of Object.entries(CATALOGUE)) await office.documents("products").put(key, product);
+  await office.configure("stock", { merge: { "/stock": "sum" } });
+  for (const [key, item] of Object.entries(STOCK)) await office.documents("stock").put(key, item);
+  for (const [key, price] of Object.entries(PRICES)) await office.documents("prices").put(key, price);
 
   const url = new URL(`http://${office.http}`);
-  const [token, cable] = [await invite(url), await Cable.to(url)];
+  const cable = await Cable.to(url);
+  const [ownStock, prices] = [
+    { buckets: ["stock"], prefix: "shop7/" },
+    { buckets: ["prices"], readOnly: true },
+  ];
 
-  // The till opens no port, and gets the products and their rule over its link.
+  // The till opens no port, and gets the data and their rules over its links.
   const till = await open({
     data: join(folder, "till"),
-    links: { office: { to: cable.url, token, buckets: ["products"] } },
+    links: {
+      office: { ...ownStock, to: cable.url, token: await invite(url, "shop7", ownStock) },
+      "office-prices": { ...prices, to: cable.url, token: await invite(url, "shop7-prices", prices) },
+    },
   });
-  await till.links.wait("office");
+  await Promise.all([till.links.wait("office"), till.links.wait("office-prices")]);
   return { office, till, cable };
 }
 
-/** The same as `kvorum link invite till --bucket products`. */
-async function invite(office: URL): Promise<string> {
-  const answer = await fetch(new URL("/v1/links/till", office), {
+/** The same as `kvorum link invite NAME --bucket …`, with `--prefix` or `--read-only`. */
+async function invite(office: URL, name: string, invitation: Omit<LinkOptions, "to" | "token">): Promise<string> {
+  const answer = await fetch(new URL(`/v1/links/${name}`, office), {
     method: "PUT",
     headers: { "content-type": "application/json" },
-    body: JSON.stringify({ buckets: ["products"] }),
+    body: JSON.stringify(invitation),
   });
   if (!answer.ok) throw new Error(await answer.text());
   return ((await answer.json()) as { token: string }).token;

@@ -5,39 +5,47 @@ async function send(method, path, body) {
   const request = { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
   const answer = await fetch(`/api/${path}`, request);
   problem.textContent = answer.ok ? "" : await answer.text();
+  return answer.ok;
 }
 
 function showSite(site, { link, products }) {
   const section = document.getElementById(site);
   Object.assign(section.querySelector("output"), { value: `link: ${link.state}`, className: link.state });
   const rows = products.map((product, place) => {
-    const path = `${site}/${product.key}`;
+    const path = `${site}/${encodeURIComponent(product.key)}`;
     const row =
-      document.getElementById(path) ?? section.children[place].insertAdjacentElement("afterend", newRow(path));
-    if (row.dataset.context !== product.context) showProduct(row, product);
+      document.getElementById(path) ??
+      section.children[place].insertAdjacentElement("afterend", newRow(path, product.key));
+    showProduct(row, product);
     return row;
   });
   for (const row of section.querySelectorAll("fieldset")) if (!rows.includes(row)) row.remove();
 }
 
-function newRow(path) {
+function newRow(path, key) {
   const row = Object.assign(template.content.firstElementChild.cloneNode(true), { id: path });
-  const { label, price, sell, restock, delete: remove } = row.elements;
+  const { label, shelf, price, sell, restock, delete: remove } = row.elements;
+  row.querySelector("span").textContent = key;
   label.onchange = () => label.reportValidity() && send("PATCH", path, { label: label.value });
-  price.onchange = () => price.reportValidity() && send("PATCH", path, { price: price.valueAsNumber });
+  shelf.onchange = () => shelf.reportValidity() && send("PATCH", path, { shelf: shelf.value });
+  price.onchange = async () => {
+    if (price.reportValidity() && !(await send("PUT", `${path}/price`, { price: price.valueAsNumber })))
+      price.value = price.dataset.stored;
+  };
   sell.onclick = () => send("PATCH", path, { increment: { "/stock": -1 } });
   restock.onclick = () => send("PATCH", path, { increment: { "/stock": 10 } });
   remove.onclick = () => send("DELETE", path);
   return row;
 }
 
-function showProduct(row, { value, questions, context }) {
-  row.dataset.context = context;
+function showProduct(row, { value, price, questions, context }) {
   for (const field of row.querySelectorAll("input, output")) {
     // An unchanged field is left alone, because a person may be typing in it.
-    const text = String(value[field.name] ?? "");
+    const text = String({ ...value, price }[field.name] ?? "");
     if (field.dataset.stored !== text) field.value = field.dataset.stored = text;
   }
+  if (row.dataset.context === context) return;
+  row.dataset.context = context;
   row.querySelector("aside").replaceChildren(...questions.map((question) => newQuestion(row.id, question, context)));
 }
 
@@ -45,7 +53,7 @@ function newQuestion(product, { path, candidates }, context) {
   const line = Object.assign(document.createElement("p"), { textContent: `Which ${path.slice(1) || "product"}?` });
   for (const { value, site } of candidates) {
     const button = line.appendChild(document.createElement("button"));
-    button.textContent = `${JSON.stringify(value)}, from the ${site}`;
+    button.textContent = `${JSON.stringify(value)}, from ${site}`;
     button.onclick = () => send("POST", `${product}/decision`, { answers: { [path]: value }, context });
   }
   return line;
