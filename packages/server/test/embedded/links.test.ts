@@ -176,3 +176,20 @@ test.each([
   ["repeat `kvorum link add`", "repeat `open({ links })`"],
   ["`kvorum link invite` prints", "`kvorum link invite` prints"],
 ])("the advice %s", (advice, told) => expect(inCalls(advice)).toBe(told));
+
+test.concurrent("I1074: open states a link's narrowing, keeps to it offline, and is blocked if the invitation has another", async () => {
+  const link = await sites.invite("narrow", ["narrow"], { prefix: "shop7/" });
+  const kv = await till("narrow", offline(link));
+  await kv.documents("narrow").put("shop7/pen", 1);
+  await expect(kv.documents("narrow").put("shop8/pen", 1)).rejects.toMatchObject(failure("bucket-linked", '"shop7/"'));
+  await kv.close();
+  await expect(till("narrow", { ...link, prefix: "shop8/" })).rejects.toThrow('for narrow (prefix "shop7/")');
+  await expect(till("narrow", { ...link, prefix: "shop7" })).rejects.toThrow("must end in / or :");
+  await expect(till("narrow", { ...link, readOnly: true, merge: true })).rejects.toThrow("can't merge");
+
+  const wide = await till("too-wide", { ...link, prefix: undefined });
+  await reaches(wide, "blocked");
+  expect(await wide.links.list()).toMatchObject([
+    { prefix: null, readOnly: false, reason: expect.stringContaining('is for narrow (prefix "shop7/")') },
+  ]);
+});

@@ -24,12 +24,20 @@ export class Sites {
     return kv;
   }
 
-  async invite(name: string, buckets = [name]): Promise<LinkOptions> {
+  async invite(
+    name: string,
+    buckets = [name],
+    narrowing: Pick<LinkOptions, "prefix" | "readOnly"> = {},
+  ): Promise<LinkOptions> {
     const to = `http://${this.hq.http}`;
     const headers = { "content-type": "application/json" };
-    const answer = await fetch(`${to}/v1/links/${name}`, { method: "PUT", headers, body: JSON.stringify({ buckets }) });
+    const answer = await fetch(`${to}/v1/links/${name}`, {
+      method: "PUT",
+      headers,
+      body: JSON.stringify({ buckets, ...narrowing }),
+    });
     if (!answer.ok) throw new Error(await answer.text());
-    return { to, buckets, token: ((await answer.json()) as { token: string }).token };
+    return { to, buckets, ...narrowing, token: ((await answer.json()) as { token: string }).token };
   }
 
   async close(): Promise<void> {
