@@ -108,7 +108,7 @@ export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
 export { OVERTAKEN } from "./node/transactions/first-attempts.js";
 export { linkBucketsProblem, linkNameProblem } from "./links/link.js";
 export { linkOrderProblem } from "./node/admin/link-admin.js";
-export { isNarrow, isWithin, linkPrefixProblem, WIDE, type Narrowing } from "./links/narrowing.js";
+export { isWithin, linkPrefixProblem, WIDE, type Narrowing } from "./links/narrowing.js";
 export { FrameJoiner } from "./links/frames.js";
 export { linkLimits } from "./links/limits.js";
 export { LINK_PROTOCOL, type LinkMessage } from "./links/messages.js";

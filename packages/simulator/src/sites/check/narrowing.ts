@@ -1,13 +1,19 @@
 /** What narrow links must and must not replicate (I1070). */
-import type { Line } from "../line.js";
-import type { LinkedWorld } from "../linked-world.js";
-import type { Site } from "../site.js";
 import { nameOfId } from "../buckets.js";
+import type { Ledger } from "../ledger.js";
+import type { Line } from "../line.js";
+import type { Site } from "../site.js";
+
+interface World {
+  readonly lines: readonly Line[];
+  readonly ledger: Ledger;
+  readonly faulty: ReadonlySet<Site>;
+}
 
 export const STAYS_OUTSIDE = "foreign-keys-stay-outside";
 
 /** `key`: as in the ledger, with its bucket. */
-export function covers({ narrowing: { prefix } }: Line, key: string): boolean {
+function covers({ narrowing: { prefix } }: Line, key: string): boolean {
   return key.slice(key.indexOf("/") + 1).startsWith(prefix);
 }
 
@@ -16,12 +22,12 @@ export function carries(line: Line, from: Site, key: string): boolean {
   return covers(line, key) && !(line.narrowing.readOnly && from === line.caller);
 }
 
-export function isReadOnly({ lines }: LinkedWorld, site: Site): boolean {
+export function isReadOnly({ lines }: World, site: Site): boolean {
   return lines.some(({ caller, narrowing }) => caller === site && narrowing.readOnly);
 }
 
 /** The sites that must agree with this one about the key, itself included. */
-export function sharersOf({ lines }: LinkedWorld, site: Site, key: string): Site[] {
+export function sharersOf({ lines }: World, site: Site, key: string): Site[] {
   const found = new Set([site]);
   for (const each of found)
     for (const line of lines.filter(({ caller, host }) => caller === each || host === each))
@@ -30,7 +36,7 @@ export function sharersOf({ lines }: LinkedWorld, site: Site, key: string): Site
 }
 
 /** Offers are the only messages that name keys. */
-export function watchOffers(line: Line, { ledger, faulty }: LinkedWorld): void {
+export function watchOffers(line: Line, { ledger, faulty }: World): void {
   line.listeners.add((message, from) => {
     if (message.kind !== "offer" || faulty.has(from)) return;
     for (const key of message.keys.map(({ id }) => nameOfId(from.primitives, id) ?? ""))
