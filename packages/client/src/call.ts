@@ -2,7 +2,14 @@
  * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
  * twice.
  */
-import { refusalTexts, type Failure, type Message, type RefusalKind, type PutCommand } from "@kvorum/core/client";
+import {
+  isGrant,
+  refusalTexts,
+  type Failure,
+  type Message,
+  type RefusalKind,
+  type PutCommand,
+} from "@kvorum/core/client";
 import { laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,
@@ -91,8 +98,8 @@ export class Call<T> implements Waiter {
   #reasons = "";
   /** Whether every member that was asked speaks another protocol. */
   #isForeign = true;
-  #isUnauthorized = false;
-  /** Why a member has refused this client's certificate. */
+  /** Why a member has refused this client's token, and its certificate. */
+  #disbelief: string | undefined;
   #distrust: string | undefined;
   /** Set if a member was left out because its release does not know the request. */
   #refusal: Pick<Failure, "code" | "detail"> | undefined;
@@ -153,7 +160,7 @@ export class Call<T> implements Waiter {
 
   lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void {
     this.#isForeign &&= isForeign;
-    this.#isUnauthorized ||= refusal === "unauthorized" || refusal === "distrusted";
+    if (refusal === "unauthorized") this.#disbelief ??= reason;
     if (refusal === "distrusted") this.#distrust ??= reason;
     this.#metOther ||= refusal === "foreign-cluster";
     this.dispatcher.doubtRing();
@@ -194,7 +201,7 @@ export class Call<T> implements Waiter {
     for (;;) {
       const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
       if (member === undefined) {
-        if (this.#isUnauthorized && this.#distrust === undefined && this.#renew()) return;
+        if (this.#disbelief !== undefined && this.#renew()) return;
         return this.fail(full ? this.#overloaded() : this.#unreachable());
       }
       const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this, isUrgent);
@@ -266,7 +273,7 @@ export class Call<T> implements Waiter {
     if (this.#hasRenewed && generation === this.#generation && !(this.isWatch && isProven)) return false;
     if (generation === this.#generation) dispatcher.renewToken();
     if (this.#mayHaveArrived && !this.asked.question.isRepeatable) return false;
-    [this.#hasRenewed, this.#isUnauthorized, this.#reasons, this.#tried] = [true, false, "", []];
+    [this.#hasRenewed, this.#disbelief, this.#reasons, this.#tried] = [true, undefined, "", []];
     this.resume();
     return true;
   }
@@ -315,8 +322,10 @@ export class Call<T> implements Waiter {
       const message = `the cluster was restored or replaced: connect again, and read again${reasons}`;
       return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
-    if (this.#isUnauthorized) {
-      return new KvorumError("unauthorized", this.#distrust ?? refusalTexts.unauthorized, { effect: this.#effect() });
+    if ((this.#distrust ?? this.#disbelief) !== undefined) {
+      // Only of a grant do members tell what is wrong with it.
+      const why = this.#distrust ?? (isGrant(this.dispatcher.tokens.current ?? "") ? this.#disbelief : undefined);
+      return new KvorumError("unauthorized", why ?? refusalTexts.unauthorized, { effect: this.#effect() });
     }
     const effect = this.#effect();
     return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {

@@ -48,6 +48,8 @@ export interface ClientOptions {
 }
 
 const SWEEP_INTERVAL_MS = 50;
+/** While only watches wait, which a page may do all day. */
+const WATCHING_SWEEP_INTERVAL_MS = 500;
 const RING_MAX_AGE_MS = 5_000;
 /** The client requests the ring at most this often, however many calls fail. */
 const RING_MIN_AGE_MS = 100;
@@ -86,7 +88,9 @@ export class ClientSession implements Dispatcher {
   #ringAskedMs = 0;
   #askingRing = false;
   #ringDoubted = false;
-  #sweeping = false;
+  /** The calls that wait, other than watches. */
+  #calls = 0;
+  #nextSweep: { readonly intervalMs: number; readonly cancel: () => void } | undefined;
   readonly #end = new AbortController();
 
   constructor(
@@ -137,7 +141,7 @@ export class ClientSession implements Dispatcher {
     if (this.dialer.hasUrls) return;
     const members = this.#router.members.slice(0, WARM_UP_MEMBERS);
     for (const member of members) member.prepare();
-    if (!this.#sweeping) this.#sweepLater();
+    this.#sweepIn(SWEEP_INTERVAL_MS);
     const endMs = now() + WARM_UP_MS;
     while (members.some((member) => member.dialling) && now() < endMs) {
       await pause(WARM_UP_LOOK_MS, { closed: this.end });
@@ -211,14 +215,16 @@ export class ClientSession implements Dispatcher {
     return this.#writing.has(writtenKey);
   }
 
-  begun({ writtenKey }: Question<unknown>): void {
+  begun({ message, writtenKey }: Question<unknown>): void {
+    if (message.kind !== "client-watch") this.#calls++;
     if (writtenKey === undefined) return;
     const writes = this.#writing.get(writtenKey);
     if (writes === undefined) this.#writing.set(writtenKey, { count: 1, member: undefined });
     else writes.count++;
   }
 
-  ended({ writtenKey }: Question<unknown>): void {
+  ended({ message, writtenKey }: Question<unknown>): void {
+    if (message.kind !== "client-watch") this.#calls--;
     if (writtenKey === undefined) return;
     const writes = this.#writing.get(writtenKey);
     if (writes !== undefined && --writes.count === 0) this.#writing.delete(writtenKey);
@@ -242,7 +248,7 @@ export class ClientSession implements Dispatcher {
     const call = new Call(asked, this, settle, tried, nowMs);
     call.start();
     this.#keepAlive.begin();
-    if (!this.#sweeping) this.#sweepLater();
+    this.#sweepIn(SWEEP_INTERVAL_MS);
     return call;
   }
 
@@ -286,9 +292,10 @@ export class ClientSession implements Dispatcher {
     this.start(asked, { resolve: answered, reject: failed });
   }
 
-  #sweepLater(): void {
-    this.#sweeping = true;
-    this.#clock.after(SWEEP_INTERVAL_MS, () => this.#sweep());
+  #sweepIn(intervalMs: number): void {
+    if (this.#nextSweep !== undefined && this.#nextSweep.intervalMs <= intervalMs) return;
+    this.#nextSweep?.cancel();
+    this.#nextSweep = { intervalMs, cancel: this.#clock.after(intervalMs, () => this.#sweep()) };
   }
 
   #sweep(): void {
@@ -297,8 +304,9 @@ export class ClientSession implements Dispatcher {
     for (const member of members) member.check(now);
     // The URL that has opened first serves all requests.
     if (this.dialer.hasUrls && members.some(({ ready }) => ready)) for (const member of members) member.resumeHeld();
-    if (this.#isAwaited() || members.some((member) => member.dialling)) this.#sweepLater();
-    else this.#sweeping = false;
+    this.#nextSweep = undefined;
+    if (this.#calls > 0 || members.some(({ dialling }) => dialling)) this.#sweepIn(SWEEP_INTERVAL_MS);
+    else if (this.#isAwaited()) this.#sweepIn(WATCHING_SWEEP_INTERVAL_MS);
   }
 
   #isAwaited(): boolean {

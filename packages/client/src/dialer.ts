@@ -27,8 +27,8 @@ export async function dialerFor(
   const seeds = [...new Set(given)];
   if (seeds.length === 0) refuse("at least one seed is needed, as HOST:PORT or as a URL");
   if (!seeds.some(isUrl)) {
-    for (const seed of seeds) parseAddress(seed);
     const open = await peerSockets(tls, hasToken).catch(refuse);
+    for (const seed of seeds) parseAddress(seed);
     return { seeds, hasUrls: false, dial: (address) => open(parseAddress(address)) };
   }
   if (!seeds.every(isUrl)) refuse("the seeds are either all URLs or all HOST:PORT, not some of each");

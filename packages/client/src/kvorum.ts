@@ -311,7 +311,7 @@ export const reconnects = new WeakMap<object, () => Promise<Kvorum>>();
 /**
  * Connects to a cluster. `seeds` are peer addresses (`host:port`) of some members; the more, the better. Or they are URLs of HTTP ports or
  * of a proxy, as a page needs them: then all requests go over a WebSocket (docs/guide/browsers.md). Resolves when a member has answered,
- * and retries those that cannot be reached until `timeout` (default 5,000 ms) passes. A waiting call keeps the process alive, an idle
+ * and retries those that cannot be reached until `timeout` (default 5,000 ms, or 15,000 while a URL is opening) passes. A waiting call keeps the process alive, an idle
  * client does not, so a program may end without calling `close`.
  * @throws UnreachableError if no member can be reached, TimeoutError if none answers in time.
  */

@@ -207,7 +207,8 @@ export class MemberConnection {
   /** Why the member has not greeted yet. */
   get #obstacle(): string {
     if (this.#held === undefined) return "no greeting came";
-    return this.peer.tokens.current === undefined ? "the token function has not returned" : "it has not opened";
+    if (this.peer.tokens.current === undefined) return "the token function has not returned";
+    return "the WebSocket has not opened: the network is down or slow, or a proxy reaches no member";
   }
 
   /** Sends the greeting and the requests that were held back, as soon as that is possible. */
@@ -216,7 +217,9 @@ export class MemberConnection {
     const [held, credential] = [this.#held, tokens.current];
     if (held === undefined || !this.open) return;
     if (credential === undefined) {
-      const fail = (error: unknown): void => void (this.#held && this.destroy(reasonOf(error)));
+      const fail = (error: unknown): void => {
+        if (this.#held !== undefined) this.destroy(reasonOf(error));
+      };
       return void tokens.ask().then(() => this.#greet(), fail);
     }
     if (dialer.hasUrls && !this.#frames.reached) return;

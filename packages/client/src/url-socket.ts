@@ -100,8 +100,9 @@ export class UrlSocket implements FrameSocket {
     unsent.written();
   }
 
+  /** An error of the system, which has a code, names its cause. */
   #fail(error: SocketError | undefined): void {
-    if (this.connecting && error?.code === undefined) {
+    if (this.connecting && !(error?.code && error.message)) {
       const detail = error?.message ? ` (${error.message})` : "";
       this.#emit("error", new Error(`the WebSocket did not open${detail}: ${LIKELY_CAUSES}`));
     } else if (error?.message) this.#emit("error", error);

@@ -182,7 +182,7 @@ export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions
 }
 
 export interface ClientDefaults {
-  /** Timeout in milliseconds of calls that set none (default 5,000). */
+  /** Timeout in milliseconds of calls that set none (default 5,000; over a URL, more on a slow connection). */
   readonly timeout?: Duration | undefined;
   /** `hedge` of buckets that set none. */
   readonly hedge?: Duration | undefined;

@@ -7,6 +7,8 @@ import { realTime } from "#platform";
 
 /** How long the process may be kept alive after the last answer. */
 const LOOK_MS = 20;
+/** A page does not end by itself, and a watch would make it run this timer all day. */
+const IS_PAGE = "document" in globalThis && !("process" in globalThis);
 
 export type Timer = ReturnType<typeof setTimeout>;
 
@@ -23,6 +25,7 @@ export class KeepAlive {
 
   /** Call this when a wait begins. One timer serves all waits. */
   begin(): void {
+    if (IS_PAGE) return;
     const { setInterval } = realTime;
     this.#timer ??= setInterval(() => this.#look(), LOOK_MS);
   }
