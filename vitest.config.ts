@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import { count } from "./packages/core/test/counts.js";
+import { count, isLong } from "./packages/core/test/counts.js";
 import { FileReporter } from "./test/runner/file-reporter.js";
 import { LongestFirst } from "./test/runner/longest-first.js";
 import { filesInFakeTime, filesOutside } from "./test/tiers.mjs";
@@ -74,6 +74,26 @@ const builtForSources = {
 /** test/run.mjs has just built everything. Otherwise tests run on the sources, so that they need no build. */
 const code = process.env["KVORUM_TEST_BUILT"] === undefined ? sources : builtForSources;
 
+/** Gives the tests of the typed client a real node behind a URL, where they import the fake. */
+const fakeOverUrl = {
+  name: "fake-over-url",
+  enforce: "pre" as const,
+  resolveId: (id: string, importer = "") =>
+    /\/(client|src)\/testing(\/memory-node)?(\.[jt]s)?$/.test(id) && /\/client\/test\/(?!over-url)/.test(importer)
+      ? source("packages/client/test/over-url.ts")
+      : undefined,
+};
+
+/** The client's tests that run once more over a URL: the main ones, and in the long run all that need no fake timers. */
+const overUrl = {
+  unit: isLong
+    ? ["packages/client/test/{typed,adapters,transactions}/*.test.ts", "packages/client/test/session.test.ts"]
+    : ["packages/client/test/typed/{buckets,consistent,documents,live,watch}.test.ts"],
+  outside: isLong
+    ? ["test/client/!(urls).test.ts", "test/{contract-indexes,contract-ordered,merging,transactions,watch}.test.ts"]
+    : ["test/client/client.test.ts"],
+};
+
 const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, source("."));
 /** Each gets a process of its own. In a shared one, what earlier files have left running would use its fake timers. */
 const inFakeTime = filesInFakeTime(source("."));
@@ -123,6 +143,12 @@ export default defineConfig({
         },
       },
       { test: { name: "outside", include: ["test/**/*.test.ts"], exclude: otherTier, ...outside } },
+      {
+        ...code,
+        plugins: [fakeOverUrl, ...("plugins" in code ? code.plugins : [])],
+        test: { name: "url-unit", include: overUrl.unit, exclude: inFakeTime, ...computing },
+      },
+      { test: { name: "url-outside", include: overUrl.outside, env: { KVORUM_TEST_URL: "1" }, ...outside } },
       // The contract once more, with tokens and TLS.
       { test: { name: "secure", include: ["test/contract-*.test.ts"], env: { KVORUM_TEST_SECURE: "1" }, ...outside } },
     ],

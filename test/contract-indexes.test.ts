@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { useContractCluster } from "./support/cluster.js";
 import { jsonOf, type Http } from "./support/http.js";
 import { kvorum } from "./support/program.js";
+import { seedOf } from "./support/seeds.js";
 
 interface Page {
   readonly entries: readonly { readonly key: string; readonly sort?: string }[];
@@ -34,7 +35,7 @@ async function all<T>(results: AsyncIterable<T>): Promise<T[]> {
 beforeAll(async () => {
   const { isSecure, authority } = cluster();
   const secure = isSecure && { token: http(0).token, tls: { ca: await readFile(authority) } };
-  client = await connect(cluster().node(3).peer, { timeout: 50_000, ...secure });
+  client = await connect(seedOf(cluster().node(3)), { timeout: 50_000, ...secure });
 });
 afterAll(() => client.close());
 

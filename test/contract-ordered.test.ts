@@ -6,6 +6,7 @@ import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { useContractCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Headers, type Http, type Sibling } from "./support/http.js";
 import { kvorum } from "./support/program.js";
+import { seedOf } from "./support/seeds.js";
 import { until } from "./support/until.js";
 
 interface Item {
@@ -29,9 +30,9 @@ async function batch(operations: readonly object[], headers: Headers = {}, node 
 }
 
 async function connected(): Promise<Kvorum> {
-  const { isSecure, authority, nodes } = cluster();
+  const { isSecure, authority } = cluster();
   const secure = isSecure && { token: http().token, tls: { ca: await readFile(authority) } };
-  const client = await connect(nodes[3]?.peer ?? "", { timeout: 50_000, ...secure });
+  const client = await connect(seedOf(cluster().node(3)), { timeout: 50_000, ...secure });
   onTestFinished(() => client.close());
   return client;
 }

@@ -9,6 +9,7 @@ import { expectProblem } from "./support/expect-problem.js";
 import { contextOf, ENVELOPE, jsonOf, kv, type Headers, type Http, type Reply } from "./support/http.js";
 import { mergeCases, typedEntrance, type Entrance } from "./support/merge-cases.js";
 import { kvorum } from "./support/program.js";
+import { seedOf } from "./support/seeds.js";
 
 const MERGE_PATCH = { "content-type": "application/merge-patch+json" };
 const OWN_PATCH = { "content-type": "application/vnd.kvorum.patch+json" };
@@ -17,7 +18,7 @@ const JSON_TYPE = { "content-type": "application/json" };
 const cluster = useCluster({ flags: ["--value-bytes-max", "4096"] });
 const http = (index = 0): Http => cluster().node(index).http;
 let client: Kvorum;
-beforeAll(async () => void (client = await connect([cluster().node(0).peer])));
+beforeAll(async () => void (client = await connect(seedOf(cluster().node(0)))));
 afterAll(() => client.close());
 
 const configure = (bucket: string, settings: object): Promise<Reply> =>

@@ -48,6 +48,7 @@ const runs = {
     const linked = beginSeeds("links", "--links --seeds 6 --workers 1");
     await tests("outside");
     await tests("secure");
+    await tests("url");
     await seeds();
     await linked();
   },
@@ -65,6 +66,7 @@ const runs = {
     await steps.run("applications", sim("--applications --seeds 500"));
     await steps.run("large", sim("--seeds 4 --nodes 200"));
     await tests("secure");
+    await tests("url");
   },
 };
 

@@ -6,6 +6,7 @@ import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Headers, type Http } from "./support/http.js";
 import { kvorum, spawnKvorum, type Ended } from "./support/program.js";
+import { seedsOf } from "./support/seeds.js";
 
 const cluster = useCluster();
 const http = (index = 0): Http => cluster().node(index).http;
@@ -77,7 +78,7 @@ it("I348: a put of the command line is the same write when it is repeated over H
 });
 
 it("clients that transfer between the same accounts keep their sum, and 4 MiB fit in one transaction", async () => {
-  const clients = await Promise.all(cluster().nodes.map(({ peer }) => connect(peer, { timeout: 50_000 })));
+  const clients = await Promise.all(seedsOf(cluster()).map((seed) => connect(seed, { timeout: 50_000 })));
   onTestFinished(async () => void (await Promise.all(clients.map((client) => client.close()))));
   const names = ["x", "y", "z"];
   await Promise.all(

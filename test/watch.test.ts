@@ -1,14 +1,15 @@
 // tier: more
 /** Watchers on real processes: they are away while a node is killed, and end with the same state as a fresh list (I426). */
 import { setTimeout as sleep } from "node:timers/promises";
-import { text } from "@kvorum/client";
+import { connect, text } from "@kvorum/client";
 import { startCluster } from "kvorum/testing";
 import { it } from "vitest";
 import { count } from "../packages/core/test/counts.js";
+import { seedsOf } from "./support/seeds.js";
 
 it("a watcher resumes on another member, without a reset, whichever member dies", async () => {
   await using cluster = await startCluster(3);
-  await using kv = await cluster.connect({ timeout: 30_000 });
+  await using kv = await connect(seedsOf(cluster), { timeout: 30_000 });
   const seats = kv.consistentBucket("seats", { codec: text() });
   const events = seats.watch();
   const copy = new Map<string, string>();

@@ -20,6 +20,7 @@ import { startCluster } from "kvorum/testing";
 import { createStorage } from "unstorage";
 import * as vitest from "vitest";
 import { count } from "../../packages/core/test/counts.js";
+import { seedsOf } from "../support/seeds.js";
 
 const { afterAll, describe, expect, it, onTestFinished } = vitest;
 
@@ -28,7 +29,7 @@ const cluster = await startCluster(1);
 const clients = {
   fake: await openFake(),
   embedded: await open({ data: folder }),
-  connected: await connect(cluster.seeds),
+  connected: await connect(seedsOf(cluster)),
 };
 afterAll(async () => {
   await Promise.all(Object.values(clients).map((client) => client.close()));

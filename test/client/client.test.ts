@@ -16,6 +16,7 @@ import {
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { Http, kv as path } from "../support/http.js";
+import { isOverUrl, seedOf, seedsOf } from "../support/seeds.js";
 import { until } from "../support/until.js";
 
 interface Cart {
@@ -26,7 +27,7 @@ let cluster: LocalCluster;
 let kv: Kvorum;
 beforeAll(async () => {
   cluster = await startCluster(3);
-  kv = await cluster.connect({ name: "contract" });
+  kv = await connect(seedsOf(cluster), { name: "contract" });
 });
 afterAll(async () => {
   await kv?.close();
@@ -108,8 +109,8 @@ describe("nodes that fail and return", () => {
     for (const [place, node] of cluster.nodes.entries()) {
       await carts.update("k", (cart) => ({ items: [...(cart?.items ?? []), `before ${place}`] }));
       await node.kill();
-      const others = cluster.nodes.filter((other) => other !== node).map(({ address }) => address);
-      const fresh = await connect([node.address, ...others]);
+      const others = cluster.nodes.filter((other) => other !== node).map(seedOf);
+      const fresh = await connect([seedOf(node), ...others]);
       onTestFinished(() => fresh.close());
       for (const each of [carts, fresh.bucket("going-on", { codec: json<Cart>(), resolve: merging })]) {
         for (let i = 0; i < 10; i++) {
@@ -144,23 +145,26 @@ describe("nodes that fail and return", () => {
     expect((await strict.get("k"))?.value).toMatch(/there|maybe/);
   });
 
-  it("follows the ring: a connected client sends requests for keys of a new member to that member", async () => {
-    const asked = new Set<string | undefined>();
-    const note = (message: unknown): void => void asked.add((message as RequestTrace).target);
-    subscribe(`tracing:${REQUEST_CHANNEL}:asyncEnd`, note);
-    onTestFinished(() => {
-      unsubscribe(`tracing:${REQUEST_CHANNEL}:asyncEnd`, note);
-    });
-    const texts = kv.bucket("ring", { codec: text(), resolve: resolvers.lww() });
-    const keys = Array.from({ length: 200 }, (_, i) => `k${i}`);
-    await texts.putMany(keys.map((key) => ({ key, value: key })));
-    const joined = await cluster.add();
-    await until("the client asks the new member", async () => {
-      const read = await texts.getMany(keys);
-      expect(read.filter((each) => !each.ok || each.found?.value !== each.key)).toEqual([]);
-      return asked.has(joined.address);
-    });
-    await cluster.settled();
-    expect((await collect(texts.keys())).toSorted()).toEqual(keys.toSorted());
-  });
+  it.skipIf(isOverUrl)(
+    "follows the ring: a connected client sends requests for keys of a new member to that member",
+    async () => {
+      const asked = new Set<string | undefined>();
+      const note = (message: unknown): void => void asked.add((message as RequestTrace).target);
+      subscribe(`tracing:${REQUEST_CHANNEL}:asyncEnd`, note);
+      onTestFinished(() => {
+        unsubscribe(`tracing:${REQUEST_CHANNEL}:asyncEnd`, note);
+      });
+      const texts = kv.bucket("ring", { codec: text(), resolve: resolvers.lww() });
+      const keys = Array.from({ length: 200 }, (_, i) => `k${i}`);
+      await texts.putMany(keys.map((key) => ({ key, value: key })));
+      const joined = await cluster.add();
+      await until("the client asks the new member", async () => {
+        const read = await texts.getMany(keys);
+        expect(read.filter((each) => !each.ok || each.found?.value !== each.key)).toEqual([]);
+        return asked.has(joined.address);
+      });
+      await cluster.settled();
+      expect((await collect(texts.keys())).toSorted()).toEqual(keys.toSorted());
+    },
+  );
 });

@@ -9,6 +9,7 @@ import { Cluster } from "../support/cluster.js";
 import { Net } from "../support/netns.js";
 import type { KvorumNode } from "../support/node.js";
 import { hintsDrained, ownersOf } from "../support/owners.js";
+import { seedsOf } from "../support/seeds.js";
 import { underFaults, type Fault } from "../support/under-faults.js";
 
 const PROCESSES = 8;
@@ -34,7 +35,7 @@ describe.each(isLong ? [3, 4] : [3])("%i members", (members) => {
       hosts: net.hosts,
       flags: isLong ? ["--gossip-interval", "1s"] : [],
     });
-    const seeds = cluster.nodes.map(({ peer }) => peer);
+    const seeds = seedsOf(cluster);
     kv = await connect(seeds, { timeout: 60_000 });
     clients = Array.from({ length: PROCESSES }, () =>
       fork(new URL("document-updater.mjs", import.meta.url), seeds, { execArgv: [] }),

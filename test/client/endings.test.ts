@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { open, type EmbeddedKvorum } from "kvorum";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isOverUrl } from "../support/seeds.js";
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -23,7 +24,7 @@ let node: EmbeddedKvorum;
 let mute: Server;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvorum-endings-"));
-  node = await open({ data: join(folder, "member"), listen: "127.0.0.1:0", partitions: 64 });
+  node = await open({ data: join(folder, "member"), listen: "127.0.0.1:0", http: "127.0.0.1:0", partitions: 64 });
   mute = createServer(() => {});
   await new Promise<void>((resolve) => mute.listen(0, "127.0.0.1", resolve));
 });
@@ -108,7 +109,7 @@ describe.concurrent("a client", () => {
   it("reads, writes and lists, and ends without being closed", async () => {
     const program = `
       import { connect, text } from "@kvorum/client";
-      const kv = await connect(${JSON.stringify(node.address)});
+      const kv = await connect(${JSON.stringify(isOverUrl ? `http://${node.http}` : node.address)});
       const texts = kv.bucket("clients", { codec: text() });
       await texts.put("k", "v");
       for await (const key of texts.keys()) console.log(key);

@@ -7,6 +7,7 @@ import { expect, it, onTestFailed, onTestFinished } from "vitest";
 import { count, isLong } from "../../packages/core/test/counts.js";
 import { Cluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
+import { seedsOf } from "../support/seeds.js";
 
 const PROGRAMS = 3;
 const KEYS = 12;
@@ -26,7 +27,7 @@ it.each(isLong ? [3, 4] : [4])(
     const cluster = await Cluster.start({ count: members, flags: isLong ? ["--gossip-interval", "1s"] : [] });
     onTestFinished(() => cluster.destroy());
     onTestFailed(() => cluster.show());
-    const seeds = cluster.nodes.map(({ peer }) => peer);
+    const seeds = seedsOf(cluster);
     const programs = Array.from({ length: PROGRAMS }, () =>
       fork(new URL("counter.mjs", import.meta.url), [String(KEYS), String(TIMEOUT_MS), ...seeds], { execArgv: [] }),
     );

@@ -9,6 +9,7 @@ import { connect, json, resolvers } from "@kvorum/client";
 import { startCluster } from "kvorum/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
+import { seedsOf } from "../support/seeds.js";
 import { until } from "../support/until.js";
 
 const PROCESSES = 5;
@@ -61,7 +62,7 @@ it.each(Array.from({ length: count(1, 5) }, (_, round) => round + 1))(
     const cluster = await startCluster(3);
     onTestFinished(() => cluster.close());
     const names = Array.from({ length: PROCESSES }, (_, place) => `p${place}`);
-    const updaters = names.map((name) => new Updater(name, cluster.seeds));
+    const updaters = names.map((name) => new Updater(name, seedsOf(cluster)));
     onTestFinished(() => updaters.forEach((each) => each.kill()));
     const acknowledged = (): number => updaters.flatMap(({ done }) => done).length;
     await until("every client is connected", () => updaters.every(({ isReady }) => isReady));
@@ -88,7 +89,7 @@ it.each(Array.from({ length: count(1, 5) }, (_, round) => round + 1))(
 
     await cluster.settled();
     const expected = names.flatMap((name) => Array.from({ length: UPDATES_EACH }, (_, i) => `${name}-${i}`)).toSorted();
-    for (const seed of cluster.seeds) {
+    for (const seed of seedsOf(cluster)) {
       const kv = await connect([seed]);
       onTestFinished(() => kv.close());
       const lists = kv.bucket("lists", { codec: json<Marked[]>(), resolve: resolvers.union<Marked>() });
@@ -97,7 +98,7 @@ it.each(Array.from({ length: count(1, 5) }, (_, round) => round + 1))(
         expect(found?.value.map(({ element }) => element).toSorted()).toEqual(expected);
       }
     }
-    const kv = await cluster.connect();
+    const kv = await connect(seedsOf(cluster));
     onTestFinished(() => kv.close());
     const lists = kv.bucket("lists", { codec: json<Marked[]>(), resolve: resolvers.union<Marked>() });
     const before = (await lists.getSiblings("list"))?.siblings.length;

@@ -77,6 +77,8 @@ export class FakeNode {
   ring: RingTable | undefined;
   behaviour: Behaviour | undefined;
   clusterId = 7n;
+  /** Returns the reason to refuse a greeting. */
+  admit: (hello: Hello) => string | undefined = () => undefined;
   readonly #server: Server;
   readonly #sessions = new Set<PeerSession>();
 
@@ -122,7 +124,7 @@ export class FakeNode {
   #owner(): ConstructorParameters<typeof Session<PeerConnection>>[2] {
     return {
       clusterId: () => this.clusterId,
-      admit: () => undefined,
+      admit: (hello) => this.admit(hello),
       hello: () => ({ kind: "hello", role: "member", name: "fake", instance: 1, process: 0 }),
       greeted: (session) => void this.greeted.push(session.hello),
       receive: (envelope, session) => this.#receive(envelope, session),
