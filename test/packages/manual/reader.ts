@@ -11,7 +11,7 @@ import { promisedBy, root, type Page, type Program } from "./pages.js";
  * What the pages ask the reader to install, beside the libraries of the adapters. They are linked from the checkout into a folder below the project, where
  * Kvorum cannot find them: installed beside it, they could hide that it lacks a dependency.
  */
-const LIBRARIES = ["@aws-sdk/client-dynamodb", "@opentelemetry/api", "eventsource-parser", "express", "zod"];
+const LIBRARIES = ["@aws-sdk/client-dynamodb", "@opentelemetry/api", "express", "zod"];
 
 const types = join(root, "node_modules/@types");
 const compilerOptions = {
