@@ -9,6 +9,7 @@ import { schemaOf } from "../codecs/merge-aids.js";
 import { givesOwnBytes } from "../codecs/own-bytes.js";
 import { encodeWith, readWith } from "../codecs/rounded.js";
 import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../errors.js";
+import { isBytes } from "../is-bytes.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import type { RawSibling, Sibling } from "../read-result.js";
@@ -40,13 +41,13 @@ export function refuseValue(cause: unknown): never {
 
 /** A codec in plain JavaScript may give anything. Unchecked, a string is stored as zeros, undefined deletes the key, and an ArrayBuffer ends an embedded node. */
 function copiedBytes(given: unknown): Uint8Array {
-  if (given instanceof Uint8Array) return copyOf(given);
+  if (isBytes(given)) return copyOf(given);
   if (isByteList(given)) return Uint8Array.from(given);
   const kind = Object.prototype.toString.call(given).slice("[object ".length, -1);
   throw new TypeError(`the codec's encode must give a Uint8Array, such as Buffer.from(…), not ${kind}`);
 }
 
-/** Such as an array of bytes, or a Uint8Array of another realm. */
+/** Such as an array of bytes, or an Int8Array. */
 function isByteList(given: unknown): given is ArrayLike<number> {
   if (Array.isArray(given)) return given.every((each) => Number.isInteger(each) && each >= -128 && each <= 255);
   return ArrayBuffer.isView(given) && "BYTES_PER_ELEMENT" in given && given.BYTES_PER_ELEMENT === 1;

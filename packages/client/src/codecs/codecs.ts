@@ -2,6 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { utf8 } from "#platform";
 import { warnOfUnknown } from "../buckets/known-options.js";
+import { isBytes } from "../is-bytes.js";
 import type { Codec, InputOf } from "./codec.js";
 import { jsonCodec } from "./json-codec.js";
 import { msgpackCodec } from "./msgpack-codec.js";
@@ -59,7 +60,7 @@ export function bytes(contentType?: string): Codec<Uint8Array> {
     contentType: contentType ?? "application/octet-stream",
     writes: contentType === undefined ? () => true : undefined,
     encode(value) {
-      if (value instanceof Uint8Array) return new Uint8Array(value);
+      if (isBytes(value)) return new Uint8Array(value);
       throw new TypeError("it is not a Uint8Array");
     },
     decode: (stored) => stored,

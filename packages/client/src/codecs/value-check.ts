@@ -1,4 +1,5 @@
 /** Finds what a format would silently change: both JSON and MessagePack turn a Map into `{}`, and JSON turns NaN into null. */
+import { isBytes } from "../is-bytes.js";
 import { roundedBy, type ReadNumbers } from "./rounded.js";
 
 /** What becomes of an object that is no list: it is written field by field, it is kept as it is, or it is turned into something else. */
@@ -28,7 +29,7 @@ export const msgpackFormat: Format = {
   name: "MessagePack",
   keepsNaN: true,
   fateOf: (value) => {
-    if (value instanceof Uint8Array) return "kept";
+    if (isBytes(value)) return "kept";
     if (ArrayBuffer.isView(value)) return { into: "bytes" };
     if (value instanceof Date) return Number.isNaN(value.getTime()) ? { into: "another date" } : "kept";
     return fateOfFields(value);

@@ -16,6 +16,7 @@ import {
 } from "@kvorum/core/client";
 import { aidsOf } from "../codecs/merge-aids.js";
 import { ConflictError, reasonOf, type KeyTrouble, type Unmerged, type UnmergedPath } from "../errors.js";
+import { isBytes } from "../is-bytes.js";
 import type { Sibling } from "../sibling.js";
 import { after } from "../waits/after.js";
 import { Conflicted, MERGING } from "./conflicted.js";
@@ -93,7 +94,7 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
 }
 
 function isText({ value }: Sibling<unknown>): boolean {
-  return typeof value === "string" || value instanceof Uint8Array;
+  return typeof value === "string" || isBytes(value);
 }
 
 export function pathOf({ path, kind, ancestor, candidates }: OpenPath, partOf: (json: Json) => unknown): UnmergedPath {

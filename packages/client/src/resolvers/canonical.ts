@@ -4,6 +4,7 @@
  */
 import { sharedLimits } from "@kvorum/core/checks";
 import { hex } from "#platform";
+import { isBytes } from "../is-bytes.js";
 
 /**
  * JSON with sorted fields. Values that JSON cannot represent (dates, bytes, bigints, maps, sets) have a form of their
@@ -15,7 +16,7 @@ export function canonical(value: unknown, depth = 0): string {
   const inner = (part: unknown): string => canonical(part, depth + 1);
   if (Array.isArray(value)) return `[${value.map(inner).join()}]`;
   if (value instanceof Date) return `date:${value.getTime()}`;
-  if (value instanceof Uint8Array) return `bytes:${hex(value)}`;
+  if (isBytes(value)) return `bytes:${hex(value)}`;
   if (value instanceof Map) return `map:${canonical([...value].map(inner).toSorted())}`;
   if (value instanceof Set) return `set:${canonical([...value].map(inner).toSorted())}`;
   if (typeof value === "object" && value !== null) {

@@ -62,9 +62,11 @@ function* triplesOf<T>(samples: readonly T[], cases: number, seed: number): Gene
 }
 
 async function ofArbitrary<T>(arbitrary: Arbitrary<T>, cases: number, seed: number, judge: Judge<T>): Promise<Tried> {
-  const fc = await import("fast-check").catch((cause: unknown) => {
+  // In a variable, or bundlers would fail in a project that uses only `openFake`.
+  const name = "fast-check";
+  const fc = (await import(/* @vite-ignore */ /* webpackIgnore: true */ name).catch((cause: unknown) => {
     throw new Error("fast-check is not installed: install it, or give sample values", { cause });
-  });
+  })) as typeof import("fast-check");
   const values = arbitrary as unknown as import("fast-check").Arbitrary<T>;
   const holds = fc.property(fc.tuple(values, values, values), (triple) => judge(triple) === undefined);
   const { counterexample, numRuns } = fc.check(holds, { numRuns: cases, seed });

@@ -1,5 +1,5 @@
 /** Patches: JSON Merge Patch (RFC 7396), and Kvorum's own for counters and sets. */
-import { limits } from "../base/limits.js";
+import { sharedLimits } from "../base/limits.js";
 import { setMember } from "../base/members.js";
 import { bucketCommand } from "../base/names.js";
 import { quoted } from "../base/shell.js";
@@ -152,8 +152,8 @@ function operationOf(verb: Operation["verb"], path: string, argument: Json): Ope
   const where = `"${verb}" at ${JSON.stringify(path)}`;
   if (names === undefined) throw new Refusal(`${where}: a path is a JSON Pointer, such as "/stock"`);
   if (names.includes("*")) throw new Refusal(`${where}: a patch names one path, and "*" stands for many`);
-  if (names.length + depthOf(argument) > limits.jsonDepthMax) {
-    throw new Refusal(`${where} would nest the value more than ${limits.jsonDepthMax} levels deep`);
+  if (names.length + depthOf(argument) > sharedLimits.jsonDepthMax) {
+    throw new Refusal(`${where} would nest the value more than ${sharedLimits.jsonDepthMax} levels deep`);
   }
   if (verb === "set") return { verb, path, names, value: argument };
   if (verb !== "increment") {

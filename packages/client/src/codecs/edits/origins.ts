@@ -1,4 +1,5 @@
 /** Notes where each object of a decoded value came from, so that a write recognises it after the program has modified or moved it. */
+import { isBytes } from "../../is-bytes.js";
 import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./trees.js";
 
 /** One call of `decode`. */
@@ -44,7 +45,7 @@ export function copyWithOrigins<T>(value: T): T {
   let copy: object;
   if (isList(value)) copy = value.map(copyWithOrigins);
   else if (value instanceof Date) copy = new Date(value);
-  else if (value instanceof Uint8Array) copy = Uint8Array.prototype.slice.call(value);
+  else if (isBytes(value)) copy = Uint8Array.prototype.slice.call(value);
   else if (!hasFields(value) || Object.getPrototypeOf(value) !== Object.prototype) return value;
   else copy = fieldsFrom(Object.keys(value), (name) => copyWithOrigins(value[name]));
   const origin = originOf(value);

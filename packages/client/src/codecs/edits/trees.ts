@@ -1,5 +1,6 @@
 /** Compares and walks the values of programs, which may hold more than JSON does. */
 import { base64url, inFull } from "#platform";
+import { isBytes } from "../../is-bytes.js";
 
 export type Fields = Readonly<Record<string, unknown>>;
 export type Path = readonly (string | number)[];
@@ -69,7 +70,7 @@ export function printOf(value: unknown): string {
   if (!isObject(value)) return typeof value === "string" ? JSON.stringify(value) : String(value);
   if (value instanceof Frozen) return value.print;
   if (value instanceof Digits) return String(value.toJSON());
-  if (value instanceof Uint8Array) return `<${base64url(value)}>`;
+  if (isBytes(value)) return `<${base64url(value)}>`;
   if (isList(value)) return `[${value.map(printOf).join()}]`;
   if (hasFields(value)) {
     const names = Object.keys(value).filter((name) => value[name] !== undefined);
