@@ -179,7 +179,10 @@ module.exports = {
       comment: "so it takes nothing that needs Node.js",
       severity: "error",
       from: { path: "^packages/playground/src" },
-      to: { path: "^packages/", pathNot: "^packages/((playground|core|console)/|simulator/src/browser\\.ts$|client/src/internal\\.ts$)" },
+      to: {
+        path: "^packages/",
+        pathNot: "^packages/((playground|core|console)/|simulator/src/browser\\.ts$|client/src/internal\\.ts$)",
+      },
     },
     {
       name: "playground-model-knows-no-page",
