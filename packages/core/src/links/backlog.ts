@@ -3,9 +3,10 @@
  * cursor passes a page only when all keys of that page and of the earlier ones have (I647).
  */
 import { isRefusal } from "./arrival.js";
-import type { Cursor, FeedEntry, FeedNumber } from "./feed.js";
+import { hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "./feed.js";
 import { linkLimits } from "./limits.js";
 import type { Offered } from "./messages.js";
+import { without, type Span } from "./spans.js";
 
 interface Page {
   readonly cursor: Cursor;
@@ -20,8 +21,13 @@ export class FeedReading {
   /** All that the feed had at this time has crossed. */
   completeMs = 0;
 
-  /** `crossed`: the other site has all up to here. */
-  constructor(public crossed: Cursor) {}
+  /** The other site has all up to here. */
+  crossed: Cursor;
+
+  /** `resumed`: what the other site has saved. */
+  constructor(readonly resumed: Cursor) {
+    this.crossed = resumed.spans === undefined ? resumed : { ...resumed, spans: undefined };
+  }
 
   get read(): Cursor {
     return this.#pages.at(-1)?.cursor ?? this.crossed;
@@ -62,8 +68,9 @@ export class FeedReading {
 export interface Naming {
   readonly feed: FeedReading;
   readonly page: Page;
-  /** Of the feed's last entry for the key. */
+  /** Of the feed's last entry for the key, and of the entry before that one. */
   number: FeedNumber;
+  after: FeedNumber;
   digest: bigint;
 }
 
@@ -77,9 +84,24 @@ export interface WaitingKey {
   /** Whether the same state would fail again. */
   isRefused: boolean;
   dueMs: number;
+  /** Whether its offer only asks if the other site lacks it, and whether that site has said so. */
+  isAsked: boolean;
+  isWanted: boolean;
 }
 
-const REMEMBERED_DIGESTS = 16_384;
+export interface BatchRule {
+  /** Of the keys and their states. One key may exceed it. */
+  readonly bytes: number;
+  /** Larger states are sent alone. */
+  readonly stateBytes: number;
+  /** Of the further keys that the offer only asks about. */
+  readonly askedBytes: number;
+}
+
+/** What a key takes in an offer, beside its id. */
+const OFFERED_BYTES = 12;
+/** For each key that may wait. */
+const REMEMBERED_DIGESTS = 4;
 const RETRY_MS = { first: 100, last: 10_000 };
 /** A refused state waits a millisecond for each byte, unless it changes. */
 const REFUSED_MS_MAX = 6 * 3_600_000;
@@ -90,66 +112,104 @@ export class Backlog {
   readonly #crossingDigests = new Set<bigint>();
   /** States that the other site has, in two generations. Each owner names a state, and it should be offered once. */
   #known = [new Set<bigint>(), new Set<bigint>()] as const;
+  keysMax: number = linkLimits.backlogKeys.most;
 
   get size(): number {
     return this.#waiting.size + this.#crossing.size;
   }
 
   get isFull(): boolean {
-    return this.#waiting.size >= linkLimits.backlogKeysMax;
+    return this.#waiting.size >= this.keysMax;
   }
 
-  /** A single failure is usual while owners change. */
-  get failing(): WaitingKey[] {
-    return [...this.#waiting.values(), ...this.#crossing].filter(
-      ({ failures, isRefused }) => failures > 2 || isRefused,
-    );
+  get keys(): WaitingKey[] {
+    return [...this.#crossing, ...this.#waiting.values()];
+  }
+
+  /** For each feed its cursor, with the spans beyond it: all that was read, except the entries of the keys here. */
+  progress(feeds: readonly FeedReading[]): Cursor[] {
+    const holes = new Map(feeds.map((feed) => [feed, [] as Span[]]));
+    for (const { namings } of this.keys)
+      for (const { feed, after, number } of namings) holes.get(feed)?.push({ after, last: number });
+    return [...holes].map(([{ crossed, read }, own]) => {
+      const spans = without({ after: crossed.reached, last: read.reached }, own);
+      return spans.length === 0 ? crossed : { ...crossed, end: read.end, mark: read.mark, spans };
+    });
   }
 
   add(feed: FeedReading, entries: readonly FeedEntry[], cursor: Cursor, completeMs: number): void {
+    const { reached } = feed.read;
     const page = feed.begin(cursor, completeMs);
-    for (const { number, id, digest, bytes } of entries) {
-      if (this.#isKnown(digest)) continue;
+    for (const [at, { number, id, digest, bytes }] of entries.entries()) {
+      if (this.#isKnown(digest) || (feed.resumed.spans !== undefined && hasPassed(feed.resumed, number))) continue;
       page.open++;
       const name = String.fromCharCode.apply(undefined, id as unknown as number[]);
       this.#put({
         name,
         id: id.slice(),
         bytes,
-        namings: [{ feed, page, number, digest }],
+        namings: [{ feed, page, number, digest, after: entries[at - 1]?.number ?? reached }],
         failures: 0,
         problem: "",
         isRefused: false,
         dueMs: 0,
+        isAsked: false,
+        isWanted: false,
       });
     }
     feed.end(page);
   }
 
   /** The next batch. Each of its keys must be given to {@link crossed} or {@link retry}. */
-  take(nowMs: number): WaitingKey[] {
+  take(nowMs: number, rule: BatchRule): WaitingKey[] {
     const keys: WaitingKey[] = [];
-    let bytes = 0;
-    for (const key of this.#waiting.values()) {
-      const isKnown = key.namings.every(({ digest }) => this.#isKnown(digest));
-      const isCrossing = key.namings.every(({ digest }) => this.#crossingDigests.has(digest));
-      if (!isKnown && (isCrossing || key.dueMs > nowMs)) continue;
-      bytes += isKnown ? 0 : key.bytes + key.id.length;
-      if (keys.length === linkLimits.batchKeysMax || (keys.length > 0 && bytes > linkLimits.batchBytesMax)) break;
-      this.#waiting.delete(key.name);
-      if (isKnown) this.crossed(key, []);
-      else keys.push(key);
+    let [bytes, askedBytes] = [0, 0];
+    for (const key of this.#due(nowMs)) {
+      const [isLarge, more] = [key.bytes > rule.stateBytes, key.bytes + offerBytesOf(key)];
+      key.isAsked = isLarge || (bytes > 0 && bytes + more > rule.bytes);
+      const mayAsk = askedBytes < rule.askedBytes;
+      if (key.isAsked && !mayAsk && !isLarge) break;
+      if (key.isAsked && (!mayAsk || key.isWanted)) continue;
+      if (key.isAsked) askedBytes += offerBytesOf(key);
+      else bytes += more;
+      if (keys.push(key) === linkLimits.batchKeysMax) break;
     }
-    for (const key of keys) {
-      this.#crossing.add(key);
-      for (const { digest } of key.namings) this.#crossingDigests.add(digest);
-    }
+    for (const key of keys) this.#launch(key);
     return keys;
+  }
+
+  /** Like {@link take}, for a batch of one state that is larger than `bytes`. */
+  takeLarge(
+    nowMs: number,
+    bytes: number,
+    choose: (due: WaitingKey[]) => WaitingKey | undefined,
+  ): WaitingKey | undefined {
+    const key = choose([...this.#due(nowMs)].filter((each) => each.bytes > bytes));
+    if (key === undefined) return undefined;
+    key.isAsked = false;
+    this.#launch(key);
+    return key;
+  }
+
+  /** On the way, it ends the wait of the keys that the other site has meanwhile. */
+  *#due(nowMs: number): Generator<WaitingKey> {
+    for (const key of this.#waiting.values()) {
+      if (key.namings.every(({ digest }) => this.#isKnown(digest))) {
+        this.#waiting.delete(key.name);
+        this.crossed(key, []);
+      } else if (key.dueMs <= nowMs && !key.namings.every(({ digest }) => this.#crossingDigests.has(digest))) yield key;
+    }
+  }
+
+  #launch(key: WaitingKey): void {
+    this.#waiting.delete(key.name);
+    this.#crossing.add(key);
+    for (const { digest } of key.namings) this.#crossingDigests.add(digest);
   }
 
   /** A majority of the other site's owners has the states with these digests, or later ones. */
   know(digests: readonly bigint[]): void {
-    if (this.#known[0].size >= REMEMBERED_DIGESTS) this.age();
+    if (this.#known[0].size >= REMEMBERED_DIGESTS * this.keysMax) this.age();
     for (const digest of digests) this.#known[0].add(digest);
   }
 
@@ -182,15 +242,17 @@ export class Backlog {
   #put(key: WaitingKey): void {
     const known = this.#waiting.get(key.name);
     if (known === undefined) return void this.#waiting.set(key.name, key);
-    // The merge of the copies may be larger than the last one that was named. A refused key may have shrunk.
-    known.bytes = known.failures > 0 ? key.bytes : Math.max(known.bytes, key.bytes);
+    // The merge of the copies may be larger than the last one that was named. A key that is refused or named anew may have shrunk.
+    const isNewer = key.namings.some((a) => known.namings.some((b) => a.feed === b.feed && a.number > b.number));
+    known.bytes = known.failures > 0 || isNewer ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
       if (known.isRefused && known.namings.every(({ digest }) => digest !== naming.digest)) known.dueMs = 0;
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);
       else {
         // The earlier page holds the cursor back for both.
-        if (naming.number > other.number) [other.number, other.digest] = [naming.number, naming.digest];
+        if (naming.number > other.number)
+          [other.number, other.after, other.digest] = [naming.number, naming.after, naming.digest];
         naming.feed.end(naming.page);
       }
     }
@@ -206,7 +268,16 @@ export class Backlog {
   }
 }
 
-export function offerOf({ id, bytes, namings }: WaitingKey): Offered {
+/** A single failure is usual while owners change. */
+export function isFailing({ failures, isRefused }: WaitingKey): boolean {
+  return failures > 2 || isRefused;
+}
+
+export function offerBytesOf({ id }: WaitingKey): number {
+  return id.length + OFFERED_BYTES;
+}
+
+export function offerOf({ id, bytes, namings, isAsked }: WaitingKey): Offered {
   const digest = namings[0]?.digest ?? 0n;
-  return { id, bytes, digest: namings.every((each) => each.digest === digest) ? digest : 0n };
+  return { id, bytes: isAsked ? 0 : bytes, digest: namings.every((each) => each.digest === digest) ? digest : 0n };
 }

@@ -3,6 +3,7 @@
  * its last change. Another site's *position* has a cursor for each member and bucket (decision 85).
  */
 import type { Reader, Writer } from "../base/bytes.js";
+import { covers, united, type Span } from "./spans.js";
 
 /** The member's start in the upper 32 bits, and a count in the lower 48. */
 export type FeedNumber = bigint;
@@ -26,6 +27,8 @@ export interface Cursor {
   readonly mark: number;
   /** How many entries this pass has read. */
   readonly count: number;
+  /** What has crossed beyond `reached`. Then `end` and `mark` are of the reading that reached furthest. */
+  readonly spans?: readonly Span[] | undefined;
 }
 
 export function firstNumberOf(boot: number): FeedNumber {
@@ -45,10 +48,26 @@ export function furthest(cursors: Iterable<Cursor>): Cursor[] {
   const found = new Map<string, Cursor>();
   for (const cursor of cursors) {
     const known = found.get(feedName(cursor));
-    if (known === undefined || (cursor.pass === known.pass ? cursor.reached > known.reached : cursor.pass > known.pass))
-      found.set(feedName(cursor), cursor);
+    found.set(feedName(cursor), known === undefined ? cursor : further(known, cursor));
   }
   return [...found.values()];
+}
+
+export function further(a: Cursor, b: Cursor): Cursor {
+  if (a.pass !== b.pass) return b.pass > a.pass ? b : a;
+  const ahead = b.reached > a.reached ? b : a;
+  if (a.spans === undefined && b.spans === undefined) return ahead;
+  const spans = united([...(a.spans ?? []), ...(b.spans ?? [])], ahead.reached);
+  const { end, mark } = b.end > a.end ? b : a;
+  return spans.length > 0 ? { ...ahead, end, mark, spans } : { ...ahead, spans: undefined };
+}
+
+export function hasPassed(cursor: Cursor | undefined, number: FeedNumber): boolean {
+  if (cursor === undefined) return false;
+  return (
+    number <= cursor.reached ||
+    (cursor.spans !== undefined && covers(cursor.spans, { after: number - 1n, last: number }))
+  );
 }
 
 export function writeNumber(writer: Writer, number: FeedNumber): void {

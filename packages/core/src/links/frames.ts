@@ -4,14 +4,23 @@ import { linkLimits } from "./limits.js";
 import { readLinkMessage, writeLinkMessage, type LinkMessage } from "./messages.js";
 
 const LENGTH_BYTES = 4;
+/** Of one message. More would look like a flood. */
+const SHORT_FRAMES_MAX = linkLimits.frameRate.atOnce / 10;
 
-export function framesOf(text: TextCodec, message: LinkMessage): Uint8Array[] {
+export function encodeMessage(text: TextCodec, message: LinkMessage): Uint8Array {
   const writer = new Writer(text);
   if (message.kind === "states") writer.reserve(message.bodies.reduce((sum, { length }) => sum + length + 12, 32));
   writer.u32(0);
   writeLinkMessage(writer, message);
-  const [bytes, size] = [writer.view(), linkLimits.frameBytesMax];
+  const bytes = writer.view();
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, bytes.length - LENGTH_BYTES);
+  return bytes;
+}
+
+/** Release 0.3 and some proxies notice only whole frames, so a slow line gets short ones. */
+export function framesOf(text: TextCodec, message: LinkMessage, frameBytes = Infinity): Uint8Array[] {
+  const bytes = encodeMessage(text, message);
+  const size = Math.min(linkLimits.frameBytesMax, Math.max(frameBytes, Math.ceil(bytes.length / SHORT_FRAMES_MAX)));
   return Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));
 }
 

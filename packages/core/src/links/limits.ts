@@ -21,10 +21,12 @@ export const linkLimits = {
   /** What may be unanswered in each direction. */
   batchesMax: 16,
   windowBytesMax: 4 * MIB,
-  /** A sender reads no further pages while this many keys wait. */
-  backlogKeysMax: 4_096,
+  /** A sender reads no further pages while this many keys wait. Many links share `ofAllLinks`. */
+  backlogKeys: { most: 4_096, least: 256, ofAllLinks: 32_768 },
   /** Buckets times members. */
   cursorsMax: 8_192,
+  /** Of all cursors of a position. The keys of further ones are offered again. */
+  spansMax: 16_384,
   failedKeysShown: 5,
 
   /** Of a state that arrives, and of its merge (versions/state-size.ts). Two of them fit into a frame between members. */
@@ -44,9 +46,10 @@ export const linkLimits = {
   callRate: { atOnce: 30, perSecond: 2 },
 
   heartbeatMs: 2_000,
-  /** A connection ends after this long without a frame. */
+  /** A connection ends after this long without a byte. */
   silenceMs: 15_000,
-  /** A batch must cross in this time, plus that of its bytes at the slowest rate. */
+  /** While a response is due, the connection ends after this long with nothing but heartbeats. */
   batchMs: 60_000,
-  slowestBytesPerMs: 8,
+  /** A site that sends more slowly only drags a batch out. */
+  slowestBytesPerMs: 0.05,
 } as const;

@@ -2,7 +2,7 @@
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { readList, readOneOf, writeList, writeOneOf } from "../wire/codec-parts.js";
 import { directoryLimits, readTold, writeTold, type ToldInstance } from "./directory.js";
-import { readCursor, writeCursor, type Cursor, type FeedEntry } from "./feed.js";
+import { readCursor, readNumber, writeCursor, writeNumber, type Cursor, type FeedEntry } from "./feed.js";
 import { linkLimits } from "./limits.js";
 import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting, type Halt } from "./pairing.js";
 import { parseLike } from "./shapes.js";
@@ -10,12 +10,15 @@ import { parseLike } from "./shapes.js";
 /** Transports agree on this name before the first frame. */
 export const LINK_PROTOCOL = "kvorum-link.1";
 
-/** The digest is 0 if members have named different states. */
+/** What a site knows of the messages. 1 is release 0.3, and 2 adds pieces and spans. */
+export const LINK_REVISION = 2;
+
+/** The digest is 0 if members have named different states. A size of 0 only asks whether the state is wanted. */
 export type Offered = Omit<FeedEntry, "number">;
 
 interface Fields {
   /** The caller's comes first. One with an empty `side.link` only asks for the other's. */
-  hello: { greeting: Greeting; wallMs: number };
+  hello: { greeting: Greeting; wallMs: number; revision?: number };
   /** The position that the sender has saved of the receiver's feeds. */
   resume: { cursors: readonly Cursor[] };
   /** That position fits the feeds. States flow when both have said so. */
@@ -39,6 +42,9 @@ interface Fields {
   saved: { wallMs: number; monotonicMs: number };
   /** All at first, and then those that are new. */
   sites: { instances: readonly ToldInstance[] };
+  /** The next bytes of a large `states`, so that other messages can pass it. `batch` counts the pieces. */
+  piece: { batch: number; bytes: Uint8Array };
+  got: { batch: number };
 }
 
 export type LinkMessage<Kind extends keyof Fields = keyof Fields> = {
@@ -55,18 +61,22 @@ const TEXT_CHARS_MAX = 500;
 /** Append only: a message begins with its kind's place here. */
 const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
   hello: {
-    write(writer, { greeting, wallMs }) {
-      writer.string(JSON.stringify(greeting));
+    write(writer, { greeting, wallMs, revision }) {
+      writer.string(JSON.stringify({ ...greeting, revision }));
       writer.u48(wallMs);
     },
-    read: (reader) => ({
-      greeting: parseLike(EMPTY_GREETING, reader.string(), GREETING_DEFAULTS),
-      wallMs: reader.u48(),
-    }),
+    read(reader) {
+      const example = { ...EMPTY_GREETING, revision: 0 };
+      const { revision, ...greeting } = parseLike(example, reader.string(), { ...GREETING_DEFAULTS, revision: 1 });
+      return { greeting, revision, wallMs: reader.u48() };
+    },
   },
   resume: {
-    write: (writer, { cursors }) => writeCursors(writer, cursors),
-    read: (reader) => ({ cursors: readCursors(reader) }),
+    write(writer, { cursors }) {
+      writeCursors(writer, cursors);
+      writeSpans(writer, cursors);
+    },
+    read: (reader) => ({ cursors: withSpans(reader, readCursors(reader)) }),
   },
   ready: { write: () => {}, read: () => ({}) },
   halt: {
@@ -110,12 +120,12 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
       writeList(writer, gone, (instance) => writer.u48(instance));
       writer.u48(completeMs);
       writer.u48(keysLeft);
+      writeSpans(writer, cursors);
     },
-    read: (reader) => ({
-      cursors: readCursors(reader),
-      gone: readList(reader, () => reader.u48(), linkLimits.cursorsMax),
-      ...{ completeMs: reader.u48(), keysLeft: reader.u48() },
-    }),
+    read(reader) {
+      const [cursors, gone] = [readCursors(reader), readList(reader, () => reader.u48(), linkLimits.cursorsMax)];
+      return { gone, completeMs: reader.u48(), keysLeft: reader.u48(), cursors: withSpans(reader, cursors) };
+    },
   },
   saved: {
     write(writer, { wallMs, monotonicMs }) {
@@ -128,6 +138,14 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
     write: (writer, { instances }) => writeList(writer, instances, (each) => writeTold(writer, each)),
     read: (reader) => ({ instances: readList(reader, () => readTold(reader), directoryLimits.ofLinkMax) }),
   },
+  piece: {
+    write(writer, { batch, bytes }) {
+      writer.uvarint(batch);
+      writer.blob(bytes);
+    },
+    read: (reader) => ({ batch: reader.uvarint(), bytes: reader.blob() }),
+  },
+  got: { write: (writer, { batch }) => writer.uvarint(batch), read: (reader) => ({ batch: reader.uvarint() }) },
 };
 
 const kinds = Object.keys(codecs) as (keyof Fields)[];
@@ -153,6 +171,39 @@ export function writeCursors(writer: Writer, cursors: readonly Cursor[]): void {
 
 export function readCursors(reader: Reader): Cursor[] {
   return readList(reader, () => readCursor(reader), linkLimits.cursorsMax);
+}
+
+/** The last field behind cursors, where release 0.3 does not look. Each bound is its distance from the one before. */
+export function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
+  if (cursors.every(({ spans }) => spans === undefined)) return;
+  let left: number = linkLimits.spansMax;
+  for (const { spans = [] } of cursors) {
+    let before = 0n;
+    writeList(writer, spans.slice(0, left), ({ after, last }) => {
+      for (const bound of [after, last]) {
+        const isNear = bound > before && bound - before < 2n ** 32n;
+        writer.uvarint(isNear ? Number(bound - before) : 0);
+        if (!isNear) writeNumber(writer, bound);
+        before = bound;
+      }
+    });
+    left = Math.max(0, left - spans.length);
+  }
+}
+
+export function withSpans(reader: Reader, cursors: Cursor[]): Cursor[] {
+  if (reader.remaining === 0) return cursors;
+  let left: number = linkLimits.spansMax;
+  return cursors.map((cursor) => {
+    let before = 0n;
+    const bound = (distance = reader.uvarint()): bigint =>
+      (before = distance === 0 ? readNumber(reader) : before + BigInt(distance));
+    const spans = readList(reader, () => ({ after: bound(), last: bound() }), left);
+    left -= spans.length;
+    if (spans.some(({ after, last }, at) => last <= after || last > cursor.end || after < (spans[at - 1]?.last ?? 0n)))
+      throw new MalformedError("spans that no feed has");
+    return spans.length === 0 ? cursor : { ...cursor, spans };
+  });
 }
 
 /** The room that the states of these keys get. They may have grown since they were offered. One that is too large gets no room. */

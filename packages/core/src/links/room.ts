@@ -1,40 +1,109 @@
-/** Bytes that the batches of all links of a node share. No link gets all of them, so one that stalls stops no other (I665). */
+/**
+ * Bytes that the batches of all links of a node share. A slow link holds its bytes for long, so the room has lanes by that time,
+ * like a multilevel feedback queue: a batch never waits for those of much slower links (I1063).
+ */
 
-interface Claim {
+export interface Claim {
   readonly link: string;
   readonly bytes: number;
+  /** Called when the bytes are there. */
   readonly run: () => void;
+  /** Asks to give them up, because they stay too long in a lane that another link needs. */
+  readonly evict: () => void;
 }
 
-const SHARE = 0.75;
-/** So many links at once may each have one batch that does not fit. */
-const BESIDE_MAX = 2;
+interface Lane {
+  readonly rule: (typeof LANES)[number];
+  /** With the time at which each got its bytes. */
+  readonly claims: Map<Claim, number>;
+  bytes: number;
+  /** One claim that does not fit, and is not counted in `bytes`. */
+  beside: Claim | undefined;
+  /** A claim waits for its bytes, and smaller ones must not overtake it for ever. */
+  isAwaited: boolean;
+}
+
+/** What the room has seen of a link. */
+interface Habit {
+  /** For each lane, the size from which the link's claims stay too long for it. */
+  readonly limits: number[];
+  /** Of its last claim; 0 if that was too slow for the first lane. */
+  bytesPerMs: number;
+  /** Its one claim outside the lanes. */
+  small: { readonly claim: Claim; readonly sinceMs: number } | undefined;
+}
+
+const LANES = [
+  { share: 0.25, stayMs: 1_500 },
+  { share: 0.25, stayMs: 15_000 },
+  { share: 0.5, stayMs: Infinity },
+] as const;
+/** Each link may always have one claim of this size. */
+const SMALL_BYTES = 16 * 1024;
 
 export class Room {
   readonly #waiting = new Set<Claim>();
-  readonly #inside = new Set<Claim>();
-  readonly #beside = new Set<Claim>();
+  readonly #lanes: Lane[] = LANES.map((rule) => ({
+    rule,
+    claims: new Map(),
+    bytes: 0,
+    beside: undefined,
+    isAwaited: false,
+  }));
+  readonly #habits = new Map<string, Habit>();
   #isGranting = false;
   #isChanged = false;
+  bytes = 0;
 
-  constructor(readonly bytesMax: number) {}
+  constructor(
+    readonly bytesMax: number,
+    readonly clock: { monotonicMs(): number },
+  ) {}
 
-  get bytes(): number {
-    return bytesOf(this.#inside) + bytesOf(this.#beside);
+  /** First `keep` gets the function that returns the bytes, or ends the wait for them. */
+  take(claim: Claim, keep: (free: () => void) => void): void {
+    this.#waiting.add(claim);
+    keep(() => this.#free(claim));
+    this.#place(claim, 0);
   }
 
-  /**
-   * Calls `run` when the bytes are there. First `keep` gets the function that returns them, or ends the wait for them.
-   * The batches of one link run in their order.
-   */
-  take(link: string, bytes: number, keep: (free: () => void) => void, run: () => void): void {
-    const claim = { link, bytes, run };
-    this.#waiting.add(claim);
-    keep(() => {
-      for (const claims of [this.#waiting, this.#inside, this.#beside]) claims.delete(claim);
-      this.#grant();
-    });
+  forget(link: string): void {
+    this.#habits.delete(link);
+  }
+
+  /** Moves the claims that stay too long to slower lanes. It must be called from time to time. */
+  tend(): void {
+    const nowMs = this.clock.monotonicMs();
+    for (const [at, lane] of this.#lanes.entries())
+      for (const [claim, sinceMs] of lane.claims) {
+        if (nowMs - sinceMs <= lane.rule.stayMs) continue;
+        this.#learn(claim, nowMs - sinceMs);
+        const slower = this.#laneFor(claim, at + 1);
+        const needsLane = (other: Claim): boolean => other.link !== claim.link && this.#firstLaneOf(other) === at;
+        if (slower !== undefined) {
+          leave(lane, claim);
+          this.#enter(slower, claim, sinceMs);
+          this.#grant();
+        } else if (nowMs - sinceMs > 2 * lane.rule.stayMs && [...this.#waiting].some(needsLane)) claim.evict();
+      }
+  }
+
+  #free(claim: Claim): void {
+    const [lane, habit] = [this.#lanes.find(({ claims }) => claims.has(claim)), this.#habits.get(claim.link)];
+    if (!this.#waiting.delete(claim)) this.bytes -= claim.bytes;
+    if (habit?.small?.claim === claim) {
+      this.#learn(claim, this.clock.monotonicMs() - habit.small.sinceMs);
+      habit.small = undefined;
+    } else if (lane !== undefined) this.#learn(claim, this.clock.monotonicMs() - leave(lane, claim));
     this.#grant();
+  }
+
+  #learn({ link, bytes }: Claim, heldMs: number): void {
+    const habit = this.#habits.get(link);
+    if (habit === undefined) return;
+    habit.bytesPerMs = heldMs > LANES[0].stayMs ? 0 : bytes / (heldMs + 1);
+    for (const [at, limit] of habit.limits.entries())
+      habit.limits[at] = heldMs > (LANES[at]?.stayMs ?? 0) ? Math.min(limit, bytes / 2) : Math.max(limit, 2 * bytes);
   }
 
   #grant(): void {
@@ -44,35 +113,69 @@ export class Room {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        this.#pass();
+        // The slower lanes serve in the order of arrival. In the first one, links that have proven quick go ahead.
+        for (const lane of this.#lanes) lane.isAwaited = false;
+        for (const claim of this.#waiting) this.#place(claim, 1);
+        const rate = ({ link }: Claim): number => this.#habitOf(link).bytesPerMs;
+        for (const claim of [...this.#waiting].sort((a, b) => rate(b) - rate(a))) this.#place(claim, 0);
       }
     } finally {
       this.#isGranting = false;
     }
   }
 
-  #pass(): void {
-    const blocked = new Set<string>();
-    for (const claim of this.#waiting) {
-      const place = blocked.has(claim.link) ? undefined : this.#placeFor(claim);
-      if (place === undefined) blocked.add(claim.link);
-      else {
-        this.#waiting.delete(claim);
-        place.add(claim);
-        claim.run();
-      }
+  #place(claim: Claim, fromLane: number): void {
+    const [habit, sinceMs] = [this.#habitOf(claim.link), this.clock.monotonicMs()];
+    const isSmall = habit.small === undefined && claim.bytes <= SMALL_BYTES;
+    const first = this.#firstLaneOf(claim);
+    const lane = isSmall ? undefined : this.#laneFor(claim, Math.max(fromLane, first));
+    if (!isSmall && lane === undefined) {
+      const own = this.#lanes[first] as Lane;
+      own.isAwaited ||= first > 0 && claim.bytes <= own.rule.share * this.bytesMax;
+      return;
     }
+    if (!this.#waiting.delete(claim)) return;
+    if (lane === undefined) habit.small = { claim, sinceMs };
+    else this.#enter(lane, claim, sinceMs);
+    this.bytes += claim.bytes;
+    claim.run();
   }
 
-  #placeFor({ link, bytes }: Claim): Set<Claim> | undefined {
-    const own = bytesOf(this.#inside, link) + bytesOf(this.#beside, link);
-    if (own + bytes <= SHARE * this.bytesMax && bytesOf(this.#inside) + bytes <= this.bytesMax) return this.#inside;
-    return own === 0 && this.#beside.size < BESIDE_MAX ? this.#beside : undefined;
+  /** The slowest lane that takes the claim. A link gets the place beside only one lane. */
+  #laneFor(claim: Claim, fromLane: number): Lane | undefined {
+    const isBeside = this.#lanes.some(({ beside }) => beside !== claim && beside?.link === claim.link);
+    return this.#lanes.findLast(
+      (lane, at) => at >= fromLane && (this.#fits(lane, claim) || (lane.beside === undefined && !isBeside)),
+    );
+  }
+
+  #fits(lane: Lane, { bytes }: Claim): boolean {
+    return !lane.isAwaited && lane.bytes + bytes <= lane.rule.share * this.bytesMax;
+  }
+
+  #enter(lane: Lane, claim: Claim, sinceMs: number): void {
+    if (this.#fits(lane, claim)) lane.bytes += claim.bytes;
+    else lane.beside = claim;
+    lane.claims.set(claim, sinceMs);
+  }
+
+  #firstLaneOf({ link, bytes }: Claim): number {
+    return this.#habitOf(link).limits.findIndex((limit) => bytes < limit);
+  }
+
+  #habitOf(link: string): Habit {
+    const known = this.#habits.get(link);
+    const habit = known ?? { limits: LANES.map(() => Infinity), bytesPerMs: 1, small: undefined };
+    if (known === undefined) this.#habits.set(link, habit);
+    return habit;
   }
 }
 
-function bytesOf(claims: ReadonlySet<Claim>, link?: string): number {
-  let bytes = 0;
-  for (const claim of claims) if (link === undefined || claim.link === link) bytes += claim.bytes;
-  return bytes;
+/** Returns since when the claim has had its bytes. */
+function leave(lane: Lane, claim: Claim): number {
+  const sinceMs = lane.claims.get(claim) as number;
+  lane.claims.delete(claim);
+  if (lane.beside === claim) lane.beside = undefined;
+  else lane.bytes -= claim.bytes;
+  return sinceMs;
 }

@@ -11,6 +11,8 @@ export interface LinkSocket {
 export interface LinkListener {
   /** The bytes need be valid only during the call. */
   receive(frame: Uint8Array): void;
+  /** The other site lives: it has sent a part of a frame, or the opening of the connection has made a step. */
+  heard?(): void;
   /** `isRefused`: waiting will not help, as with a wrong token or certificate. */
   closed(reason: string, isRefused?: boolean): void;
 }

@@ -1,4 +1,5 @@
 /** One WebSocket to another site, at either end. It bounds what the other end can make this node hold (I653). */
+import type { Duplex } from "node:stream";
 import { limits, linkLimits, type Clock, type Faults, type LinkListener, type LinkSocket } from "@kvorum/core";
 import type { WebSocket } from "ws";
 import { offline, refused, type Ending } from "./reasons.js";
@@ -13,10 +14,20 @@ export interface LineContext {
 
 /** For `ws`. A proxy may cut a frame into fragments, but each of them keeps a buffer of the socket alive. */
 export const SOCKET_OPTIONS = {
-  maxPayload: linkLimits.frameBytesMax,
+  // It bounds a frame before and after inflating, and random bytes grow a little by deflating.
+  maxPayload: linkLimits.frameBytesMax + 1_024,
   maxFragments: 128,
   maxBufferedChunks: 1_024,
-  perMessageDeflate: false,
+  // Each frame is compressed alone, so its size tells nothing about earlier ones. zlib then takes under 250 kB for a link (I1065).
+  perMessageDeflate: {
+    serverNoContextTakeover: true,
+    clientNoContextTakeover: true,
+    serverMaxWindowBits: 13,
+    zlibDeflateOptions: { level: 3, memLevel: 6 },
+    threshold: 128,
+    // Files need the other threads of the pool.
+    concurrencyLimit: 2,
+  },
 } as const;
 
 /** The caller copies each frame to mask it, so `ws` gets only a few at a time. */
@@ -80,6 +91,11 @@ export class Line implements LinkSocket {
     else socket.once("open", () => this.#opened());
   }
 
+  /** Each byte is a sign of life, since a frame may take minutes. Call it once `ws` reads this socket, or bytes get lost. */
+  watch(wire: Duplex): void {
+    wire.on("data", () => this.#listener?.heard?.());
+  }
+
   send(frame: Uint8Array): void {
     if (this.#state === "closing" || this.isEnded) return;
     // Later, because the listener must not hear of the end during its own call.
@@ -100,8 +116,11 @@ export class Line implements LinkSocket {
     this.#write();
   }
 
-  /** Opening cancels this. */
+  /** Replaces the earlier deadline, which is a step of progress. Opening cancels it. */
   endAfter(delayMs: number, ending: Ending): void {
+    if (this.isEnded) return;
+    this.#listener?.heard?.();
+    this.#cancelDeadline?.();
     this.#cancelDeadline = this.#context.clock.after(delayMs, () => this.end(ending));
   }
 

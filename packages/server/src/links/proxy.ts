@@ -6,6 +6,9 @@ import { endingOfError, endingOfTunnel, type Ending } from "./reasons.js";
 import { hostOf, isOnLoopback } from "./target.js";
 import { trustFor } from "./trust.js";
 
+/** Node.js gives each address of a name 250 ms, and would never connect over a longer round trip if there are several. */
+export const CONNECT_OPTIONS = { autoSelectFamilyAttemptTimeout: 3_000 } as const;
+
 /** One CONNECT. TLS runs inside it, so the proxy sees neither the token nor the data. */
 export class Tunnel {
   /** Of the proxy's response, once it has come. */
@@ -24,7 +27,7 @@ export class Tunnel {
   static async through(proxy: URL, ca: string | undefined): Promise<Tunnel> {
     const { HttpsProxyAgent } = await import("https-proxy-agent");
     const closing = new AbortController();
-    const agent = new HttpsProxyAgent(proxy, { ...trustFor(proxy, ca), signal: closing.signal });
+    const agent = new HttpsProxyAgent(proxy, { ...CONNECT_OPTIONS, ...trustFor(proxy, ca), signal: closing.signal });
     return new Tunnel(agent, proxy.origin, () => closing.abort());
   }
 

@@ -1,11 +1,11 @@
 /** Opens and accepts the WebSockets of a node's links. `ws` is loaded for the first of them, since most nodes have none. */
 import { lookup } from "node:dns";
 import type { LookupFunction } from "node:net";
-import { LINK_PROTOCOL } from "@kvorum/core";
+import { LINK_PROTOCOL, linkLimits } from "@kvorum/core";
 import type { LinkApi, LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "@kvorum/core";
 import { webSocketAcceptor, type Acceptor } from "../http/upgrades.js";
 import { Line, SOCKET_OPTIONS, type LineContext } from "./line.js";
-import { proxyFor, Tunnel } from "./proxy.js";
+import { CONNECT_OPTIONS, proxyFor, Tunnel } from "./proxy.js";
 import { endingOfAnswer, endingOfError, offline, refused } from "./reasons.js";
 import { checkLinkTarget, isOnLoopback, LINK_PATH } from "./target.js";
 import { trustFor } from "./trust.js";
@@ -15,7 +15,8 @@ export interface LinkTransportOptions extends Pick<LineContext, "clock" | "fault
   readonly insecure: boolean;
 }
 
-const OPENING_MS = 10_000;
+/** For the first connection, and then for each further step: a tunnel, TLS, and the upgrade. */
+const OPENING_MS = { first: 10_000, step: linkLimits.silenceMs - 1_000 };
 const REFUSAL_CHARS_MAX = 4_096;
 
 /** Some systems ask DNS for names under `.localhost`, and its answer could lead to another machine. */
@@ -38,8 +39,8 @@ export class LinkTransport {
   /** Never throws: the listener hears of each failure. */
   readonly dial: LinkDialer = (target, listener) => {
     const line = new Line(this.#context);
+    line.endAfter(OPENING_MS.first, offline(`${target.to} does not answer`));
     line.listen(() => listener);
-    line.endAfter(OPENING_MS, offline(`${target.to} does not answer`));
     this.#call(target, line).catch((error: unknown) =>
       line.end(refused(`${target.to} can't be called: ${String(error)}`)),
     );
@@ -52,6 +53,7 @@ export class LinkTransport {
       accept(request, (socket) => {
         const line = new Line(this.#context);
         line.attach(socket);
+        line.watch(request.socket);
         line.listen(take);
       });
   }
@@ -71,16 +73,21 @@ export class LinkTransport {
     if (!proxy.ok) return line.end(refused(proxy.failure.detail));
     const tunnel = proxy.value && (await Tunnel.through(proxy.value, ca));
     if (line.isEnded) return;
+    const step = (): void => line.endAfter(OPENING_MS.step, offline(`${to} does not answer`));
+    tunnel?.agent.once("proxyConnect", step);
     const socket = new WebSocket(url, LINK_PROTOCOL, {
       ...SOCKET_OPTIONS,
+      ...CONNECT_OPTIONS,
       ...trustFor(url, ca),
       ...(isOnLoopback(url) && { lookup: lookUpLoopback }),
       agent: tunnel?.agent,
       headers: { Authorization: `Bearer ${token}` },
       followRedirects: false,
       // A program whose embedded node is idle ends without `close`, also with a link.
-      finishRequest: (request) => void request.once("socket", (opened) => opened.unref()).end(),
+      finishRequest: (request) =>
+        void request.once("socket", (wire) => wire.unref().once("connect", step).once("secureConnect", step)).end(),
     });
+    socket.once("upgrade", (answer) => socket.once("open", () => line.watch(answer.socket)));
     line.attach(socket, (error) => tunnel?.ending(to, error) ?? endingOfError(to, error));
     socket.on("close", () => tunnel?.close());
     socket.on("unexpected-response", (_, answer) => {

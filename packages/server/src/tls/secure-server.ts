@@ -5,7 +5,8 @@ import type { SecureContextOptions, TLSSocket } from "node:tls";
 
 /** The first byte of every connection with TLS. HTTP and the peer protocol begin with a letter. */
 const TLS_RECORD = 0x16;
-const HANDSHAKE_TIMEOUT_MS = 10_000;
+/** A device on a slow line needs several seconds for the certificates alone. */
+const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** So many connections may be in their handshakes. Above it, the oldest is closed. */
 const HANDSHAKES_MAX = 1_024;
 

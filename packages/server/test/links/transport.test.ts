@@ -1,11 +1,12 @@
 /** The WebSockets of links, between a real door and a real dialer: who gets in (I652), and what a faulty site can cost (I653). */
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { get } from "node:https";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fail, LINK_PROTOCOL, linkLimits, ok, openAccess } from "@kvorum/core";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { WebSocket } from "ws";
+import { WebSocket, WebSocketServer } from "ws";
 import { systemClock } from "../../../client/src/system-clock.js";
 import { ConnectionError } from "../../src/cli/http/connection-error.js";
 import { endingOfError } from "../../src/links/reasons.js";
@@ -24,10 +25,15 @@ const soon = (check) => vi.waitFor(check, { timeout: 30_000, interval: 5 });
 class End {
   socket;
   bytes = 0;
+  signsOfLife = 0;
   ending: string | undefined;
 
   receive(frame): void {
     this.bytes += frame.length;
+  }
+
+  heard(): void {
+    this.signsOfLife++;
   }
 
   closed(reason, isRefused): void {
@@ -73,8 +79,8 @@ async function openSite(limits = {}, more = {}) {
   const url = `http://127.0.0.1:${door.port}`;
   const accepted = (): Promise<End> => vi.waitUntil(() => ends.shift(), { timeout: 30_000, interval: 5 });
   /** A caller that the test controls frame by frame. */
-  const faulty = async () => {
-    const socket = new WebSocket(`${url}/v1/link`, LINK_PROTOCOL, { headers: { authorization } });
+  const faulty = async (perMessageDeflate = false) => {
+    const socket = new WebSocket(`${url}/v1/link`, LINK_PROTOCOL, { headers: { authorization }, perMessageDeflate });
     onTestFinished(() => socket.terminate());
     await once(socket, "open");
     return { socket, end: await accepted() };
@@ -179,16 +185,61 @@ test("a link outlasts idle connections, and does not hold up a stop", async () =
 
 test.each([
   ["text", (socket) => socket.send("hello"), /sent text/],
-  ["too large a frame", (socket) => socket.send(new Uint8Array(FRAME.length + 1)), /invalid frame/],
+  [
+    "too large a frame",
+    (socket) => socket.send(new Uint8Array(2 * FRAME.length), { compress: false }),
+    /invalid frame/,
+  ],
+  ["a frame that inflates too far", (socket) => socket.send(new Uint8Array(2 * FRAME.length)), /invalid frame/],
   ["endless fragments", (socket) => socket.send(Uint8Array.of(1), { fin: false }), /invalid frame/],
   ["pings", (socket) => socket.ping(), /too many pings/],
   ["pongs", (socket) => socket.pong(), /too many pings/],
 ])("a site that sends %s is cut off", async (_, send, reason) => {
-  const { socket, end } = await (await openSite()).faulty();
-  expect(socket.extensions).toBe("");
+  const { socket, end } = await (await openSite()).faulty(true);
   for (let count = 0; count < 200; count++) send(socket);
   await end.ends(reason);
   expect(end.bytes).toBe(0);
+});
+
+test("I1065: each frame is compressed alone, if the other site can", async () => {
+  const site = await openSite();
+  const [text, random] = [Buffer.from('{"item":"pen"}'.repeat(1_000)), randomBytes(FRAME.length)];
+  const wireBytes = async (isOffered: boolean, frames: Buffer[]): Promise<number[]> => {
+    const { socket, end } = await site.faulty(isOffered);
+    const sizes: number[] = [];
+    for (const frame of frames) {
+      const before = socket._socket.bytesRead;
+      end.socket.send(frame);
+      expect((await once(socket, "message"))[0].equals(frame)).toBe(true);
+      sizes.push(socket._socket.bytesRead - before);
+    }
+    return sizes;
+  };
+  const secret = random.subarray(0, 1_000);
+  const [ofText, first, again] = await wireBytes(true, [text, secret, secret]);
+  expect([ofText < 200, again]).toEqual([true, first]);
+  expect(await wireBytes(false, [text])).toEqual([text.length + 4]);
+  dial(site.url).socket.send(random);
+  await (await site.accepted()).gets(random.length);
+});
+
+test("I1060: a part of a frame is a sign of life, at both ends", async () => {
+  const site = await openSite();
+  const part = Uint8Array.of(0x82, 126, 255, 255);
+  const { socket, end } = await site.faulty();
+  socket._socket.write(part.with(1, 0x80 | 126));
+  await soon(() => expect([end.signsOfLife > 0, end.bytes]).toEqual([true, 0]));
+
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  onTestFinished(() => server.close());
+  await once(server, "listening");
+  const near = dial(`http://127.0.0.1:${server.address().port}`);
+  const [far, request] = await once(server, "connection");
+  far.send(Uint8Array.of(1));
+  await near.gets(1);
+  near.signsOfLife = 0;
+  request.socket.write(part);
+  await soon(() => expect([near.signsOfLife > 0, near.bytes]).toEqual([true, 1]));
 });
 
 test("sites that do not read are cut off, alone and together", async () => {

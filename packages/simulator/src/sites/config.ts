@@ -24,6 +24,8 @@ export interface LinkedConfig {
   readonly activeMs: number;
   readonly keepDeletesMs: number;
   readonly delayMs: number;
+  /** Of each direction of each line, also after the faults have ended; null for no limit. */
+  readonly bytesPerMs: number | null;
   /** What happens once, to the first or the second site. */
   readonly trouble: (typeof troubles)[number];
   readonly troubled: number;
@@ -64,8 +66,9 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
     ...{ layout, sites, trouble, troubled, activeMs: ACTIVE_MS },
     buckets: ["carts", ...(["items", "latest", "papers"] as const).filter(() => rng.chance(0.5))],
     keepDeletesMs: rng.pick([500, 500, 2_000]),
-    delayMs: rng.pick([2, 20, 50, 150]),
+    delayMs: rng.pick([2, 2, 20, 20, 50, 50, 150, 150, 500]),
     awaitsExpiry: rng.chance(0.02),
+    bytesPerMs: rng.pick([null, null, null, null, 250, 250, 16, 16, 4]),
   };
 }
 

@@ -9,10 +9,22 @@ interface End {
   readonly process: Process | undefined;
   listener: LinkListener | undefined;
   /** What this end has sent, and the other has not received yet. */
-  readonly queue: { readonly atMs: number; readonly kind: string | undefined; readonly arrive: () => void }[];
+  readonly queue: Carried[];
+}
+
+interface Carried {
+  /** When it can arrive at the earliest. */
+  readonly atMs: number;
+  readonly kind: string | undefined;
+  readonly bytes: number;
+  readonly arrive: () => void;
 }
 
 const STALLED_LOOK_MS = 50;
+/** What WebSocket and TLS add to a frame. */
+const FRAME_BYTES = 28;
+/** A slow line delivers a frame in packets of this duration. */
+const PACKET_MS = 1_000;
 
 export class Line {
   readonly #connections = new Set<readonly [End, End]>();
@@ -24,6 +36,12 @@ export class Line {
   readonly listeners = new Set<(message: LinkMessage, from: Site, member: string) => void>();
   #cuts = 0;
   slowness = 1;
+  /** Of each direction. The buffers before it have no limit, so a sender can't tell what has left. */
+  bytesPerMs = Infinity;
+  /** Each connection breaks after this time. */
+  lifeMs = Infinity;
+  /** What has crossed, in both directions. */
+  bytes = 0;
   /** The member of the inviting site that takes calls. Default: any. */
   door: string | undefined;
   /** That of the link which the operator makes. */
@@ -32,7 +50,7 @@ export class Line {
   constructor(
     readonly caller: Site,
     readonly host: Site,
-    readonly delayMs: number,
+    public delayMs: number,
     readonly rng: Rng,
   ) {
     for (const site of [caller, host])
@@ -50,17 +68,13 @@ export class Line {
   /** Breaks all connections. Only the sites in `told` notice it at once. The returned function mends the line. */
   cut(told: readonly Site[] = [this.caller, this.host]): () => void {
     this.#cuts++;
-    for (const end of [...this.#connections].flat()) {
-      if (told.includes(end.site)) end.process?.clock.after(0, () => hangUp(end, "the connection was reset"));
-      else end.listener = undefined;
-      end.queue.length = 0;
-    }
-    this.#connections.clear();
+    for (const ends of this.#connections) this.#break(ends, told);
     return () => (this.#cuts = Math.max(0, this.#cuts - 1));
   }
 
   heal(): void {
     this.#cuts = 0;
+    this.lifeMs = Infinity;
     this.slowness = 1;
     this.stalled.clear();
     this.stallsAt = undefined;
@@ -77,6 +91,11 @@ export class Line {
     const far = endAt(this.host, node.self, undefined);
     const ends = [near, far] as const;
     this.#connections.add(ends);
+    if (this.lifeMs !== Infinity) this.caller.after(this.lifeMs, () => this.#break(ends, [this.caller, this.host]));
+    // The handshakes of TCP, TLS and WebSocket take three round trips. Only on a slow line are they worth simulating.
+    if (this.bytesPerMs !== Infinity)
+      near.queue.push({ atMs: this.caller.nowMs + 6 * this.delayMs, kind: undefined, bytes: 0, arrive: () => {} });
+    this.#deliver(near);
     this.#carry(near, far, () => {
       far.listener = node.links.admit(token)?.(this.#socket(far, near, ends));
       if (far.listener === undefined) this.#carry(far, near, () => hangUp(near, "the token is refused", true));
@@ -91,7 +110,11 @@ export class Line {
         if (!this.#connections.has(ends) || own.process?.alive !== true) return;
         own.site.digest.bytes(frame);
         const message = joiner.take(frame, Infinity);
-        this.#carry(own, other, () => other.listener?.receive(frame), message?.kind);
+        const packetBytes = this.bytesPerMs * PACKET_MS;
+        let left = frame.length + FRAME_BYTES;
+        for (; left > packetBytes; left -= packetBytes)
+          this.#carry(own, other, () => other.listener?.heard?.(), packetBytes, message?.kind);
+        this.#carry(own, other, () => other.listener?.receive(frame), left, message?.kind);
         if (message !== undefined) for (const hear of this.listeners) hear(message, own.site, own.member);
       },
       close: () => {
@@ -99,6 +122,15 @@ export class Line {
         this.#close(ends);
       },
     };
+  }
+
+  #break(ends: readonly [End, End], told: readonly Site[]): void {
+    if (!this.#connections.delete(ends)) return;
+    for (const end of ends) {
+      if (told.includes(end.site)) end.process?.clock.after(0, () => hangUp(end, "the connection was reset"));
+      else end.listener = undefined;
+      end.queue.length = 0;
+    }
   }
 
   /** What was sent before still arrives. */
@@ -109,18 +141,19 @@ export class Line {
     this.#carry(far, near, () => hangUp(near, "the connection was closed"));
   }
 
-  #carry(from: End, to: End, receive: () => void, kind?: string): void {
+  #carry(from: End, to: End, receive: () => void, bytes = 0, kind?: string): void {
     const atMs = from.site.nowMs + this.delayMs * this.slowness * (0.5 + this.rng.float());
-    if (from.queue.push({ atMs, kind, arrive: () => to.process?.run(receive) }) === 1) this.#deliver(from);
+    if (from.queue.push({ atMs, kind, bytes, arrive: () => to.process?.run(receive) }) === 1) this.#deliver(from);
   }
 
   #deliver(from: End, leastMs = 0): void {
     const { site, queue } = from;
     if (queue[0] === undefined) return;
-    site.after(Math.max(leastMs, queue[0].atMs - site.nowMs), () => {
+    site.after(Math.max(leastMs, queue[0].atMs - site.nowMs) + queue[0].bytes / this.bytesPerMs, () => {
       const isAtStall = this.stallsAt?.site === site && this.stallsAt.kind === queue[0]?.kind;
       if (isAtStall || this.stalled.has(site)) return this.#deliver(from, STALLED_LOOK_MS);
       const first = queue.shift();
+      this.bytes += first?.bytes ?? 0;
       this.#deliver(from);
       first?.arrive();
     });

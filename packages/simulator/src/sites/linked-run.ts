@@ -41,6 +41,7 @@ export function runLinked(seed: number, options: RunOptions): RunResult {
   const config = drawLinkedConfig(seed);
   options.story?.line(`seed ${seed}: ${JSON.stringify(config)}`);
   const world = new LinkedWorld(seed, options);
+  world.bytesPerMs = config.bytesPerMs ?? Infinity;
   new LinkedRun(world, config).play();
   const { timeline, ledger, sites } = world;
   const faults: Record<string, number> = {};

@@ -24,6 +24,8 @@ export class LinkedWorld {
   readonly ledger = new Ledger();
   readonly disks: DiskWatch;
   readonly rng: Rng;
+  /** Of each new line. */
+  bytesPerMs = Infinity;
 
   constructor(
     seed: number,
@@ -59,6 +61,7 @@ export class LinkedWorld {
 
   addLine(caller: Site, host: Site, delayMs: number): Line {
     const line = new Line(caller, host, delayMs, this.rng.fork(`line/${this.lines.length}`));
+    line.bytesPerMs = this.bytesPerMs;
     this.lines.push(line);
     watchOffers(line, this);
     this.begin(watchStatus(line, this.ledger, this.disks));

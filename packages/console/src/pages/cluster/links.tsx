@@ -60,7 +60,7 @@ function Rows({ link }: { readonly link: LinkStatus }) {
           {shape !== undefined && <Icon shape={shape} />} {isStale.value ? `was ${state}` : state}
         </td>
         <td>{syncedAt !== null ? duration(1_000 * lagSeconds) : state === "syncing" ? "first copy" : "–"}</td>
-        <td>{via === null ? "–" : <Progress link={link} />}</td>
+        <td>{via !== null ? <Progress link={link} /> : link.keysLeft > 0 ? `${number(link.keysLeft)} unsent` : "–"}</td>
         <td class="minor" title={buckets.join(", ")}>
           {names(buckets)}
           {narrowing !== "" && ` (${narrowing})`}
@@ -73,7 +73,10 @@ function Rows({ link }: { readonly link: LinkStatus }) {
       {(reason !== null || failedCount > 0) && (
         <tr class="why-not">
           <td />
-          <td colSpan={5}>{failedCount > 0 ? <FailedKeys link={link} /> : <Reason link={link} />}</td>
+          <td colSpan={5}>
+            {(failedCount === 0 || via === null) && <Reason link={link} />}
+            {failedCount > 0 && <FailedKeys link={link} />}
+          </td>
         </tr>
       )}
     </tbody>

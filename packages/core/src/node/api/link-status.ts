@@ -30,7 +30,7 @@ export interface LinkStatus {
     readonly reason: string;
   }[];
   readonly failedCount: number;
-  /** The keys that the present connection has carried, and an estimate of those that wait at both sites. */
+  /** The keys that the present connection has carried, and an estimate of those that wait at both sites. Without a connection, this site's unsent keys. */
   readonly keysSent: number;
   readonly keysReceived: number;
   readonly keysLeft: number;

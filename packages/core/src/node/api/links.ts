@@ -34,7 +34,7 @@ export interface LinkView extends Narrowing {
   /** The first few of `failedCount` keys of this site that do not cross. */
   readonly failedKeys: readonly FailedKey[];
   readonly failedCount: number;
-  /** The states that this connection has carried, and an estimate of those that wait on both sides. */
+  /** The states that this connection has carried, and an estimate of those that wait on both sides, or without a connection on this one. */
   readonly keysSent: number;
   readonly keysReceived: number;
   readonly keysLeft: number;

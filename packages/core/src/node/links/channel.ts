@@ -5,7 +5,7 @@ import { waitFor, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
 import { FrameJoiner, framesOf } from "../../links/frames.js";
 import { linkLimits } from "../../links/limits.js";
-import type { LinkMessage } from "../../links/messages.js";
+import { LINK_REVISION, type LinkMessage } from "../../links/messages.js";
 import type { Halt } from "../../links/pairing.js";
 import type { Room } from "../../links/room.js";
 import type { LinkListener, LinkSocket } from "../../ports/link-transport.js";
@@ -13,8 +13,11 @@ import type { Environment } from "../environment.js";
 
 export const FLOOD: Halt = { state: "blocked", reason: "a site calls or sends far more often than a link needs" };
 
+const EVICTED: Halt = { state: "offline", reason: "a batch was slow, and faster links needed its memory" };
+
 export class Channel implements LinkListener {
   readonly #joiner: FrameJoiner;
+  readonly #pieces: FrameJoiner;
   readonly #socket: LinkSocket;
   /** The messages that tasks wait for, by kind and batch. */
   readonly #awaited = new Map<string, (message: LinkMessage) => void>();
@@ -23,7 +26,14 @@ export class Channel implements LinkListener {
   #sentAtMs: number;
   #isOpen = true;
   heardAtMs: number;
-  bytesHeard = 0;
+  /** When something else than a heartbeat last came. */
+  movedAtMs: number;
+  /** Whether the other site's greeting has shown that it knows pieces and spans. */
+  isCurrent = false;
+  /** Of a large state that a site of release 0.3 gets whole. Nothing shows its progress, and responses wait behind it. */
+  unseenBytes = 0;
+  /** Since when each of its waiting claims has waited. */
+  readonly claimsSinceMs = new Map<object, number>();
   /** The transport has refused the connection, as for a wrong token or certificate. */
   isRefused = false;
   /** The room that was granted for states. A message may be so much longer. */
@@ -40,15 +50,23 @@ export class Channel implements LinkListener {
     connect: (listener: LinkListener) => LinkSocket,
   ) {
     this.#joiner = new FrameJoiner(environment.primitives.text);
-    this.#sentAtMs = this.heardAtMs = environment.clock.monotonicMs();
+    this.#pieces = new FrameJoiner(environment.primitives.text);
+    this.#sentAtMs = this.heardAtMs = this.movedAtMs = environment.clock.monotonicMs();
     this.#socket = connect(this);
     this.#watch();
   }
 
-  send(message: LinkMessage): void {
+  send(message: LinkMessage, frameBytes?: number): void {
     if (!this.#isOpen) return;
     this.#sentAtMs = this.environment.clock.monotonicMs();
-    for (const frame of framesOf(this.environment.primitives.text, message)) this.#socket.send(frame);
+    for (const frame of framesOf(this.environment.primitives.text, this.#fitted(message), frameBytes))
+      this.#socket.send(frame);
+  }
+
+  #fitted(message: LinkMessage): LinkMessage {
+    if (message.kind === "hello") return { ...message, revision: LINK_REVISION };
+    if (this.isCurrent || !("cursors" in message)) return message;
+    return { ...message, cursors: message.cursors.map((cursor) => ({ ...cursor, spans: undefined })) };
   }
 
   /** Waits for the other site's next message of this kind. One for which `fits` is false ends the connection. */
@@ -68,13 +86,20 @@ export class Channel implements LinkListener {
     });
   }
 
+  heard(): void {
+    this.heardAtMs = this.environment.clock.monotonicMs();
+  }
+
   receive(frame: Uint8Array): void {
     if (!this.#isOpen) return;
-    this.heardAtMs = this.environment.clock.monotonicMs();
-    this.bytesHeard += frame.length;
+    this.heard();
     if (frame.length < linkLimits.frameBytesMax && !this.#frames.take(this.heardAtMs)) return this.halt(FLOOD);
     try {
-      const message = this.#joiner.take(frame, linkLimits.messageBytesMax + this.grantedBytes);
+      let message = this.#joiner.take(frame, linkLimits.messageBytesMax + this.grantedBytes);
+      if (frame.length > 0 && message?.kind !== "checkpoint" && message?.kind !== "saved")
+        this.movedAtMs = this.heardAtMs;
+      if (message?.kind === "hello") this.isCurrent = (message.revision ?? 1) >= LINK_REVISION;
+      if (message?.kind === "piece") message = this.#takePiece(message);
       if (message?.kind === "halt") this.#end({ state: message.state, reason: message.reason });
       else if (message?.kind === "checkpoint" && !this.#checkpoints.take(this.heardAtMs)) this.halt(FLOOD);
       else if (message !== undefined) (this.#awaited.get(nameOf(message)) ?? this.onMessage)(message);
@@ -82,6 +107,13 @@ export class Channel implements LinkListener {
       if (!(error instanceof MalformedError)) throw error;
       this.halt(invalid(error.message));
     }
+  }
+
+  #takePiece(piece: LinkMessage<"piece">): LinkMessage | undefined {
+    const message = this.#pieces.take(piece.bytes, this.grantedBytes);
+    if (this.grantedBytes === 0 || (message !== undefined && message.kind !== "states")) throw unexpected(piece);
+    this.send({ kind: "got", batch: piece.batch });
+    return message;
   }
 
   closed(reason: string, isRefused = false): void {
@@ -102,21 +134,32 @@ export class Channel implements LinkListener {
 
   /** Waits for memory that all links share. The caller must call what is added to `held`, also if it is stopped while it waits. */
   claim(room: Room, link: string, bytes: number, held: (() => void)[]): Task {
-    // While the channel ends, one of its batches may free the memory that the next one waits for. That one must not go on.
-    return waitFor("memory for a batch", (done) =>
-      room.take(
-        link,
-        bytes,
-        (free) => void held.push(free),
-        () => void (this.#isOpen && done()),
-      ),
-    );
+    return waitFor("memory for a batch", (done) => {
+      // While the channel ends, one of its batches may free the memory that the next one waits for. That one must not go on.
+      const run = (): void => void (this.claimsSinceMs.delete(held) && this.#isOpen && done());
+      // If the caller has passed `held` on, the end of the connection would free nothing.
+      const evict = (): void => void (held.length > 0 && this.halt(EVICTED));
+      this.claimsSinceMs.set(held, this.environment.clock.monotonicMs());
+      room.take({ link, bytes, run, evict }, (free) => void held.push(free));
+    });
   }
 
-  /** Ends the channel unless the result is called in the time that these bytes may take. */
-  expect(what: string, bytes = 0): () => void {
-    const limitMs = linkLimits.batchMs + bytes / linkLimits.slowestBytesPerMs;
-    return this.scope.after(limitMs, () => this.halt({ state: "offline", reason: `${what} took too long` }));
+  /**
+   * Ends the channel if it makes no progress before the result is called, or far too little for these bytes. There is no fixed
+   * time, because a response may wait behind anything that a slow line carries. `onSlow` is called after each minute.
+   */
+  expect(what: string, bytes = 0, onSlow?: () => void): () => void {
+    const [{ clock }, { batchMs, slowestBytesPerMs }] = [this.environment, linkLimits];
+    const endMs = clock.monotonicMs() + 10 * batchMs + bytes / slowestBytesPerMs;
+    const look = (): void => {
+      const nowMs = clock.monotonicMs() - this.unseenBytes / slowestBytesPerMs;
+      if (nowMs >= Math.min(endMs, this.movedAtMs + batchMs))
+        return this.halt({ state: "offline", reason: `${what} took too long` });
+      cancel = this.scope.after(batchMs, look);
+      onSlow?.();
+    };
+    let cancel = this.scope.after(batchMs, look);
+    return () => cancel();
   }
 
   #watch(): void {

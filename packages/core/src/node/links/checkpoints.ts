@@ -1,6 +1,6 @@
 /** The heartbeats of a connection. They make the other site save its position, and tell until when both sites are in sync. */
-import { sleep, type Task } from "../../base/task.js";
-import { furthest } from "../../links/feed.js";
+import { run, sleep, type Task } from "../../base/task.js";
+import { feedName, furthest } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import type { LinkMessage } from "../../links/messages.js";
 import { siteText } from "../../links/pairing.js";
@@ -27,6 +27,8 @@ export class Checkpoints {
   #changedAtMs: number;
   #savedAtMs = -Infinity;
   #isSaving = false;
+  #copiedAtMs = -Infinity;
+  #copy: "kept" | "writing" | "outdated" = "kept";
   /** Until when each site's writes have crossed, on its own monotonic clock. */
   #ownMs = 0;
   #otherMs = 0;
@@ -35,6 +37,8 @@ export class Checkpoints {
   /** Milliseconds since the epoch; 0 until this connection has caught up. */
   syncedAtMs = 0;
   otherKeysLeft = 0;
+  /** Heartbeats show the round trip of an idle connection. */
+  onResponse: (afterMs: number) => void = () => {};
 
   constructor(
     readonly options: CheckpointsOptions,
@@ -57,11 +61,14 @@ export class Checkpoints {
   *#send(message: LinkMessage<"checkpoint">): Task {
     const [{ clock }, { channel }] = [this.options.environment, this.agreement];
     this.#isSending = true;
-    const arrived = channel.expect("saving the position", 16 * linkLimits.windowBytesMax);
+    const arrived = channel.expect("saving the position", 2 * linkLimits.windowBytesMax);
     channel.send(message);
+    if (this.feeds.hasUnsavedKeys || (message.cursors.length > 0 && this.#sentAtMs - this.#copiedAtMs > RESAVE_MS))
+      this.keepCopy();
     const answer = yield* channel.next("saved");
     arrived();
     this.#isSending = false;
+    this.onResponse(clock.monotonicMs() - this.#sentAtMs);
     const halt = clockHalt(clock, answer.wallMs, clock.monotonicMs() - this.#sentAtMs);
     if (halt !== undefined) return channel.halt(halt);
     this.agreement.otherMs = answer.wallMs;
@@ -69,6 +76,23 @@ export class Checkpoints {
     this.#ownMs = Math.max(this.#ownMs, message.completeMs);
     this.#aheadMs = this.#sentAtMs - answer.monotonicMs;
     this.#noteSync();
+  }
+
+  /** Stores at this site what has crossed, so that each member can count the unsent keys. It outlasts the connection. */
+  keepCopy(): void {
+    if (this.#copy !== "kept") return void (this.#copy = "outdated");
+    const { position } = this.feeds;
+    const feeds = new Set(position.map(feedName));
+    const change = (kept: SavedPosition): SavedPosition => ({
+      ...kept,
+      cursors: furthest([...kept.cursors.filter((cursor) => feeds.has(feedName(cursor))), ...position]),
+    });
+    [this.#copy, this.#copiedAtMs] = ["writing", this.#sentAtMs];
+    run(this.options.positions.update(this.agreement.link, change, "sent"), () => {
+      const isOutdated = this.#copy === "outdated";
+      this.#copy = "kept";
+      if (isOutdated) this.keepCopy();
+    });
   }
 
   /** Takes a checkpoint of the other site. */

@@ -11,6 +11,7 @@ import { MemberCalls, type MemberCallsOptions } from "./member-calls.js";
 import { Numbering, type NumberingOptions } from "./numbering.js";
 import { LinkReports, type ReportsOptions } from "./reports.js";
 import { SavedPositions } from "./saved-positions.js";
+import { UnsentKeys } from "./unsent.js";
 
 /** What links need of the node's other parts. */
 interface Parts
@@ -57,7 +58,7 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const reports = new LinkReports(shared);
   const positions = new SavedPositions(environment, feedScope, parts.states, node, parts.placements);
   const half = environment.settings.linkBytesMax / 2;
-  const [sendingRoom, receivingRoom] = [new Room(half), new Room(half)];
+  const [sendingRoom, receivingRoom] = [new Room(half, environment.clock), new Room(half, environment.clock)];
   const links = new Links({
     ...shared,
     scope,
@@ -78,6 +79,7 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
       jobs.add("losses for links", linkLosses.run(canServe));
       jobs.add("numbering for links", numbering.run());
       jobs.add("feeds for links", feedService.load());
+      jobs.add("unsent keys of links", new UnsentKeys({ ...shared, feedService, positions, reports }).run(canServe));
     },
     disconnect: () => scope.stop(),
   };

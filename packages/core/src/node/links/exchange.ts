@@ -1,6 +1,8 @@
 /** A connection after its handshake. It checks the other site's position, and then runs both directions. */
+import { durationText } from "../../base/duration-text.js";
 import { namesOf } from "../../base/key-id.js";
-import { Backlog } from "../../links/backlog.js";
+import { Backlog, isFailing } from "../../links/backlog.js";
+import type { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
 import { plainText, type LinkMessage } from "../../links/messages.js";
 import type { SiteNames } from "../membership/site-names.js";
@@ -18,10 +20,15 @@ export type ExchangeOptions = SiteFeedsOptions &
   ReceiverOptions &
   CheckpointsOptions & { readonly siteNames: SiteNames };
 
+export type Unsent = Pick<LinkReport, "failedKeys" | "failedCount" | "keysLeft">;
+
 /** A link that is further behind is `syncing`. */
 const LIVE_LAG_MS = 30_000;
 const AGING_MS = 30_000;
 const NAME_CHARS = 100;
+/** The status explains a wait from this length on. */
+const NOTICED_MS = 5_000;
+const SLOW_BYTES_PER_SECOND = 125_000;
 
 export class Exchange {
   readonly #backlog = new Backlog();
@@ -37,13 +44,15 @@ export class Exchange {
   constructor(
     readonly options: ExchangeOptions,
     readonly agreement: Agreement,
+    readonly cuts: Cuts,
   ) {
     this.#feeds = new SiteFeeds(options, agreement, this.#backlog);
-    this.#sender = new Sender(options, agreement, this.#backlog);
+    this.#sender = new Sender(options, agreement, this.#backlog, cuts);
     const isUncounted = options.environment.injectedBugs.has("reaping-ignores-fetches");
     const receiving = isUncounted ? { ...options, epochs: new InFlightEpochs(0, 0) } : options;
     this.#receiver = new Receiver(receiving, agreement, this.#backlog);
     this.#checkpoints = new Checkpoints(options, agreement, this.#feeds);
+    this.#checkpoints.onResponse = (afterMs) => this.#sender.pace.responded(afterMs);
     this.#tellSites = options.siteNames.teller(agreement.link, (instances) =>
       agreement.channel.send({ kind: "sites", instances }),
     );
@@ -53,6 +62,19 @@ export class Exchange {
 
   get isFlowing(): boolean {
     return this.#feeds.isFlowing;
+  }
+
+  /** All links of this member share the memory for waiting keys. */
+  shareAmong(links: number): void {
+    const { most, least, ofAllLinks } = linkLimits.backlogKeys;
+    this.#backlog.keysMax = Math.max(least, Math.min(most, Math.floor(ofAllLinks / links)));
+  }
+
+  /** After the connection has ended. Returns what the status goes on showing. */
+  end(): Unsent {
+    this.#sender.end();
+    this.#checkpoints.keepCopy();
+    return { ...this.#failures(), keysLeft: this.#feeds.keysLeft };
   }
 
   /** Does what is due. It must also be called from time to time. */
@@ -70,25 +92,46 @@ export class Exchange {
   }
 
   report(): Partial<LinkReport> {
-    const { primitives, clock } = this.options.environment;
-    const [{ syncedAtMs, otherKeysLeft }, { failing }] = [this.#checkpoints, this.#backlog];
-    const failedKeys = failing.slice(0, linkLimits.failedKeysShown).map(({ id, problem }) => {
-      const { bucket, key, sort = "" } = namesOf(primitives, id);
-      return {
-        bucket,
-        key: plainText(key, NAME_CHARS),
-        sort: plainText(sort, NAME_CHARS),
-        reason: plainText(problem, 200),
-      };
-    });
-    const isLive = failing.length === 0 && clock.wallMs() - syncedAtMs < LIVE_LAG_MS;
+    const [{ clock }, { syncedAtMs, otherKeysLeft }] = [this.options.environment, this.#checkpoints];
+    const failures = this.#failures();
+    const isLive = failures.failedCount === 0 && clock.wallMs() - syncedAtMs < LIVE_LAG_MS;
     return {
       state: isLive ? "live" : "syncing",
-      reason: isLive ? "" : (failedKeys[0]?.reason ?? this.#feeds.problem ?? ""),
+      reason: isLive ? "" : (failures.failedKeys[0]?.reason ?? this.#feeds.problem ?? this.#delay()),
       lastContactAtMs: Math.max(0, Math.floor(clock.wallMs() - clock.monotonicMs() + this.agreement.channel.heardAtMs)),
-      ...{ failedKeys, failedCount: failing.length, keysLeft: this.#feeds.keysLeft + otherKeysLeft },
+      ...{ ...failures, keysLeft: this.#feeds.keysLeft + otherKeysLeft },
       ...{ syncedAtMs, keysSent: this.#sender.keysSent, keysReceived: this.#receiver.keysReceived },
     };
+  }
+
+  #failures(): Omit<Unsent, "keysLeft"> {
+    const failing = this.#backlog.keys.filter((key) => isFailing(key) || this.cuts.isTooLarge(key.bytes));
+    const failedKeys = failing.slice(0, linkLimits.failedKeysShown).map((failed) => {
+      const { bucket, key, sort = "" } = namesOf(this.options.environment.primitives, failed.id);
+      const reason = isFailing(failed)
+        ? plainText(failed.problem, 200)
+        : `its ${sizeText(failed.bytes)} are too large for a connection that ends so soon; it is sent when the connection is faster or lasts longer`;
+      return { bucket, key: plainText(key, NAME_CHARS), sort: plainText(sort, NAME_CHARS), reason };
+    });
+    return { failedKeys, failedCount: failing.length };
+  }
+
+  /** Why the link is behind although nothing fails. Empty while keys cross briskly. */
+  #delay(): string {
+    const [{ channel }, { large, pace }] = [this.agreement, this.#sender];
+    const nowMs = this.options.environment.clock.monotonicMs();
+    if ([...channel.claimsSinceMs.values()].some((sinceMs) => nowMs - sinceMs > NOTICED_MS))
+      return "a batch waits for memory that other slow links are using";
+    const rate = pace.bytesPerSecond > 0 ? `, at about ${sizeText(pace.bytesPerSecond)}/s` : "";
+    if (large !== undefined && nowMs - large.beganMs > NOTICED_MS)
+      return `a value of ${sizeText(large.bytes)} is being sent${rate}`;
+    const isSending = this.#backlog.size > 0;
+    if (nowMs - channel.movedAtMs > NOTICED_MS) {
+      const what = isSending ? "does not take the keys that it is offered" : "has not sent all of its changes";
+      return `nothing has moved for ${durationText(nowMs - channel.movedAtMs)}: the other site ${what}; see the link's status there`;
+    }
+    const isSlow = isSending && rate !== "" && pace.bytesPerSecond < SLOW_BYTES_PER_SECOND;
+    return isSlow ? `the connection is slow: keys are being sent${rate}` : "";
   }
 
   /** After `keepDeletes`, the other site may have reaped a key. If a third one brings it back by `--merge`, it must cross again. */
@@ -116,4 +159,8 @@ export class Exchange {
         throw unexpected(message);
     }
   }
+}
+
+function sizeText(bytes: number): string {
+  return bytes < 1e6 ? `${Number((bytes / 1e3).toPrecision(2))} kB` : `${Number((bytes / 1e6).toPrecision(2))} MB`;
 }

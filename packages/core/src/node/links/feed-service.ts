@@ -120,7 +120,7 @@ export class FeedService {
     let left = limit;
     for (const { saved, after } of feeds) {
       // Each later bucket keeps a share, so that a busy one cannot hold it up.
-      const page = yield* this.#page(
+      const page = yield* this.page(
         saved.bucket,
         after,
         Math.max(1, left >> (pages.length + 1 < feeds.length ? 1 : 0)),
@@ -141,7 +141,7 @@ export class FeedService {
   }
 
   /** A key that changes during the read moves behind its end, so such changes are added. */
-  *#page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
+  *page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
     const { environment, order, stats, buckets, feedNumbers, numbering } = this.#options;
     const [kind, isNumbered] = [buckets.kindOf(bucket), numbering.isDone(bucket)];
     const span = feedSpan(idPrefixOf(environment.primitives, bucket, "", kind), after, feedNumbers.end);

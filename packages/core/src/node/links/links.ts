@@ -7,6 +7,7 @@ import { fail, ok } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Cancel, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
+import { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, type SiteLink } from "../../links/link.js";
 import { plainText } from "../../links/messages.js";
@@ -19,7 +20,7 @@ import { clusterIdText } from "../api/identity.js";
 import type { LinkApi, LinkView } from "../api/links.js";
 import type { Jobs } from "../jobs.js";
 import { Channel, FLOOD } from "./channel.js";
-import { Exchange, type ExchangeOptions } from "./exchange.js";
+import { Exchange, type ExchangeOptions, type Unsent } from "./exchange.js";
 import { CHANGED, Handshake, INVALID_GREETING, isValidGreeting, type HandshakeOptions } from "./handshake.js";
 import type { LinkReports } from "./reports.js";
 
@@ -48,6 +49,9 @@ interface Running {
   idle?: { readonly what: string | undefined; readonly end: Cancel };
   readonly connections: Set<Connection>;
   readonly calls: Allowance;
+  readonly cuts: Cuts;
+  /** What its last connection has left behind. */
+  unsent?: Unsent;
   /** Since when it has known of no connection. */
   unheldSinceMs: number;
   dialAtMs: number;
@@ -147,8 +151,9 @@ export class Links implements LinkApi {
 
   /** Links, members and settings change in any order, so each tick compares the connections with what is in force. */
   #tick(): void {
-    const { linkFacts, canServe } = this.#options;
+    const { linkFacts, canServe, sendingRoom, receivingRoom } = this.#options;
     if (!linkFacts.isEmpty) this.#tickAfter(TICK_MS);
+    for (const room of [sendingRoom, receivingRoom]) room.tend();
     for (const [id, running] of this.#running) if (linkFacts.get(id) === undefined) this.#drop(running, REMOVED);
     for (const link of linkFacts.all()) {
       const running = this.#runningOf(link);
@@ -187,6 +192,7 @@ export class Links implements LinkApi {
       refusals: 0,
       scope: this.#options.jobs.scope(jobOf(link)).child(),
       calls: new Allowance(linkLimits.callRate),
+      cuts: new Cuts(),
     };
     this.#running.set(link.id, running);
     return running;
@@ -198,6 +204,7 @@ export class Links implements LinkApi {
     this.#running.delete(running.link.id);
     haltAll(running, halt);
     running.scope.stop();
+    for (const room of [this.#options.sendingRoom, this.#options.receivingRoom]) room.forget(running.link.id);
     if (![...this.#running.values()].some(({ link }) => jobOf(link) === job)) this.#options.jobs.remove(job);
   }
 
@@ -207,6 +214,7 @@ export class Links implements LinkApi {
       handshake.resyncs === this.#options.linkLosses.resyncsOf(link) &&
       (settings === undefined || settings === this.#settingsOf(link)) &&
       (exchange === undefined || this.#options.linked.agreedOn(exchange.agreement.of) !== undefined);
+    exchange?.shareAmong(this.#running.size);
     if (isSame) exchange?.step();
     else handshake.channel.halt(CHANGED);
   }
@@ -274,29 +282,42 @@ export class Links implements LinkApi {
       channel.halt(FLOOD);
       return channel;
     }
-    const handshake = new Handshake(options, channel, link);
+    const [handshake, calledMs] = [new Handshake(options, channel, link), options.environment.clock.monotonicMs()];
     const connection: Connection = { handshake, settings: isCalling(link) ? undefined : this.#settingsOf(link) };
     channel.onEnd = (halt) => {
       running.connections.delete(connection);
       if (connection.exchange?.isFlowing !== true) running.address++;
+      else if (this.#running.get(link.id) === running) running.unsent = connection.exchange.end();
+      // A connection that has worked for a while is no failed call, also if the link has not caught up on it.
+      if (connection.exchange?.isFlowing && channel.heardAtMs - calledMs > REDIAL_MS.last) running.failures = 0;
       running.refusals = channel.isRefused ? running.refusals + 1 : 0;
       // A probe says nothing about the link.
       if (isCalling(link) || handshake.isGreeted) this.#ended(running, link, halt);
     };
-    channel.scope.after(linkLimits.batchMs, () => connection.exchange?.isFlowing || channel.halt(NOT_READY));
+    channel.scope.after(linkLimits.batchMs, () => this.#demandFlow(connection));
     running.connections.add(connection);
     const [oldest] = running.connections;
     if (running.connections.size > CONNECTIONS_MAX)
       oldest?.handshake.channel.halt({ state: "offline", reason: "the site has called again" });
-    if (options.canServe() && options.linkFacts.get(link.id) === link) channel.scope.start(this.#open(connection));
+    if (options.canServe() && options.linkFacts.get(link.id) === link)
+      channel.scope.start(this.#open(connection, running));
     else channel.halt(NOT_READY);
     return channel;
   }
 
-  *#open(connection: Connection): Task {
+  /** On a slow line, the positions of many members and buckets may still be arriving. */
+  #demandFlow(connection: Connection, looksLeft = 10): void {
+    const { channel } = connection.handshake;
+    if (connection.exchange?.isFlowing) return;
+    const isMoving = this.#options.environment.clock.monotonicMs() - channel.movedAtMs < linkLimits.silenceMs;
+    if (!isMoving || looksLeft === 0) channel.halt(NOT_READY);
+    else channel.scope.after(linkLimits.batchMs, () => this.#demandFlow(connection, looksLeft - 1));
+  }
+
+  *#open(connection: Connection, { cuts }: Running): Task {
     const agreement = yield* connection.handshake.run();
     connection.settings ??= this.#settingsOf(agreement.link);
-    connection.exchange = new Exchange(this.#options, agreement);
+    connection.exchange = new Exchange(this.#options, agreement, cuts);
     this.#tend(agreement.link, connection);
   }
 
@@ -311,7 +332,7 @@ export class Links implements LinkApi {
     if ([...running.connections].some(({ exchange }) => exchange?.isFlowing)) return;
     if (reports.view(link).state !== halt.state)
       environment.log("warn", `a link is ${halt.state}`, { link: link.terms.name, reason: halt.reason });
-    reports.publish(link, halt);
+    reports.publish(link, { ...running.unsent, ...halt });
   }
 }
 

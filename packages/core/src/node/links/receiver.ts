@@ -1,6 +1,6 @@
 /** The other direction: asks for the offered states that this site lacks, checks them, and stores them. */
 import { MalformedError } from "../../base/bytes.js";
-import { first, run, sleep, waitFor, type Task } from "../../base/task.js";
+import { run, waitFor, type Task } from "../../base/task.js";
 import type { ArrivalRules } from "../../links/arrival.js";
 import type { Backlog } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
@@ -63,11 +63,11 @@ export class Receiver {
       const flight = this.#enterFlight(keys);
       held.push(flight.leave);
       channel.grantedBytes += room;
-      const arrived = channel.expect("receiving a batch", channel.grantedBytes);
+      const arrived = channel.expect("receiving a batch", channel.grantedBytes, flight.narrow);
       channel.send({ kind: "wanted", batch, places });
       const fits = ({ bodies }: LinkMessage<"states">): boolean =>
         bodies.length === keys.length && bodies.reduce((sum, { length }) => sum + length, 0) <= room;
-      const { bodies, kept = [] } = yield* first(channel.next("states", batch, fits), this.#watch(flight.narrow));
+      const { bodies, kept = [] } = yield* channel.next("states", batch, fits);
       arrived();
       channel.grantedBytes -= room;
       this.backlog.know(kept);
@@ -93,18 +93,6 @@ export class Receiver {
         )),
       leave: () => (leaveNarrowed === undefined ? epochs.leave(epoch) : leaveNarrowed()),
     };
-  }
-
-  /** Ends the connection unless bytes keep coming. */
-  *#watch(onSlow: () => void): Task<never> {
-    const { channel } = this.agreement;
-    for (;;) {
-      const heard = channel.bytesHeard;
-      yield* sleep(this.options.environment.clock, linkLimits.batchMs, "the states of a batch");
-      if (channel.bytesHeard - heard < linkLimits.frameBytesMax)
-        yield* channel.quit({ state: "offline", reason: "states that were offered do not arrive" });
-      onSlow();
-    }
   }
 
   *#store(batch: number, keys: readonly Offered[], bodies: readonly Uint8Array[], held: readonly (() => void)[]): Task {

@@ -30,6 +30,7 @@ export interface ReportsOptions {
 }
 
 const PREFIX = "state/link/";
+const UNSENT_PREFIX = "state/unsent/";
 const NOTHING: LinkReport = {
   ...{ serial: 0, terms: "", state: "waiting", reason: "", lastContactAtMs: 0, syncedAtMs: 0 },
   ...{ failedKeys: [], failedCount: 0, keysSent: 0, keysReceived: 0, keysLeft: 0 },
@@ -56,6 +57,21 @@ export class LinkReports {
     if (report.state !== own.state) membership.spread();
   }
 
+  /** This member's share of the keys that wait for a connection; undefined while there is one. */
+  publishUnsent({ id }: SiteLink, keys: number | undefined): void {
+    const { environment, facts } = this.options;
+    const thousandths = keys === undefined ? undefined : Math.round(1_000 * keys);
+    if (thousandths === this.#unsentAt(environment.identity.instance, id)) return;
+    const writer = new Writer(environment.primitives.text);
+    writer.u8(FACT_VERSION);
+    if (thousandths !== undefined) writer.uvarint(thousandths);
+    facts.say(UNSENT_PREFIX + id, writer.take());
+  }
+
+  isUp(member: string): boolean {
+    return member === this.options.environment.self || this.options.membership.seemsAlive(member);
+  }
+
   /** The members that are up and hold a connection. */
   connected(link: SiteLink): string[] {
     return this.#heard(link)
@@ -68,13 +84,29 @@ export class LinkReports {
     const [{ name, to, buckets, prefix, readOnly, tokenAt }, all] = [link.terms, this.#heard(link)];
     const current = all.filter(({ terms }) => terms === termsText(link));
     const holder = current.find((report) => this.#holds(report));
-    const { serial: _serial, terms: _terms, ...shown } = holder ?? { ...NOTHING, via: "" };
+    const { serial: _serial, terms: _terms, ...shown } = holder ?? this.#unconnected(link, current[0]);
     const times = this.#times(all);
     const lagMs = Math.max(0, wallOf(clock) - (times.syncedAtMs || stampMs(tokenAt as Stamp)));
     const restored = restoredHalt(link, clusterIdText(identity.clusterId));
     const { state, reason } = restored ?? holder ?? haltOf(link, current[0]);
     const advice = state === "diverged" ? `. ${adviceFor(link, restored)}` : "";
     return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + advice };
+  }
+
+  /** Until all members have counted, the last report knows better. */
+  #unconnected({ id }: SiteLink, { failedKeys, failedCount, keysLeft: reported }: LinkReport = NOTHING): Heard {
+    const up = this.options.membership.memberTable.members().filter(({ name }) => this.isUp(name));
+    const shares = up.map(({ instance }) => this.#unsentAt(instance, id));
+    const counted = Math.round(shares.reduce((sum: number, share) => sum + (share ?? 0), 0) / 1_000);
+    const keysLeft = shares.includes(undefined) ? Math.max(counted, reported) : counted;
+    return { ...NOTHING, via: "", failedKeys, failedCount, keysLeft };
+  }
+
+  #unsentAt(instance: number, id: string): number | undefined {
+    const { environment, facts } = this.options;
+    const value = facts.gossip.get(instance, UNSENT_PREFIX + id);
+    if (value?.[0] !== FACT_VERSION || value.length === 1) return undefined;
+    return unlessMalformed(() => new Reader(environment.primitives.text, value, 1).uvarint());
   }
 
   /** Times from a clock that was ahead would hide all later ones. */
@@ -86,8 +118,7 @@ export class LinkReports {
   }
 
   #holds(report: Heard): boolean {
-    const { environment, membership } = this.options;
-    return isConnected(report) && (report.via === environment.self || membership.seemsAlive(report.via));
+    return isConnected(report) && this.isUp(report.via);
   }
 
   /** The newest first. */

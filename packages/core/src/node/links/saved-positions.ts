@@ -8,7 +8,7 @@ import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
 import { furthest, type Cursor } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
-import { readCursors, writeCursors } from "../../links/messages.js";
+import { readCursors, withSpans, writeCursors, writeSpans } from "../../links/messages.js";
 import { pairingText } from "../../links/pairing.js";
 import { unlessMalformed } from "../../links/shapes.js";
 import type { Got } from "../../wire/messages.js";
@@ -28,6 +28,9 @@ export interface SavedPosition {
 /** Returns undefined to delete the position. */
 type Change = (saved: SavedPosition) => SavedPosition | undefined;
 
+/** `sent`: a copy of the other site's position in this one's feeds. Only the status uses it. */
+type Direction = "received" | "sent";
+
 const VERSION = 1;
 const BY_NODE = { door: "node", timeoutMs: limits.requestTimeoutMs } as const;
 
@@ -41,9 +44,12 @@ export class SavedPositions {
     readonly placements: Placements,
   ) {}
 
-  *read(link: SiteLink): Task<Outcome<SavedPosition & { readonly context: Uint8Array }>> {
+  *read(
+    link: SiteLink,
+    direction: Direction = "received",
+  ): Task<Outcome<SavedPosition & { readonly context: Uint8Array }>> {
     const { node, placements } = this;
-    const id = this.#idOf(link);
+    const id = this.#idOf(link, direction);
     const command = { kind: "get", id, r: "quorum", sloppy: false, local: false, hops: 0 } as const;
     const got = yield* waitFor<Outcome<Got>>("its saved position", (done) =>
       node.get(node.request(id, BY_NODE), command, done),
@@ -63,21 +69,22 @@ export class SavedPositions {
   }
 
   /** The write is a task of its own, so that a connection which ends meanwhile does not lose its progress. */
-  update(link: SiteLink, change: Change): Task<Outcome<unknown>> {
+  update(link: SiteLink, change: Change, direction: Direction = "received"): Task<Outcome<unknown>> {
     return waitFor(
       "a majority to save its position",
-      (done) => void this.scope.start(this.#update(link, change), done),
+      (done) => void this.scope.start(this.#update(link, change, direction), done),
     );
   }
 
   /** Deletes the position in the background. If that fails, only a small key stays behind. */
   forget(link: SiteLink): void {
-    this.scope.start(this.#update(link, () => undefined));
+    for (const direction of ["received", "sent"] as const)
+      this.scope.start(this.#update(link, () => undefined, direction));
   }
 
-  *#update(link: SiteLink, change: Change): Task<Outcome<unknown>> {
-    const read = yield* this.read(link);
-    return read.ok ? yield* this.#write(this.#idOf(link), change(read.value), read.value.context) : read;
+  *#update(link: SiteLink, change: Change, direction: Direction): Task<Outcome<unknown>> {
+    const read = yield* this.read(link, direction);
+    return read.ok ? yield* this.#write(this.#idOf(link, direction), change(read.value), read.value.context) : read;
   }
 
   #write(id: Uint8Array, changed: SavedPosition | undefined, context: Uint8Array): Task<Outcome<unknown>> {
@@ -90,11 +97,12 @@ export class SavedPositions {
   }
 
   /** A connection of an earlier pairing may still write, so each pairing has its own key. */
-  #idOf({ id, pairing }: SiteLink): Uint8Array {
+  #idOf({ id, pairing }: SiteLink, direction: Direction): Uint8Array {
     const { primitives } = this.environment;
     const writer = new Writer(primitives.text);
     writer.string(pairing === undefined ? "" : pairingText(pairing));
-    return idOf(primitives, SYSTEM_BUCKET, `link/${id}/${primitives.hash64(writer.view()).toString(16)}`, "plain");
+    const key = `link/${id}/${primitives.hash64(writer.view()).toString(16)}`;
+    return idOf(primitives, SYSTEM_BUCKET, direction === "sent" ? `${key}/sent` : key, "plain");
   }
 
   #encode({ cursors, syncedAtMs, savedAtMs }: SavedPosition): Uint8Array {
@@ -103,12 +111,14 @@ export class SavedPositions {
     writeCursors(writer, cursors);
     writer.u48(syncedAtMs);
     writer.u48(savedAtMs);
+    writeSpans(writer, cursors);
     return writer.take();
   }
 
   #decode(value: Uint8Array): SavedPosition | undefined {
     const reader = new Reader(this.environment.primitives.text, value);
     if (reader.u8() !== VERSION) return undefined;
-    return { cursors: readCursors(reader), syncedAtMs: reader.u48(), savedAtMs: reader.u48() };
+    const cursors = readCursors(reader);
+    return { syncedAtMs: reader.u48(), savedAtMs: reader.u48(), cursors: withSpans(reader, cursors) };
   }
 }

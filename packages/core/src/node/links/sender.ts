@@ -1,9 +1,12 @@
 /** One direction of a connection: offers the keys of the backlog, and sends the states that the other site wants. */
-import { run, waitFor, type Task } from "../../base/task.js";
+import { run, Signal, waitFor, type Task } from "../../base/task.js";
 import { sizeProblem } from "../../links/arrival.js";
-import { offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
+import { offerBytesOf, offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
+import type { Cuts, LargeState, Quality } from "../../links/cuts.js";
+import { encodeMessage } from "../../links/frames.js";
 import { linkLimits } from "../../links/limits.js";
-import { plainText, roomFor } from "../../links/messages.js";
+import { plainText, roomFor, type LinkMessage } from "../../links/messages.js";
+import { Pace } from "../../links/pace.js";
 import type { Room } from "../../links/room.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
@@ -34,6 +37,18 @@ export class Sender {
   #open = 0;
   #bytes = 0;
   #isSpacing = false;
+  /** The states and pieces that are not confirmed, and the batches that wait for them. */
+  #sentBytes = 0;
+  #queued = 0;
+  readonly #confirmed = new Signal();
+  /** While the other site has most keys, as in a resync, offers may take so many bytes to ask about more keys than would fit. */
+  #askedBytes = 0;
+  #hasLargeBatch = false;
+  #pieces = 0;
+  readonly #beganMs: number;
+  readonly pace: Pace;
+  /** The one state above the window whose bytes are on their way. */
+  large: LargeState | undefined;
   keysSent = 0;
   /** Called when the backlog may have room again. */
   onProgress: () => void = () => {};
@@ -42,19 +57,50 @@ export class Sender {
     readonly options: SenderOptions,
     readonly agreement: Agreement,
     readonly backlog: Backlog,
-  ) {}
+    readonly cuts: Cuts,
+  ) {
+    this.pace = new Pace(cuts.windowBytes);
+    this.#beganMs = this.#nowMs;
+  }
 
-  /** Begins as many batches as the window allows. */
+  /** Offers run a window ahead of the states, so that the line is busy while their responses come. A large state begins only when no other key waits. */
   offer(): void {
-    const { scope } = this.agreement.channel;
-    while (!this.#isSpacing && this.#open < linkLimits.batchesMax && this.#bytes < linkLimits.windowBytesMax) {
-      const keys = this.backlog.take(this.options.environment.clock.monotonicMs());
-      if (keys.length === 0) return;
-      const bytes = keys.reduce((sum, key) => sum + key.bytes + key.id.length, 0);
-      scope.start(this.#send(++this.#count, keys, bytes), this.onProgress);
-      this.#isSpacing = keys.length < linkLimits.batchKeysMax && bytes < linkLimits.batchBytesMax / 2;
+    const [{ scope }, { pace, backlog }] = [this.agreement.channel, this];
+    while (!this.#isSpacing && this.#open < linkLimits.batchesMax) {
+      const { batchBytes, windowBytes } = pace;
+      if (this.#bytes >= Math.min(2 * windowBytes, linkLimits.windowBytesMax)) return;
+      const rule = { bytes: batchBytes, stateBytes: windowBytes, askedBytes: Math.min(batchBytes, this.#askedBytes) };
+      const keys = backlog.take(this.#nowMs, rule);
+      if (keys.length === 0) return this.#offerLarge();
+      const bytes = keys.reduce((sum, key) => sum + offerOf(key).bytes + offerBytesOf(key), 0);
+      for (const key of keys) if (key.isAsked) this.#askedBytes -= offerBytesOf(key);
+      scope.start(this.#send(keys, bytes), this.onProgress);
+      this.#isSpacing = keys.length < linkLimits.batchKeysMax && bytes < batchBytes / 2;
       if (this.#isSpacing) scope.after(SPACING_MS, () => this.#endSpacing());
     }
+  }
+
+  /** Tells the link what the end of this connection has shown. */
+  end(): void {
+    const endMs = this.agreement.channel.heardAtMs;
+    this.cuts.ended(this.#qualityAt(endMs), endMs, this.#open > 0, this.large);
+  }
+
+  #qualityAt(nowMs: number): Quality {
+    return { windowBytes: this.pace.windowBytes, roundTripMs: this.pace.roundTripMs, ageMs: nowMs - this.#beganMs };
+  }
+
+  #offerLarge(): void {
+    if (this.#hasLargeBatch) return;
+    const nowMs = this.#nowMs;
+    const choose = (due: WaitingKey[]): WaitingKey | undefined => this.cuts.choose(due, this.#qualityAt(nowMs), nowMs);
+    const key = this.backlog.takeLarge(nowMs, this.pace.windowBytes, choose);
+    if (key === undefined) return;
+    this.#hasLargeBatch = true;
+    this.agreement.channel.scope.start(this.#send([key], 0, key), () => {
+      [this.#hasLargeBatch, this.large, this.agreement.channel.unseenBytes] = [false, undefined, 0];
+      this.onProgress();
+    });
   }
 
   #endSpacing(): void {
@@ -62,28 +108,49 @@ export class Sender {
     this.onProgress();
   }
 
-  *#send(batch: number, offered: readonly WaitingKey[], bytes: number): Task {
-    const { channel, of } = this.agreement;
+  /** `bytes`: what the batch takes of the window. A large state takes it piece by piece. */
+  *#send(offered: readonly WaitingKey[], bytes: number, large?: WaitingKey): Task {
+    const [{ channel, of }, { pace }, batch] = [this.agreement, this, ++this.#count];
     const held: (() => void)[] = [];
     this.#open++;
     this.#bytes += bytes;
     try {
-      channel.send({ kind: "offer", batch, keys: offered.map(offerOf) });
+      // It may wait for long, and the other site should not hold its own memory meanwhile.
+      if (large) yield* channel.claim(this.options.sendingRoom, of.link, roomFor([offerOf(large)]), held);
+      const responded = pace.begin(this.#nowMs);
+      const offerBytes = offered.reduce((sum, key) => sum + offerBytesOf(key), 0);
+      channel.send({ kind: "offer", batch, keys: offered.map(offerOf) }, pace.batchBytes);
       const places = new Set((yield* channel.next("wanted", batch)).places);
+      responded(offerBytes, this.#nowMs);
       for (const [at, key] of offered.entries()) if (!places.has(at)) this.backlog.crossed(key, [offerOf(key).digest]);
       const keys = offered.filter((_, at) => places.has(at));
+      this.#askedBytes = keys.length < offered.length / 2 ? this.#askedBytes + 3 * offerBytes : 0;
       if (keys.length === 0) return;
+      for (const key of keys) key.isWanted = true;
 
       // The states are read only now, because the other site counts them as in flight since it has asked for them (I648).
       const room = roomFor(keys.map(offerOf));
-      yield* channel.claim(this.options.sendingRoom, of.link, room, held);
-      held.push(channel.expect("sending a batch", this.#bytes));
-      const digests = this.#sendStates(batch, keys, yield* this.#read(keys, room), room);
+      if (!large) yield* channel.claim(this.options.sendingRoom, of.link, room, held);
+      held.push(channel.expect("sending a batch", this.#bytes + room));
+      const reads = yield* this.#read(
+        keys.filter(({ isAsked }) => !isAsked),
+        room,
+      );
+      const [states, digests] = this.#statesOf(batch, keys, reads, room);
+      const sentBytes = states.bodies.reduce((sum, { length }) => sum + length, 0);
+      if (large) this.large = { name: large.name, bytes: large.bytes, beganMs: this.#nowMs, confirmedBytes: 0 };
+      const confirm = yield* large && channel.isCurrent
+        ? this.#sendInPieces(states)
+        : this.#sendWhole(states, sentBytes);
+      if (large && !channel.isCurrent) channel.unseenBytes = sentBytes;
 
       const stored = yield* channel.next("stored", batch, ({ problems }) => problems.length === keys.length);
+      confirm?.();
+      if (large) this.cuts.arrived(sentBytes);
       for (const [at, key] of keys.entries()) this.#settle(key, digests[at], stored.problems[at] as string);
     } finally {
-      this.#open--;
+      // After the end of the connection, `end` asks whether batches were open.
+      if (!channel.scope.isStopped) this.#open--;
       this.#bytes -= bytes;
       for (const release of held) release();
     }
@@ -116,13 +183,20 @@ export class Sender {
     return { id: key.id, named, expected: this.#unsettled.has(key) ? 0n : offerOf(key).digest };
   }
 
-  /** A key that could not be read, or has outgrown the room that the other site grants, goes back to the backlog. */
-  #sendStates(batch: number, keys: readonly WaitingKey[], reads: readonly KeyRead[], room: number): Sent[] {
+  /** A key goes back to the backlog if it was only asked about, could not be read, or has outgrown the room that the other site grants. */
+  #statesOf(
+    batch: number,
+    keys: readonly WaitingKey[],
+    reads: readonly KeyRead[],
+    room: number,
+  ): [LinkMessage<"states">, Sent[]] {
     const sent: Sent[] = [];
     let left = room;
-    const bodies = reads.map((read, at) => {
-      const key = keys[at] as WaitingKey;
-      if ("problem" in read) this.#retry(key, read.problem);
+    let next = 0;
+    const bodies = keys.map((key, at) => {
+      const read = key.isAsked ? undefined : reads[next++];
+      if (read === undefined) this.#retry(key);
+      else if ("problem" in read) this.#retry(key, read.problem);
       else if ("bytes" in read || read.body.length > left) {
         key.bytes = "bytes" in read ? read.bytes : read.body.length;
         this.#unsettled.add(key);
@@ -136,8 +210,42 @@ export class Sender {
       return NO_STATE;
     });
     const kept = reads.flatMap((read) => ("kept" in read && read.kept) || []);
-    this.agreement.channel.send({ kind: "states", batch, kept, bodies });
-    return sent;
+    return [{ kind: "states", batch, kept, bodies }, sent];
+  }
+
+  *#sendWhole(message: LinkMessage<"states">, bytes: number): Task<() => void> {
+    this.#queued++;
+    yield* this.#confirmed.until("the line to carry earlier batches", () => this.#sentBytes < this.pace.windowBytes);
+    this.#queued--;
+    return this.#transmit(message, bytes);
+  }
+
+  /** Other keys go first, and only a window is in the buffers of the line. So a large state holds nothing up (I1062). */
+  *#sendInPieces(message: LinkMessage<"states">): Task<undefined> {
+    const [{ channel }, { pace }, large] = [this.agreement, this, this.large as LargeState];
+    const all = encodeMessage(this.options.environment.primitives.text, message);
+    const isTurn = (): boolean => this.#queued === 0 && this.#sentBytes < pace.windowBytes;
+    for (let at = 0; at < all.length;) {
+      yield* this.#confirmed.until("the line to carry a large state", isTurn);
+      const [batch, bytes] = [++this.#pieces, all.subarray(at, (at += pace.batchBytes))];
+      const confirm = this.#transmit({ kind: "piece", batch, bytes }, bytes.length);
+      channel.scope.start(channel.next("got", batch), () => {
+        large.confirmedBytes += bytes.length;
+        confirm();
+      });
+    }
+  }
+
+  /** Call the result when the other site has confirmed the message. */
+  #transmit(message: LinkMessage, bytes: number): () => void {
+    const confirm = this.pace.begin(this.#nowMs);
+    this.#sentBytes += bytes;
+    this.agreement.channel.send(message, message.kind === "piece" ? Infinity : this.pace.batchBytes);
+    return () => {
+      this.#sentBytes -= bytes;
+      confirm(bytes, this.#nowMs);
+      this.#confirmed.wake();
+    };
   }
 
   /** `problem`: why the other site has not stored the key, or an empty text. */
@@ -149,12 +257,16 @@ export class Sender {
     if (problem === "" && digests.length > 0) this.keysSent++;
   }
 
+  get #nowMs(): number {
+    return this.options.environment.clock.monotonicMs();
+  }
+
   #nameOf({ instance }: { readonly instance: number }): string {
     return this.options.membership.memberTable.nameOf(instance) ?? "";
   }
 
   #retry(key: WaitingKey, problem?: string): void {
-    this.backlog.retry(key, this.options.environment.clock.monotonicMs(), problem);
+    this.backlog.retry(key, this.#nowMs, problem);
     if (problem !== undefined) this.agreement.channel.scope.noteFailure(`a key was not sent: ${plainText(problem)}`);
   }
 }

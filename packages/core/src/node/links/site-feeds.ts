@@ -1,10 +1,11 @@
 /** Reads the feeds of all members for one connection, and tells how far they have crossed. */
 import { sleep, waitFor, type Task } from "../../base/task.js";
 import { FeedReading, type Backlog } from "../../links/backlog.js";
-import { feedName, type Cursor } from "../../links/feed.js";
+import { feedName, further, type Cursor } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import { isReadOnlyCaller } from "../../links/link.js";
 import { rolledBack } from "../../links/pairing.js";
+import { covers } from "../../links/spans.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
@@ -86,7 +87,9 @@ export class SiteFeeds {
 
   /** False if the cursors have only passed keys that the link leaves out. */
   get hasUnsavedKeys(): boolean {
-    return this.unsaved().cursors.some((cursor) => cursor.count !== this.#savedOf(cursor).count);
+    return this.unsaved().cursors.some(
+      (cursor) => cursor.spans !== undefined || cursor.count !== this.#savedOf(cursor).count,
+    );
   }
 
   /** What the other site has yet to save. */
@@ -94,10 +97,9 @@ export class SiteFeeds {
     const { memberTable } = this.options.membership;
     if (isReadOnlyCaller(this.agreement.link) && this.options.environment.injectedBugs.has("read-only-unreleased"))
       return { cursors: [], gone: [] };
-    const cursors = [...this.#sources.values()].flatMap(({ feeds }) => feeds.map(({ crossed }) => crossed));
     const instances = new Set([...this.#saved.values()].map(({ instance }) => instance));
     return {
-      cursors: cursors.filter((cursor) => cursor.reached > 0n && cursor !== this.#saved.get(feedName(cursor))),
+      cursors: this.#progress().flatMap((cursor) => this.#newsOf(cursor) ?? []),
       gone: [...instances].filter((instance) => {
         const name = this.#sources.has(instance) ? undefined : memberTable.addressOfInstance(instance)?.name;
         return name !== undefined && memberTable.refusalOf(name, instance) !== undefined;
@@ -105,8 +107,29 @@ export class SiteFeeds {
     };
   }
 
+  /** All that is known to have crossed, saved or not. */
+  get position(): Cursor[] {
+    return this.#progress().map((cursor) => further(this.#savedOf(cursor), cursor));
+  }
+
+  #progress(): Cursor[] {
+    return this.backlog.progress([...this.#sources.values()].flatMap(({ feeds }) => feeds));
+  }
+
+  /** The cursor with only its new spans. Undefined if the other site has saved all of it. */
+  #newsOf(cursor: Cursor): Cursor | undefined {
+    const saved = this.#savedOf(cursor);
+    const { reached = 0n, spans: known = [] } = saved.pass === cursor.pass ? saved : {};
+    const spans = this.agreement.channel.isCurrent ? cursor.spans?.filter((span) => !covers(known, span)) : undefined;
+    if (spans !== undefined && spans.length > 0) return { ...cursor, spans };
+    return cursor.reached > reached ? { ...cursor, spans: undefined } : undefined;
+  }
+
   saved({ cursors, gone }: { cursors: readonly Cursor[]; gone: readonly number[] }): void {
-    for (const cursor of cursors) this.#saved.set(feedName(cursor), cursor);
+    for (const cursor of cursors) {
+      const known = this.#saved.get(feedName(cursor));
+      this.#saved.set(feedName(cursor), known === undefined ? cursor : further(known, cursor));
+    }
     for (const [name, { instance }] of this.#saved) if (gone.includes(instance)) this.#saved.delete(name);
   }
 
@@ -130,7 +153,7 @@ export class SiteFeeds {
     const { link, pass } = this.agreement;
     const feeds = link.terms.buckets.map((bucket) => {
       const saved = this.#savedOf({ instance, bucket });
-      return new FeedReading(saved.pass >= pass ? saved : { ...saved, pass, reached: 0n, count: 0 });
+      return new FeedReading(saved.pass >= pass ? saved : { ...saved, pass, reached: 0n, count: 0, spans: undefined });
     });
     return { name, instance, feeds, isBusy: false, isChecked: false, problem: undefined, entriesLeft: 0 };
   }
@@ -145,7 +168,7 @@ export class SiteFeeds {
     const { environment, memberCalls } = this.options;
     const { channel, link, of, keepDeletesMs, otherMs } = this.agreement;
     const feeds = source.feeds.map(({ read }) => ({ saved: this.#savedOf(read), after: read.reached }));
-    const share = Math.min(linkLimits.batchKeysMax, Math.ceil(linkLimits.backlogKeysMax / this.#sources.size));
+    const share = Math.min(linkLimits.batchKeysMax, Math.ceil(this.backlog.keysMax / this.#sources.size));
     const ask = { kind: "link-feed", ...of, feeds, limit: this.isFlowing ? share : 0, keepDeletesMs, otherMs } as const;
     const askedMs = environment.clock.monotonicMs();
     source.isBusy = true;

@@ -171,12 +171,12 @@ test("a site that drags out a huge state holds up no other link, and the reaping
   expect(new MockSite(sites, "other").call().send("k", one({}), 60_000_000)).toBe("");
   dead.forEach(remove);
   for (let left = 15; left > 0; left--) {
-    mock.say({ ...CHECKPOINT, gone: Array.from({ length: 3_000 }, () => 2) });
+    mock.say({ kind: "sites", instances: [] });
     sites.timeline.run(10_000);
   }
   expect([mock.halt, ...dead.map(isKept)]).toEqual([undefined, true, false]);
   sites.timeline.run(150_000);
-  expect([mock.halt, ...dead.map(isKept)]).toEqual(["states that were offered do not arrive", false, false]);
+  expect([mock.halt, ...dead.map(isKept)]).toEqual(["receiving a batch took too long", false, false]);
 });
 
 test("after any altered message, state or change record, the key can be read, merged and written", () => {

@@ -46,7 +46,7 @@ Actions:
 
 const WAIT_MS = 10 * 60_000;
 /** The node calls one address after the other, and then asks its own members. */
-const ADD_MS = { eachAddress: 20_000, afterwards: 30_000 };
+const ADD_MS = { eachAddress: 75_000, afterwards: 30_000 };
 const MERGE_WARNING =
   "warning: --merge keeps the data of both sites, so a deleted key returns if one site has reaped its tombstone and the other still has its value";
 

@@ -25,8 +25,10 @@ export function stateText(link: LinkStatus): string {
   return details === "" ? link.state : `${link.state}: ${details}`;
 }
 
-function detailsOf({ state, reason, keysLeft, failedCount }: LinkStatus): string {
-  const left = state === "syncing" && keysLeft > failedCount && `about ${plural(keysLeft, "key")} to compare`;
+function detailsOf({ state, reason, via, keysLeft, failedCount }: LinkStatus): string {
+  const keys = plural(keysLeft, "key");
+  const left =
+    state !== "live" && keysLeft > failedCount && (via === null ? `${keys} to send` : `about ${keys} to compare`);
   const failed = failedCount > 0 && `${plural(failedCount, "key does", "keys do")} not cross`;
   return [left, failed, reason].filter(Boolean).join("; ");
 }

@@ -9,7 +9,11 @@ const READINGS: readonly Reading<LinkView>[] = [
     "Writes that are older than this are at both sites; before the first complete copy, the age of the link's token",
     ({ lagMs }) => lagMs / 1_000,
   ],
-  ["kvorum_link_keys_left", "An estimate of the keys that wait to cross a connected link", ({ keysLeft }) => keysLeft],
+  [
+    "kvorum_link_keys_left",
+    "An estimate of the keys that wait at both sites, or at this one while the link is down",
+    ({ keysLeft }) => keysLeft,
+  ],
   ["kvorum_link_failed_keys", "Keys of this site that fail to cross a link", ({ failedCount }) => failedCount],
 ];
 

@@ -1,4 +1,4 @@
-/** The stage of a directed scenario with linked sites, named a, b and c. They share the bucket `carts` once they are linked. */
+/** The stage of a directed scenario with linked sites, named a, b, c and so on. They share the bucket `carts` once they are linked. */
 import { WIDE, type InjectedBug, type LinkMessage } from "@kvorum/core";
 import type { Violation } from "../../run/result.js";
 import type { RunOptions } from "../../run/runner.js";
@@ -6,7 +6,7 @@ import type { SceneOptions } from "../../scenarios/scene.js";
 import { calmShape, type WorldShape } from "../../world/shape.js";
 import { healSites, judgeSites, linkProblems } from "../check/end.js";
 import { SiteClient } from "../client.js";
-import { answerOf, until, type Errand } from "../../workload/errands.js";
+import { answerOf, sleep, until, type Errand } from "../../workload/errands.js";
 import type { Line } from "../line.js";
 import { LinkOperator } from "../link-operator.js";
 import { LinkedWorld } from "../linked-world.js";
@@ -53,6 +53,17 @@ export class LinkedScene extends LinkOperator {
     );
   }
 
+  /** Waits for a condition, which must hold in time. */
+  *within(limitMs: number, what: string, holds: () => boolean): Errand {
+    const { timeline, ledger } = this.world;
+    for (const endMs = timeline.nowMs + limitMs; !holds(); yield* sleep(Math.min(500, limitMs / 10)))
+      if (timeline.nowMs >= endMs)
+        return ledger.report(
+          "links-keep-pace",
+          `${what}: not within ${limitMs} ms. ${linkProblems(this.world).join("; ")}`,
+        );
+  }
+
   *untilReaped(site: Site): Errand {
     yield* until(() => site.copiesOf(KEY).length === 0);
   }
@@ -81,7 +92,7 @@ export function playLinked(
   const world = new LinkedWorld(seed, options);
   const { timeline, ledger } = world;
   const sites = shapes.map((shape, at) =>
-    world.addSite("abc".charAt(at), { ...calmShape, nodes: 1, gossipIntervalMs: 500, ...shape }),
+    world.addSite("abcdefg".charAt(at), { ...calmShape, nodes: 1, gossipIntervalMs: 500, ...shape }),
   );
   timeline.until(() => sites.every(({ settled }) => settled), PLAY_MS, 100);
   const isOver = world.begin(scenario.play(new LinkedScene(world, ["carts"], keepDeletesMs), ...sites));

@@ -52,7 +52,9 @@ export const linkStatus = z.object({
   failedCount: count,
   keysSent: count.meta({ description: "On the present connection" }),
   keysReceived: count.meta({ description: "On the present connection" }),
-  keysLeft: count.meta({ description: "An estimate of the keys that wait at both sites" }),
+  keysLeft: count.meta({
+    description: "An estimate of the keys that wait at both sites. Without a connection, this site's unsent keys",
+  }),
 });
 
 export const linkDocuments = {

@@ -1,0 +1,107 @@
+/**
+ * Counts this member's keys that the other site lacks, while a link has no connection. It needs no other site: the member that
+ * holds the connection keeps a copy of the other site's position at this one (I1064).
+ */
+import { Signal, sleep, type Task } from "../../base/task.js";
+import { feedName, hasPassed } from "../../links/feed.js";
+import { linkLimits } from "../../links/limits.js";
+import { isReadOnlyCaller, type SiteLink } from "../../links/link.js";
+import type { Environment } from "../environment.js";
+import type { LinkFacts } from "../membership/link-facts.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import type { FeedNumbers } from "../replica/feed-numbers.js";
+import type { FeedService } from "./feed-service.js";
+import type { LinkedBuckets } from "./linked-buckets.js";
+import type { LinkReports } from "./reports.js";
+import type { SavedPositions } from "./saved-positions.js";
+
+export interface UnsentOptions {
+  readonly environment: Environment;
+  readonly membership: Membership;
+  readonly placements: Placements;
+  readonly linkFacts: LinkFacts;
+  readonly linked: LinkedBuckets;
+  readonly feedNumbers: FeedNumbers;
+  readonly feedService: FeedService;
+  readonly positions: SavedPositions;
+  readonly reports: LinkReports;
+}
+
+const LOOK_MS = 500;
+/** After each full page, so that long feeds take little of the member's time. */
+const PAUSE_MS = 20;
+/** A count rests so many times as long as it took, and longer with each further link. */
+const REST = { factor: 10, linkMs: 50 };
+/** A count is repeated although nothing has changed: a short connection may have gone unnoticed, or its position come late. */
+const REPEAT_MS = { first: 1_000, last: 600_000 };
+
+interface Counted {
+  /** What the count depends on. */
+  readonly basis: string;
+  readonly restUntilMs: number;
+  readonly repeatMs: number;
+  readonly repeatAtMs: number;
+}
+
+export class UnsentKeys {
+  readonly #counted = new WeakMap<SiteLink, Counted>();
+
+  constructor(readonly options: UnsentOptions) {}
+
+  *run(canServe: () => boolean): Task {
+    const { environment, linkFacts } = this.options;
+    const changed = new Signal();
+    linkFacts.listeners.add(() => changed.wake());
+    for (;;) {
+      yield* changed.until("a link", () => !linkFacts.isEmpty);
+      yield* sleep(environment.clock, LOOK_MS, "the next look");
+      const links = linkFacts.all();
+      for (const link of links) if (canServe()) yield* this.#look(link, links.length);
+    }
+  }
+
+  *#look(link: SiteLink, links: number): Task {
+    const { environment, feedNumbers, membership, reports } = this.options;
+    const { via, lastContactAtMs } = reports.view(link);
+    if (via !== "") {
+      this.#counted.delete(link);
+      return reports.publishUnsent(link, undefined);
+    }
+    const up = membership.memberTable.members().filter(({ name }) => reports.isUp(name));
+    const basis = `${feedNumbers.end} ${lastContactAtMs} ${up.map(({ name }) => name).join()}`;
+    const [known, beganMs] = [this.#counted.get(link), environment.clock.monotonicMs()];
+    if (known !== undefined && beganMs < (known.basis === basis ? known.repeatAtMs : known.restUntilMs)) return;
+    const keys = yield* this.#count(link);
+    const nowMs = environment.clock.monotonicMs();
+    const restUntilMs = nowMs + REST.factor * (nowMs - beganMs) + REST.linkMs * links;
+    const repeatMs = known?.basis === basis ? Math.min(REPEAT_MS.last, 2 * known.repeatMs) : REPEAT_MS.first;
+    this.#counted.set(link, { basis, restUntilMs, repeatMs, repeatAtMs: restUntilMs + repeatMs });
+    if (keys !== undefined) reports.publishUnsent(link, keys);
+  }
+
+  /** The owners of a key that are up share it, so that the counts of all members add up. Undefined if it can't count now. */
+  *#count(link: SiteLink): Task<number | undefined> {
+    const { environment, feedService, linked, placements, positions, reports } = this.options;
+    if (isReadOnlyCaller(link)) return 0;
+    const sent = link.pairing && (yield* positions.read(link, "sent"));
+    if (sent?.ok === false) return undefined;
+    const cursors = new Map(sent?.value.cursors.map((cursor) => [feedName(cursor), cursor]));
+    let keys = 0;
+    for (const bucket of link.terms.buckets) {
+      const cursor = cursors.get(feedName({ instance: environment.identity.instance, bucket }));
+      for (let after = cursor?.reached ?? 0n; ; yield* sleep(environment.clock, PAUSE_MS, "its turn")) {
+        const page = yield* feedService.page(bucket, after, linkLimits.batchKeysMax);
+        if (page === undefined) return undefined;
+        for (const { id, number } of page.entries) {
+          after = number;
+          if (hasPassed(cursor, number) || !linked.mayOffer(link, id)) continue;
+          const owners = placements.of(placements.keyOf(id).partition).all.filter((name) => reports.isUp(name));
+          if (owners.includes(environment.self)) keys += 1 / owners.length;
+        }
+        if (page.entries.length < linkLimits.batchKeysMax) break;
+      }
+    }
+    return keys;
+  }
+}

@@ -1,0 +1,154 @@
+/** Links on slow lines that break (I1060 to I1066). A rate in bytes per millisecond is one in kbit/s divided by 8. */
+import type { LinkView } from "@kvorum/core";
+import { sleep, until, type Errand } from "../../workload/errands.js";
+import type { Line } from "../line.js";
+import type { Site } from "../site.js";
+import type { LinkedScenario, LinkedScene } from "./scene.js";
+
+export const poor: readonly LinkedScenario[] = [
+  {
+    name: "keys arrive at 32 kbit/s, also while a large value crosses, and the status says what takes so long",
+    finds: {},
+    *play(scene, a, b) {
+      const line = yield* scene.join(b, a);
+      const mend = line.cut();
+      const keys = yield* fill(scene, a, "k", 100, 1_000);
+      line.bytesPerMs = 4;
+      mend();
+      yield* scene.within(40_000, "100 kB", () => hasAll(b, keys));
+      const large = yield* fill(scene, a, "large", 1, 400_000);
+      yield* sleep(20_000);
+      const [down, up] = [yield* fill(scene, a, "down", 1), yield* fill(scene, b, "up", 1)];
+      yield* scene.within(12_000, "a key in each direction", () => hasAll(b, down) && hasAll(a, up));
+      yield* scene.within(20_000, "a reason", () => says(a, b, ({ reason }) => reason.includes("value of 400 kB")));
+      yield* scene.within(80_000, "the large value", () => hasAll(b, large));
+    },
+  },
+  {
+    name: "keys arrive at 128 kbit/s with a cut every 20 s",
+    finds: {},
+    *play(scene, a, b) {
+      const line = yield* scene.join(b, a);
+      const mend = line.cut();
+      const keys = yield* fill(scene, b, "k", 100, 5_000);
+      line.bytesPerMs = 16;
+      line.lifeMs = 20_000;
+      mend();
+      yield* scene.within(50_000, "500 kB", () => hasAll(a, keys));
+    },
+  },
+  {
+    name: "a first copy and a resync end at 16 kbit/s, with a round trip of 1 s and a cut every 30 s",
+    finds: {},
+    sites: [{ nodes: 2 }, {}],
+    playMs: 400_000,
+    *play(scene, a, b) {
+      const keys = [...(yield* fill(scene, a, "a", 100, 1_000)), ...(yield* fill(scene, b, "b", 100, 1_000))];
+      const line = worsened(scene.world.addLine(b, a, 500));
+      yield* scene.link(line, true);
+      yield* scene.within(150_000, "100 kB in each direction", () => hasAll(a, keys) && hasAll(b, keys));
+      yield* scene.wait(line);
+      yield* scene.within(0, `a thrifty copy (${line.bytes} bytes)`, () => line.bytes < 1.5 * 200_000);
+      yield* scene.resync(line, b);
+      yield* sleep(5_000);
+      const sinceMs = a.nowMs;
+      yield* scene.wait(line);
+      yield* scene.within(0, "a resync in a minute", () => a.nowMs - sinceMs < 60_000);
+    },
+  },
+  {
+    name: "a value that is too large for one connection is named, holds up no other key, and arrives later",
+    finds: {},
+    playMs: 400_000,
+    *play(scene, a, b) {
+      const line = worsened(yield* scene.join(b, a));
+      line.cut()();
+      const large = yield* fill(scene, b, "large", 1, 200_000);
+      const isNamed = (): boolean => says(b, a, ({ failedKeys }) => failedKeys[0]?.key === "large0");
+      yield* scene.within(40_000, "the value's name", isNamed);
+      const keys = yield* fill(scene, b, "k", 150, 300);
+      yield* scene.within(90_000, "the later keys", () => hasAll(a, keys));
+      yield* sleep(10_000);
+
+      // The value holds the cursor back, but the keys behind it are neither counted nor offered again.
+      const mend = line.cut();
+      yield* scene.restart(b);
+      yield* sleep(3_000);
+      yield* scene.within(0, "one unsent key", () => says(b, a, ({ keysLeft }) => keysLeft === 1));
+      let offered = 0;
+      line.listeners.add((message) => (offered += message.kind === "offer" ? message.keys.length : 0));
+      mend();
+      yield* scene.within(40_000, "the value's name after a restart", isNamed);
+      yield* scene.within(0, `few offers (${offered})`, () => offered < 5);
+      [line.bytesPerMs, line.delayMs] = [250, 20];
+      yield* scene.within(15_000, "the large value", () => hasAll(a, large));
+    },
+  },
+  ...(["to", "from"] as const).map((direction): LinkedScenario => ({
+    name: `five slow links that carry large values ${direction} a site do not delay a fast one`,
+    finds: {},
+    sites: [{}, {}, {}, {}, {}, {}, {}],
+    *play(scene, hub, fast, ...slow) {
+      const lines: Line[] = [];
+      for (const site of [fast, ...slow]) lines.push(yield* scene.join(site, hub));
+      const mends = lines.slice(1).map((line) => Object.assign(line, { bytesPerMs: 16 }).cut());
+      for (const site of direction === "to" ? slow : [hub]) yield* fill(scene, site, site.name, 4, 900_000);
+      for (const mend of mends) mend();
+      yield* sleep(8_000);
+      const [from, to] = direction === "to" ? [fast, hub] : [hub, fast];
+      const keys = [...(yield* fill(scene, from, "large", 1, 900_000)), ...(yield* fill(scene, from, "small", 1))];
+      yield* scene.within(1_000, "the fast link's keys", () => hasAll(to, keys));
+      for (const line of lines) line.bytesPerMs = Infinity;
+    },
+  })),
+  {
+    name: "each member counts the unsent keys while a link is offline, also after a restart",
+    finds: {},
+    sites: [{}, { nodes: 4 }],
+    *play(scene, a, b) {
+      const counts = (keys: number): Errand =>
+        scene.within(15_000, `${keys} unsent keys`, () => says(b, a, (view) => view.keysLeft === keys && !view.via));
+      const line = yield* scene.join(b, a);
+      yield* fill(scene, a, "received", 10);
+      yield* fill(scene, b, "sent", 10);
+      yield* scene.wait(line);
+      const mend = line.cut();
+      yield* fill(scene, b, "k", 50);
+      yield* scene.at(b).update("carts/k0");
+      yield* counts(50);
+      for (const member of b.standing) b.crash(member, "kill");
+      for (const member of b.standing) b.start(member);
+      yield* until(() => b.settled);
+      yield* counts(50);
+      b.crash("n4", "kill");
+      yield* fill(scene, b, "more", 10);
+      yield* counts(60);
+      mend();
+      yield* scene.wait(line);
+      line.cut();
+      yield* counts(0);
+    },
+  },
+];
+
+/** 16 kbit/s, a round trip of 1 s, and a cut every 30 s. */
+function worsened(line: Line): Line {
+  return Object.assign(line, { bytesPerMs: 2, delayMs: 500, lifeMs: 30_000 });
+}
+
+/** Returns the keys. */
+function* fill(scene: LinkedScene, site: Site, prefix: string, count: number, bytes = 0): Errand<string[]> {
+  const keys = Array.from({ length: count }, (_, at) => `carts/${prefix}${at}`);
+  for (const key of keys) yield* scene.at(site).put(key, {}, bytes);
+  return keys;
+}
+
+function hasAll(site: Site, keys: readonly string[]): boolean {
+  return keys.toReversed().every((key) => site.copiesOf(key).length > 0);
+}
+
+/** Whether it holds for what each member of `site` says about its link to `other`. */
+function says(site: Site, other: Site, holds: (view: LinkView) => boolean): boolean {
+  const views = site.viewsOf(other);
+  return views.length > 0 && views.every(holds);
+}
