@@ -10,7 +10,7 @@ import {
 import type { Codec } from "../codecs/codec.js";
 import { errorOf, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../key.js";
-import { nodeText } from "../primitives.js";
+import { nodeText, textOf } from "../primitives.js";
 import { Recent } from "../transports/recent.js";
 import type { Held, Requests, Target } from "../updating/target.js";
 import { Update } from "../updating/update.js";
@@ -93,8 +93,7 @@ export function patchAsUpdate<T, Result>(
 }
 
 function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {
-  const textOf = ({ bytes }: Pick<Typed, "bytes">): string => nodeText.decode(bytes, 0, bytes.length);
-  const problem = patch.isSuspect ? replacementProblem(textOf(patch), old && textOf(old)) : undefined;
+  const problem = patch.isSuspect ? replacementProblem(textOf(patch.bytes), old && textOf(old.bytes)) : undefined;
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return PATCH_VALUE.run({ patch, old, valueBytesMax: sharedLimits.clientFrameBytesMax }, {
     text: nodeText,
