@@ -1,7 +1,9 @@
 /** `npm run bench -- pages`: one node, and many clients that each watch over a WebSocket of their own, as pages do. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { connect, text } from "@kvorum/client";
+import { text } from "@kvorum/client";
+import { RawClient, systemClock } from "@kvorum/client/internal";
+import { limits, type Clock } from "@kvorum/core";
 import { whole } from "../arguments.js";
 import { Cluster, until } from "../cluster.js";
 import { exactCpuMicros, memoryOf } from "../cpu-time.js";
@@ -11,6 +13,9 @@ import { goalText, machine, markdown } from "../output.js";
 /** Each watcher asks anew after five seconds without a change. */
 const QUIET_MS = 10_000;
 const SHARED_WRITES = 5;
+const timeoutMs = 60_000;
+/** Timers as in a hidden tab. Each client checks its deadlines twenty times a second, which one process cannot do for thousands. */
+const clock: Clock = { ...systemClock, after: (ms, run) => systemClock.after(Math.max(ms, 1_000), run) };
 
 const { values: flags } = parseArgs({
   options: {
@@ -30,7 +35,8 @@ const emptyMb = memoryOf(pid, "VmRSS") / 2 ** 20;
 /** When the watchers have heard of the last write. */
 const heard: number[] = [];
 
-const clients = await inGroups(Array.from({ length: pages }), () => connect(cluster.url()));
+const clients = await inGroups(Array.from({ length: pages }), () => RawClient.connect([cluster.url()], { clock, timeoutMs }));
+console.error(`${pages} pages are connected`);
 const lines = [
   await measure("its own key", (page) => `user${page}`, writes, 1),
   await measure("the same key", () => "shared", SHARED_WRITES, pages),
@@ -46,11 +52,15 @@ if (flags.check === true && !goal.met) process.exitCode = 1;
 async function measure(name: string, keyOf: (page: number) => string, count: number, watchersOfKey: number) {
   const ended = new AbortController();
   await inGroups(clients, async (client, page) => {
-    const signal = AbortSignal.any([ended.signal]);
-    const events = client.bucket("pages", { codec: text() }).watch({ key: keyOf(page), signal });
-    await events.next();
+    const scope = { bucket: "pages", key: keyOf(page), prefix: "" };
+    let { cursor } = await client.watch({ ...scope, cursor: "", waitMs: 0 });
+    // A failed request ends the benchmark.
     void (async () => {
-      for await (const event of events) if (event.type === "change") heard.push(performance.now());
+      while (!ended.signal.aborted) {
+        const next = await client.watch({ ...scope, cursor, waitMs: limits.watchWaitMs });
+        cursor = next.cursor;
+        if (next.changes.length > 0) heard.push(performance.now());
+      }
     })();
   });
   const beforeMicros = exactCpuMicros([pid]);
@@ -60,11 +70,12 @@ async function measure(name: string, keyOf: (page: number) => string, count: num
   for (let write = 0; write < count; write++) {
     heard.length = 0;
     const startMs = performance.now();
-    await writer.put(keyOf(write % pages), String(write).padEnd(100));
+    await writer.put(keyOf(write % pages), String(write).padEnd(100), { timeout: timeoutMs });
     await until("the watchers have the change", () => heard.length >= watchersOfKey);
     times.push(Math.max(...heard) - startMs);
   }
   ended.abort();
+  await sleep(limits.watchWaitMs);
   return {
     "each page watches": name,
     "until the last watcher has a change, median, ms": median(times).toFixed(1),
