@@ -160,7 +160,9 @@ export class ClientSession implements Dispatcher {
       const nowMs = this.nowMs();
       if (signal === undefined && hedgeMs === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
       else this.#startWith(signal, hedgeMs, asked, { resolve, reject });
-      this.#keepRingFresh(nowMs);
+      // A page that only watches needs no ring. Asking for it would double the requests, and its short timeout would make
+      // all pages of a busy member connect anew.
+      if (!this.dialer.hasUrls || question.message.kind !== "client-watch") this.#keepRingFresh(nowMs);
     });
   }
 

@@ -6,9 +6,10 @@ import { Writer, type TextCodec } from "@kvorum/core/client";
 
 /** A slab with this many bytes goes to the socket, and the next one is started. */
 export const SLAB_BYTES_FULL = 128 * 1024;
-const SLAB_BYTES = SLAB_BYTES_FULL + 32 * 1024;
+/** A new slab is small and grows, because one change may send a short frame to thousands of watchers in one turn. */
+const SLAB_BYTES_FIRST = 1024;
 /** A slab that a large frame has enlarged beyond this is not reused. */
-const SLAB_BYTES_KEPT = 2 * SLAB_BYTES;
+const SLAB_BYTES_KEPT = 3 * SLAB_BYTES_FULL;
 const SLABS_KEPT = 16;
 
 export class SlabPool {
@@ -17,7 +18,7 @@ export class SlabPool {
   constructor(readonly text: TextCodec) {}
 
   take(): Writer {
-    return this.#free.pop() ?? new Writer(this.text, SLAB_BYTES);
+    return this.#free.pop() ?? new Writer(this.text, SLAB_BYTES_FIRST);
   }
 
   /** Call this only when the socket no longer reads the slab's memory. */

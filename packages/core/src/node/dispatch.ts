@@ -21,7 +21,7 @@ import type { BucketAdmin } from "./admin/bucket-admin.js";
 import type { DoorReports } from "./admin/door-reports.js";
 import type { RepairAdmin } from "./admin/repair-admin.js";
 import type { RiskReport } from "./admin/risk-report.js";
-import { ringTable } from "./admin/views.js";
+import { emptyRingTable, ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
 import type { Door } from "./api/request.js";
@@ -257,7 +257,11 @@ export class Dispatcher {
       case "ping":
         return answer({ kind: "pong" });
       case "ring":
-        return answer(ringTable(placements, membership.memberTable, environment.settings.valueBytesMax));
+        return answer(
+          link.isWebSocket === true
+            ? emptyRingTable(placements, environment.settings.valueBytesMax)
+            : ringTable(placements, membership.memberTable, environment.settings.valueBytesMax),
+        );
       default:
         // Does not compile while a request of members has no case above.
         return serveClient(api, message, deadlineMs, (outcome) => answer(messageOf(outcome)), link);

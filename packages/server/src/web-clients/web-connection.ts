@@ -1,6 +1,6 @@
 /** The frames of one client over a WebSocket. */
 import { certifiedBy, distrustOf } from "@kvorum/client/internal";
-import type { Certified, Envelope, SendResult } from "@kvorum/core";
+import type { Certified } from "@kvorum/core";
 import { PeerConnection, type OpenPipe } from "../transport/peer-connection.js";
 import type { PieceStream } from "./piece-stream.js";
 
@@ -20,13 +20,6 @@ export class WebConnection extends PeerConnection {
 
   override get distrust(): string | undefined {
     return distrustOf(this.stream.below.socket);
-  }
-
-  /** The client reaches only its URL, and its user need not learn the members' addresses (I1040). */
-  override send(clusterId: bigint, envelope: Envelope): SendResult {
-    const { message } = envelope;
-    if (message.kind !== "ring-table") return super.send(clusterId, envelope);
-    return super.send(clusterId, { ...envelope, message: { ...message, members: [], owners: [[]] } });
   }
 
   override check(nowMs: number): void {

@@ -104,3 +104,8 @@ export function ringTable(placements: Placements, memberTable: MemberTable, valu
   );
   return { kind: "ring-table", version: ring.version, members, owners, valueBytesMax };
 }
+
+/** For a client that reaches only a URL, and whose user must not learn the members' addresses (I1040). */
+export function emptyRingTable({ ring }: Placements, valueBytesMax: number): RingTable {
+  return { kind: "ring-table", version: ring.version, members: [], owners: [[]], valueBytesMax };
+}
