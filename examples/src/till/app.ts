@@ -22,8 +22,10 @@ export function tillApp({ office, till, cable }: Sites): Express {
 
 async function viewOf(kv: EmbeddedKvorum): Promise<object> {
   const products = [];
-  for await (const item of kv.documents<Item>("stock").entries())
-    products.push({ ...item, price: (await kv.documents<number>("prices").get(productOf(item.key)))?.value });
+  for await (const { key, value, questions, context } of kv.documents<Item>("stock").entries()) {
+    const price = await kv.documents<number>("prices").get(productOf(key));
+    products.push({ key, value, questions, context, price: price?.value });
+  }
   const [link] = await kv.links.list();
   return { link, products: products.sort((a, b) => a.key.localeCompare(b.key)) };
 }
