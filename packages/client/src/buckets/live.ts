@@ -1,6 +1,7 @@
 /** Runs a program's read again after each change in a watch's scope, and tells the program while the cluster cannot be reached. */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
+import { shownKey } from "../key.js";
 import { isPassing } from "../passing.js";
 import type { Transport } from "../transports/transport.js";
 import { pause, type CallEnds } from "../waits/aborts.js";
@@ -17,6 +18,11 @@ export type Live<R> =
   | { readonly value: R | undefined; readonly error: KvorumError };
 
 const RETRY_MS = 1_000;
+/**
+ * A watch reports a write once, perhaps before a quorum has it, and the read that follows can miss it. So one more read comes when
+ * the changes have paused for this long.
+ */
+const CONFIRM_MS = 1_000;
 
 /** Changes that arrive during a read, or while the program is busy, cause one further read together. `prepare`: as in `watchOf`. */
 export async function* liveOf<R>(
@@ -29,28 +35,32 @@ export async function* liveOf<R>(
   const { key, prefix, signal } = options;
   const problem = typeof read === "function" ? watchProblem({ key, prefix }) : "live takes a function that reads";
   if (problem !== undefined) throw errorAt(bucket, new ValidationError("bad-parameter", problem));
+  const place = key === undefined ? bucket : shownKey(bucket, key);
   const scope = { bucket, key: key ?? "", prefix: prefix ?? "" };
   const isAborted = (): boolean => signal?.aborted === true;
   let value: R | undefined;
   let cursor = "";
   let isStale = true;
+  let isUnconfirmed = false;
   while (!isAborted()) {
     try {
       if (cursor === "") await prepare?.();
-      const waitMs = isStale ? 0 : sharedLimits.watchWaitMs;
+      const waitMs = isStale ? 0 : isUnconfirmed ? CONFIRM_MS : sharedLimits.watchWaitMs;
       const each = { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs };
       const page = await transport.watch({ ...scope, cursor, waitMs }, each);
       cursor = page.cursor;
-      isStale ||= page.isReset || page.changes.length > 0;
+      const hasChanges = page.isReset || page.changes.length > 0;
+      isStale ||= hasChanges || isUnconfirmed;
+      isUnconfirmed = hasChanges;
       if (!isStale) continue;
       value = await read();
       isStale = false;
     } catch (error) {
       if (isAborted()) return;
-      if (!isTemporary(error)) throw errorAt(bucket, error);
+      if (!isTemporary(error)) throw errorAt(place, error);
       // The loss of one member is no trouble for the program, unless the next attempt fails too.
       if (isStale) {
-        yield { value, error: errorAt(bucket, error) as KvorumError };
+        yield { value, error: errorAt(place, error) as KvorumError };
         await beforeRetry({ signal, closed: transport.closed });
       }
       isStale = true;

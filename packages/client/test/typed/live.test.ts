@@ -34,6 +34,15 @@ describe("live", () => {
     expect(read).toHaveBeenCalledTimes(3);
   });
 
+  test("reads once more after a change, since the watch may have been ahead of the read's replicas", async () => {
+    const flags = kv.documents<number>("flags");
+    const replies = ["old", "old", "new"];
+    const results = flags.live(() => replies.shift(), { key: "late", signal: AbortSignal.timeout(20_000) });
+    await next(results);
+    await flags.put("late", 1);
+    expect([await next(results), await next(results)]).toMatchObject([{ value: "old" }, { value: "new" }]);
+  });
+
   test("gives the last result with the error during an outage, but not for one lost request", async () => {
     const flags = kv.documents<number>("flags");
     const results = flags.live(async () => (await flags.get("k"))?.value, { key: "k" });
@@ -109,7 +118,7 @@ describe("an editor", () => {
     const typed = "the quick brown fox jumps over the lazy dog";
     const type = async (line: number) => {
       const editor = await opened(notes(), key, { delay: 3 + 4 * line });
-      for (const [at, letter] of [...typed].entries()) {
+      for (const [at, letter] of typed.split("").entries()) {
         const lines = editor.value!.text.split("\n");
         expect(lines[line]!.slice(2)).toBe(typed.slice(0, at));
         editor.set({ text: lines.with(line, lines[line] + letter).join("\n") });
