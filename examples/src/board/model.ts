@@ -1,0 +1,19 @@
+/** What the server and the page share: the users, the keys of their boards, and the documents. */
+export const USERS = ["Ada", "Bob"];
+
+/** Each team and each user has one key in both buckets, so one entry of a grant covers a board's issues, and one its notes. */
+export const TEAM = "team:web";
+export const keyOf = (user: string): string => `user:${user}`;
+
+/** An item of the ordered bucket `issues`. Its sort key is its id. */
+export interface Issue {
+  readonly title: string;
+  readonly owner: string;
+  readonly done: boolean;
+  readonly created: number;
+}
+
+/** A document of the bucket `notes`. */
+export interface Notes {
+  readonly text: string;
+}
