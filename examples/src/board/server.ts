@@ -19,7 +19,7 @@ export async function boardApp(urls: readonly string[], grantKey: string): Promi
   const source = (path: string): string => fileURLToPath(new URL(`../../src/board/${path}`, import.meta.url));
   const page = await build({ entryPoints: [source("page/app.tsx")], bundle: true, format: "esm", write: false });
   const sockets = urls.join(" ").replaceAll("http", "ws");
-  const policy = `default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; connect-src 'self' ${sockets}`;
+  const policy = `default-src 'self'; connect-src 'self' ${sockets}`;
 
   const app = express()
     .use((_request, response, next) => {

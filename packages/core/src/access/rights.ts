@@ -154,7 +154,7 @@ export function refusalText(refusal: Refusal, needs: Needs, caller?: Caller): st
   const all = typeof needs === "string" ? [needs] : needs;
   const needed = `it needs the ${all.length === 1 ? "right" : "rights"} ${all.join(" and ")}`;
   return isGrant
-    ? `the grant that came with the request has no right to do this: ${needed} on all keys that it can reach, in the grant and in its token`
+    ? `the grant does not cover this request: ${needed}, in the grant and in its token, for the key or the whole prefix that it asks for`
     : `${refusalTexts.forbidden}: ${needed}`;
 }
 
