@@ -39,7 +39,9 @@ test("directly, where a client's certificate stands in for the token of its name
   const { http } = cluster().node(0);
   const [url, ca] = [`https://localhost:${http.port}`, await fileOf("ca.crt")];
   await expect(connect(url, { tls: { ca } })).rejects.toThrow(/token/);
-  await cluster().certify("client", "admin");
-  const [cert, key] = await Promise.all(["tls.crt", "tls.key"].map((name) => fileOf("admin", name)));
+  const order = JSON.stringify({ name: "shop", rights: ["read", "write", "configure"] });
+  expect((await http.send("POST", "/v1/tokens", { "content-type": "application/json" }, order)).status).toBe(201);
+  await cluster().certify("client", "shop");
+  const [cert, key] = await Promise.all(["tls.crt", "tls.key"].map((name) => fileOf("shop", name)));
   await expectServed(url, { tls: { ca, cert, key } });
 });

@@ -277,7 +277,6 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "webClientPingMs",
     "webClientSilenceMs",
     "webClientWaitMs",
-    "webClientProgressBytes",
     "webClientIdleMs",
     "httpEventStreamsMax",
     "hintsMax",

@@ -489,9 +489,8 @@ export const limits = /* @__PURE__ */ (() =>
     webClientPingMs: 10_000,
     /** How long a client over a WebSocket may send nothing, not even a pong, or read nothing. */
     webClientSilenceMs: 20_000,
-    /** How long it may take to greet, and to send the next `webClientProgressBytes` of a request. */
+    /** How long such a client may take to greet, or to send so many more bytes of a request that it has begun. */
     webClientWaitMs: 10_000,
-    /** So a request may arrive over a line of 7 kbit/s. */
     webClientProgressBytes: 8 * 1024,
     /** A client's WebSocket is closed after this time without a request. The timers of a hidden tab run only once a minute. */
     webClientIdleMs: 90_000,

@@ -94,7 +94,7 @@ export class PieceStream extends EventEmitter {
   }
 
   /** Pings when it is time. Returns what is overdue, as a text for people. Call it a few times a second. */
-  check(nowMs: number): string | undefined {
+  check(nowMs: number, isInFrame: boolean): string | undefined {
     if (nowMs - this.#pingedMs >= limits.webClientPingMs) {
       [this.#pingedMs, this.#empties] = [nowMs, 0];
       this.#socket.ping();
@@ -104,7 +104,7 @@ export class PieceStream extends EventEmitter {
     if (this.#socket.isPaused) [this.#heardMs, this.#grown] = [nowMs, undefined];
     if (nowMs - this.#heardMs >= limits.webClientSilenceMs) return "it answers no ping";
     const bytes = this.#deliveredBytes + this.#undeliveredBytes;
-    if (bytes === 0) this.#grown = undefined;
+    if (bytes === 0 && !isInFrame) this.#grown = undefined;
     else if (this.#grown === undefined || bytes - this.#grown.bytes >= limits.webClientProgressBytes)
       this.#grown = { atMs: nowMs, bytes };
     else if (nowMs - this.#grown.atMs >= limits.webClientWaitMs) return "a request arrives too slowly";

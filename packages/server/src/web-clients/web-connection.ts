@@ -24,7 +24,7 @@ export class WebConnection extends PeerConnection {
 
   override check(nowMs: number): void {
     super.check(nowMs);
-    const overdue = this.open ? this.stream.check(nowMs) : undefined;
+    const overdue = this.open ? this.stream.check(nowMs, this.isInFrame) : undefined;
     if (overdue !== undefined) this.destroy(overdue);
   }
 }

@@ -142,6 +142,11 @@ describe("a connection is closed after its time, and no sooner", () => {
   test.each<[string, number, (page: Page, second: number) => void]>([
     ["without a greeting", 10, () => {}],
     ["if it trickles a request", 10, partly],
+    [
+      "if it ends in a request, behind a complete one",
+      10,
+      (page, second) => second === 0 && page.send(Buffer.concat([frameOf(PING, 1), frameOf(PING, 2).subarray(0, 9)])),
+    ],
     ["if it trickles a message", 10, ({ socket }) => socket.send(Buffer.of(1), { fin: false })],
     ["if it only answers pings", 90, () => {}],
   ])("%s", async (name, seconds, misbehave) => {
