@@ -35,7 +35,9 @@ const emptyMb = memoryOf(pid, "VmRSS") / 2 ** 20;
 /** When the watchers have heard of the last write. */
 const heard: number[] = [];
 
-const clients = await inGroups(Array.from({ length: pages }), () => RawClient.connect([cluster.url()], { clock, timeoutMs }));
+const clients = await inGroups(Array.from({ length: pages }), () =>
+  RawClient.connect([cluster.url()], { clock, timeoutMs }),
+);
 console.error(`${pages} pages are connected`);
 const lines = [
   await measure("its own key", (page) => `user${page}`, writes, 1),

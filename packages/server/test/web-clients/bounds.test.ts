@@ -89,13 +89,13 @@ test("frames cross in pieces of any size, and no piece from the node is above 64
 test("each refusal is in the log, since a page sees no status", async () => {
   const node = await openNode();
   for (const [options, query, status, why] of [
-    [{ origin: "https://other.example" }, "", 403, "--cors-origin https://other.example"],
-    [{ origin: "null" }, "", 403, "--cors-origin null"],
-    [{ origin: "http://bound.example", headers: { host: "bound.example" } }, "", 403, "--http-hosts bound.example"],
-    [{}, "?token=secret", 400, "takes no parameters"],
-    [{}, "/wrong", 404, "no such path"],
+    [{ origin: "https://other.example" }, "", "403", "--cors-origin https://other.example"],
+    [{ origin: "null" }, "", "403", "--cors-origin null"],
+    [{ origin: "http://bound.example", headers: { host: "bound.example" } }, "", "403", "--http-hosts bound.example"],
+    [{}, "?token=secret", "400", "takes no parameters"],
+    [{}, "/wrong", "404", "no such path"],
   ]) {
-    await expect(node.open(options, query)).rejects.toThrow(String(status));
+    await expect(node.open(options, query)).rejects.toThrow(status);
     const [line] = node.log.mock.calls.splice(0);
     expect(line).toMatchObject(["warn", "a client's WebSocket was refused", { why: expect.stringContaining(why) }]);
     expect(JSON.stringify(line)).not.toContain("secret");
@@ -175,7 +175,7 @@ describe("a connection is closed after its time, and no sooner", () => {
     const node = await openNode();
     const page = await node.greeted();
     page.socket.pause();
-    void page.send(frameOf(askFor(32 * MIB), 1));
+    page.send(frameOf(askFor(32 * MIB), 1));
     await soon(() => expect(node.got).toHaveLength(1));
     node.clock.advance(19_000);
     expect(node.count()).toBe(1);

@@ -51,12 +51,28 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic, byt
 /** `stats` is undefined until the first client has come. Their memory counts as HTTP's. */
 export function addWebSocketMetrics(registry: Registry, stats: () => PeerTraffic | undefined): void {
   addGauges(registry, stats, [
-    ["kvorum_websocket_connections", "WebSockets of clients, which also count as HTTP connections", (now) => now?.inbound ?? 0],
+    [
+      "kvorum_websocket_connections",
+      "WebSockets of clients, which also count as HTTP connections",
+      (now) => now?.inbound ?? 0,
+    ],
   ]);
   addCounters(registry, stats, [
     ["kvorum_websocket_sent_bytes_total", "Bytes sent to clients over WebSockets", (now) => now?.bytesSent ?? 0],
-    ["kvorum_websocket_received_bytes_total", "Bytes received from clients over WebSockets", (now) => now?.bytesReceived ?? 0],
-    ["kvorum_websocket_malformed_total", "WebSockets that were closed because of invalid bytes", (now) => now?.malformed ?? 0],
-    ["kvorum_websocket_refused_total", "WebSockets whose greeting was refused, for its token or for lack of room", (now) => now?.refused ?? 0],
+    [
+      "kvorum_websocket_received_bytes_total",
+      "Bytes received from clients over WebSockets",
+      (now) => now?.bytesReceived ?? 0,
+    ],
+    [
+      "kvorum_websocket_malformed_total",
+      "WebSockets that were closed because of invalid bytes",
+      (now) => now?.malformed ?? 0,
+    ],
+    [
+      "kvorum_websocket_refused_total",
+      "WebSockets whose greeting was refused, for its token or for lack of room",
+      (now) => now?.refused ?? 0,
+    ],
   ]);
 }
