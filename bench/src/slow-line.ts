@@ -1,28 +1,89 @@
-/** A TCP proxy on this machine that delays all bytes, as a line between two sites does. */
+/** A TCP load balancer behind a line with a round trip and a speed, which a test can break. Each connection goes to the next port. */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 
-export interface SlowLine {
-  readonly url: string;
-  /** What has crossed, in both directions. */
-  bytes: number;
-}
+const PACKET_BYTES = 8 * 1024;
 
-/** `delayMs`: each way. */
-export async function slowLine(toPort: number, delayMs: number): Promise<SlowLine> {
-  const pass = (from: Socket, to: Socket): void => {
+export class SlowLine implements Disposable {
+  roundTripMs = 0;
+  bytesPerMs = Infinity;
+  /** While it is set, connections are reset at once. */
+  isOffline = false;
+  /** The connections that were accepted so far. */
+  dials = 0;
+  /** Called with each chunk from a server. If it returns true, the chunk is lost with its connection. */
+  losesResponse: ((chunk: Buffer) => boolean) | undefined;
+  readonly #sockets = new Set<Socket>();
+  readonly #frozen = new WeakSet<Socket>();
+  readonly #server = createServer({ noDelay: true, allowHalfOpen: true }, (client) => this.#accept(client));
+
+  private constructor(readonly ports: readonly number[]) {}
+
+  static to(...ports: readonly number[]): Promise<SlowLine> {
+    return SlowLine.at(0, ...ports);
+  }
+
+  static async at(port: number, ...ports: readonly number[]): Promise<SlowLine> {
+    const line = new SlowLine(ports);
+    await once(line.#server.listen(port, "127.0.0.1"), "listening");
+    return line;
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${this.port}`;
+  }
+
+  cut(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** The open connections carry nothing from now on, not even their end, as after a laptop has slept. */
+  freeze(): void {
+    for (const socket of this.#sockets) this.#frozen.add(socket);
+  }
+
+  [Symbol.dispose](): void {
+    this.#server.close();
+    this.cut();
+  }
+
+  #accept(client: Socket): void {
+    const port = this.ports[this.dials++ % this.ports.length] as number;
+    if (this.isOffline) return void client.resetAndDestroy();
+    const server = connect({ host: "127.0.0.1", port, noDelay: true, allowHalfOpen: true });
+    // TCP's own handshake takes one round trip.
+    this.#carry(client, server, performance.now() + this.roundTripMs, () => false);
+    this.#carry(server, client, 0, (chunk) => this.losesResponse?.(chunk) === true);
+  }
+
+  #carry(from: Socket, to: Socket, freeAtMs: number, loses: (chunk: Buffer) => boolean): void {
+    let last = Promise.resolve();
+    const pass = (bytes: number, deliver: () => void): void => {
+      freeAtMs = Math.max(freeAtMs, performance.now()) + bytes / this.bytesPerMs;
+      const arrivesMs = freeAtMs + this.roundTripMs / 2;
+      last = last.then(async () => {
+        const leftMs = arrivesMs - performance.now();
+        if (leftMs > 0) await new Promise((resolve) => setTimeout(resolve, leftMs));
+        if (!this.#frozen.has(from)) deliver();
+      });
+    };
+    this.#sockets.add(from);
+    from.on("error", () => {});
     from.on("data", (chunk: Buffer) => {
-      line.bytes += chunk.length;
-      setTimeout(() => to.write(chunk), delayMs);
+      if (loses(chunk)) return void from.destroy();
+      for (let at = 0; at < chunk.length; at += PACKET_BYTES) {
+        const packet = chunk.subarray(at, at + PACKET_BYTES);
+        pass(packet.length, () => to.write(packet));
+      }
     });
-    from.on("error", () => {}).on("close", () => setTimeout(() => to.end(), delayMs));
-  };
-  const server = createServer({ noDelay: true }, (near) => {
-    const far = connect({ port: toPort, host: "127.0.0.1", noDelay: true });
-    pass(near, far);
-    pass(far, near);
-  });
-  await once(server.listen(0, "127.0.0.1").unref(), "listening");
-  const line = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, bytes: 0 };
-  return line;
+    from.on("end", () => pass(0, () => to.end()));
+    from.on("close", () => {
+      this.#sockets.delete(from);
+      pass(0, () => to.destroySoon());
+    });
+  }
 }

@@ -63,7 +63,10 @@ export class Sender {
     this.#beganMs = this.#nowMs;
   }
 
-  /** Offers run a window ahead of the states, so that the line is busy while their responses come. A large state begins only when no other key waits. */
+  /**
+   * Offers run a window ahead of the states, so that the line is busy while their responses come. A large state begins only
+   * when the other keys no longer fill a batch.
+   */
   offer(): void {
     const [{ scope }, { pace, backlog }] = [this.agreement.channel, this];
     while (!this.#isSpacing && this.#open < linkLimits.batchesMax) {
@@ -76,7 +79,9 @@ export class Sender {
       for (const key of keys) if (key.isAsked) this.#askedBytes -= offerBytesOf(key);
       scope.start(this.#send(keys, bytes), this.onProgress);
       this.#isSpacing = keys.length < linkLimits.batchKeysMax && bytes < batchBytes / 2;
-      if (this.#isSpacing) scope.after(SPACING_MS, () => this.#endSpacing());
+      if (!this.#isSpacing) continue;
+      scope.after(SPACING_MS, () => this.#endSpacing());
+      this.#offerLarge();
     }
   }
 

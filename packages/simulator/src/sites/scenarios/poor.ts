@@ -1,4 +1,4 @@
-/** Links on slow lines that break (I1060 to I1066). A rate in bytes per millisecond is one in kbit/s divided by 8. */
+/** Links on slow lines that break (I1060 to I1064). A rate in bytes per millisecond is one in kbit/s divided by 8. */
 import type { LinkView } from "@kvorum/core";
 import { sleep, until, type Errand } from "../../workload/errands.js";
 import type { Line } from "../line.js";
@@ -13,7 +13,8 @@ export const poor: readonly LinkedScenario[] = [
       const line = yield* scene.join(b, a);
       const mend = line.cut();
       const keys = yield* fill(scene, a, "k", 100, 1_000);
-      line.bytesPerMs = 4;
+      // TCP takes the rest.
+      line.bytesPerMs = 3.7;
       mend();
       yield* scene.within(40_000, "100 kB", () => hasAll(b, keys));
       const large = yield* fill(scene, a, "large", 1, 400_000);
@@ -21,7 +22,19 @@ export const poor: readonly LinkedScenario[] = [
       const [down, up] = [yield* fill(scene, a, "down", 1), yield* fill(scene, b, "up", 1)];
       yield* scene.within(12_000, "a key in each direction", () => hasAll(b, down) && hasAll(a, up));
       yield* scene.within(20_000, "a reason", () => says(a, b, ({ reason }) => reason.includes("value of 400 kB")));
-      yield* scene.within(80_000, "the large value", () => hasAll(b, large));
+      yield* scene.within(90_000, "the large value", () => hasAll(b, large));
+    },
+  },
+  {
+    name: "a large value crosses while small keys keep coming",
+    finds: {},
+    *play(scene, a, b) {
+      yield* scene.join(b, a);
+      const stream = scene.world.begin(fill(scene, a, "k", 250));
+      yield* sleep(100);
+      const large = yield* fill(scene, a, "large", 1, 900_000);
+      yield* until(() => hasAll(b, large));
+      yield* scene.within(0, "the large value before the last small key", () => !stream());
     },
   },
   {
