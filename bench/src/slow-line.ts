@@ -1,12 +1,17 @@
-/** A TCP load balancer behind a line with a round trip and a speed, which a test can break. Each connection goes to the next port. */
+/** A TCP load balancer behind a line with a round trip and a speed, which a test or benchmark can break. Each connection goes to the next port. */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 
-const PACKET_BYTES = 8 * 1024;
+/** A packet takes a tenth of a second at most. */
+const PACKET = { bytes: 8 * 1024, ms: 100 };
 
 export class SlowLine implements Disposable {
   roundTripMs = 0;
   bytesPerMs = Infinity;
+  /** Each connection is cut after this time. */
+  lifeMs = Infinity;
+  /** What has crossed, in both directions. */
+  bytes = 0;
   /** While it is set, connections are reset at once. */
   isOffline = false;
   /** The connections that were accepted so far. */
@@ -55,6 +60,7 @@ export class SlowLine implements Disposable {
     const port = this.ports[this.dials++ % this.ports.length] as number;
     if (this.isOffline) return void client.resetAndDestroy();
     const server = connect({ host: "127.0.0.1", port, noDelay: true, allowHalfOpen: true });
+    if (this.lifeMs !== Infinity) setTimeout(() => [client, server].map((end) => end.destroy()), this.lifeMs).unref();
     // TCP's own handshake takes one round trip.
     this.#carry(client, server, performance.now() + this.roundTripMs, () => false);
     this.#carry(server, client, 0, (chunk) => this.losesResponse?.(chunk) === true);
@@ -66,18 +72,22 @@ export class SlowLine implements Disposable {
       freeAtMs = Math.max(freeAtMs, performance.now()) + bytes / this.bytesPerMs;
       const arrivesMs = freeAtMs + this.roundTripMs / 2;
       last = last.then(async () => {
-        const leftMs = arrivesMs - performance.now();
+        const leftMs = to.destroyed ? 0 : arrivesMs - performance.now();
         if (leftMs > 0) await new Promise((resolve) => setTimeout(resolve, leftMs));
-        if (!this.#frozen.has(from)) deliver();
+        if (!this.#frozen.has(from) && !to.destroyed) deliver();
       });
     };
     this.#sockets.add(from);
     from.on("error", () => {});
     from.on("data", (chunk: Buffer) => {
       if (loses(chunk)) return void from.destroy();
-      for (let at = 0; at < chunk.length; at += PACKET_BYTES) {
-        const packet = chunk.subarray(at, at + PACKET_BYTES);
-        pass(packet.length, () => to.write(packet));
+      const size = Math.min(PACKET.bytes, Math.ceil(this.bytesPerMs * PACKET.ms));
+      for (let at = 0; at < chunk.length; at += size) {
+        const packet = chunk.subarray(at, at + size);
+        pass(packet.length, () => {
+          this.bytes += packet.length;
+          to.write(packet);
+        });
       }
     });
     from.on("end", () => pass(0, () => to.end()));

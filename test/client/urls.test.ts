@@ -15,7 +15,7 @@ import { useCluster } from "../support/cluster.js";
 import { runNginx } from "../support/nginx.js";
 import { freePort } from "../support/node.js";
 import { kvorum } from "../support/program.js";
-import { SlowLine } from "../support/slow-line.js";
+import { SlowLine } from "../../bench/src/slow-line.js";
 import { until } from "../support/until.js";
 
 const BUCKETS = ["counts", "seats", "files", "_locks"];

@@ -6,7 +6,7 @@ import { positive, whole } from "../arguments.js";
 import { Cluster, KVORUM, runNode } from "../cluster.js";
 import { median } from "../median.js";
 import { machine, markdown } from "../output.js";
-import { slowLine } from "../slow-line.js";
+import { SlowLine } from "../slow-line.js";
 
 const IN_FLIGHT = 64;
 const VALUE = "x".repeat(1024);
@@ -24,7 +24,7 @@ const [seconds, rounds] = [positive("--seconds", flags.seconds), whole("--rounds
 
 const [here, there] = [await Cluster.start(members), await Cluster.start(members)];
 const [writer, reader] = [await here.connect(), await there.connect()];
-const line = await slowLine(here.basePort, delayMs);
+const line = Object.assign(await SlowLine.to(here.basePort), { roundTripMs: 2 * delayMs });
 const figures = new Map<string, number[]>();
 let keys = 0;
 
