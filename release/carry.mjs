@@ -67,7 +67,7 @@ async function writeSharedEntries(workspace, to) {
   mkdirSync(join(to, "shared"));
   // In dist/, from where Node.js finds the carried packages.
   const firstCopy = "../dist/first-copy.js";
-  await bundleModules(join(folder, "dist"), join(to, "dist"), [
+  await bundleModules(workspace, join(to, "dist"), [
     ...entries.map(([, entry], at) => `import * as entry${at} from ".${entry.default}";`),
     `const key = Symbol.for("${manifest.name} ${digestOf(workspace)}");`,
     `export const entries = (globalThis[key] ??= [${entries.map((_, at) => `entry${at}`).join(", ")}]);`,
@@ -86,7 +86,8 @@ async function writeSharedEntries(workspace, to) {
 }
 
 /** Writes first-copy.js: these lines, with the modules that they import. Node.js takes longer to find hundreds of modules than to run them. */
-async function bundleModules(resolveDir, outdir, lines) {
+async function bundleModules({ folder, manifest }, outdir, lines) {
+  const resolveDir = join(folder, "dist");
   await build({
     ...{
       stdin: { contents: lines.join("\n"), resolveDir },
@@ -94,7 +95,9 @@ async function bundleModules(resolveDir, outdir, lines) {
       outdir,
       entryNames: "first-copy",
     },
-    ...{ bundle: true, splitting: true, packages: "external", format: "esm", ...COMPACT },
+    ...{ bundle: true, splitting: true, packages: "external", format: "esm" },
+    // Node.js prints the line that threw an uncaught error, and programs get their errors from the client.
+    ...(manifest.private && COMPACT),
   });
 }
 

@@ -3,10 +3,20 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { collectLicences } from "../packages/server/licences.js";
-import { build, COMPACT } from "./shipped.mjs";
+import { build } from "./shipped.mjs";
 
 /** No public type may come from these, since the copies have no declarations. */
-export const VENDORED = ["@aws-sdk/client-s3", "@peculiar/x509", "diff", "papaparse", "prom-client", "zod"];
+export const VENDORED = [
+  "@aws-sdk/client-s3",
+  "@peculiar/x509",
+  "cli-table3",
+  "commander",
+  "diff",
+  "papaparse",
+  "prom-client",
+  "smol-toml",
+  "zod",
+];
 /** These keep state that all their users in a process must share. */
 const SHARED = ["@opentelemetry/api", "reflect-metadata"];
 
@@ -22,7 +32,15 @@ export async function vendor(name, folder, modules) {
   const footer = { js: `0 && (module.exports = { ${names.map((each) => `${each}: _`).join(", ")} });` };
   await build({
     ...{ stdin: { contents: `module.exports = require("${name}");`, resolveDir: folder }, outfile, footer },
-    ...{ bundle: true, external: SHARED, format: "cjs", plugins: [licences.plugin], ...COMPACT },
+    ...{
+      bundle: true,
+      external: SHARED,
+      format: "cjs",
+      plugins: [licences.plugin],
+      minify: true,
+      keepNames: true,
+      lineLimit: 200,
+    },
   });
   appendFileSync(outfile, licences.comment());
   writeFileSync(

@@ -18,6 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect } from "vitest";
+import { isLong } from "../../packages/core/test/counts.js";
 import { bin, cleanEnvironment, SHORT_LIVED, type ProgramOptions } from "./program.js";
 
 /** Go compiles its libraries at the first use. */
@@ -118,7 +119,7 @@ interface Block {
   readonly code: string;
 }
 
-/** The page's blocks, without those in a language that can't run here. */
+/** The page's blocks, without those in a language that can't run here. Only the long run has the time for Go to compile its libraries. */
 function blocksOf(page: string): readonly Block[] {
   const missing = Object.entries(languages)
     .filter(([language]) => page.includes(`\`\`\`${language}\n`))
@@ -126,6 +127,7 @@ function blocksOf(page: string): readonly Block[] {
     .map(([language]) => language);
   return [...page.matchAll(/^```(sh|python|go)\n([\s\S]*?)^```$/gm)]
     .map(([, language = "", code = ""]) => ({ language, code }))
+    .filter(({ language }) => isLong || language !== "go")
     .filter(({ language }) => {
       if (missing.includes(language)) console.warn(`a block in ${language} is left out, which is not installed here`);
       return !missing.includes(language);

@@ -26,9 +26,11 @@ const BLOCK = /^ *```(.*)\n([\s\S]*?)^ *```$/gm;
 
 /** What must change in a page before it can run. */
 const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
-  // test/cluster-backup.test.ts tries S3 and intervals, and test/restore-elsewhere.test.ts starts the restored members.
+  // test/cluster-backup.test.ts tries S3, intervals and the rehearsal of an encrypted backup, and test/restore-elsewhere.test.ts starts the restored members.
   "docs/guide/backups.md": (text) =>
-    text.replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./").replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start ).*$/gm, ""),
+    text
+      .replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./")
+      .replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start | --key .*--rehearse).*$/gm, ""),
   // test/telemetry.test.ts loads the file for nodes. The short program for operators has no types.
   "docs/guide/observability.md": (text) => text.replace("```cjs", "```text").replace("```js\n", "$&// @ts-nocheck\n"),
 };

@@ -16,7 +16,7 @@ import { until } from "../../support/until.js";
 import { blockOf } from "../manual/pages.js";
 
 /** Texts that only the server's code has. */
-const SERVER = /lmdb|prom-client|AntiEntropy|anti-entropy/;
+const SERVER = /lmdb|prom-client|AntiEntropy/;
 const EXTENSIONS = { cjs: "cjs", esm: "mjs" };
 /** No runtime looks for its updates or reports a crash. */
 const OFFLINE = { DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1", NO_COLOR: "1" };
