@@ -28,6 +28,16 @@ describe("sites of two releases", { timeout: 120_000 }, () => {
     const { token } = await send(urlOf(host), "PUT", `links/${caller}`, { buckets: [caller] });
     await send(urlOf(caller), "PUT", `links/${caller}`, { to: urlOf(host), token });
     await expectReplicated(caller, urlOf(caller), urlOf(host));
+
+    // Release 0.3 knows no pieces, and a resync asks it about keys without their sizes (I1060).
+    const texts = [300_000, ...Array.from({ length: 20 }, () => 3_000)].map((length) => "x".repeat(length));
+    for (const site of [caller, host])
+      await Promise.all(texts.map((text, at) => edit(urlOf(site), `${caller}/${site}${at}`, { text })));
+    await send(urlOf(caller), "POST", `links/${caller}/resync`, {});
+    const { now } = await send(urlOf("today"), "GET", "links");
+    await until("the sites are in sync", async () => (await linkAt(urlOf("today"), caller)).syncedAt > now);
+    expect((await documentAt(urlOf(host), `${caller}/${caller}0`)).value.text).toBe(texts[0]);
+    expect((await documentAt(urlOf(caller), `${caller}/${host}0`)).value.text).toBe(texts[0]);
   });
 
   it.each([{ prefix: "shop7/" }, { readOnly: true }])("a caller of 0.3.0 is refused for %o", async (narrowing) => {

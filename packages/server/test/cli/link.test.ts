@@ -66,7 +66,7 @@ test("add sends one request, with time for each address, and warns of --merge", 
   const add = "add hq --to a,b --to c --merge --insecure";
   await link(`${add} --link-token -`, { stdin: Buffer.from(`\ufeff${TOKEN}\r\n`, "utf16le") });
   expect((await link(add, { env: { KVORUM_LINK_TOKEN: TOKEN } })).err).toContain("a deleted key returns");
-  const sent = ["PUT", "/v1/links/hq", { to: "a,b,c", token: TOKEN, merge: true, insecure: true }, 200, 90_000];
+  const sent = ["PUT", "/v1/links/hq", { to: "a,b,c", token: TOKEN, merge: true, insecure: true }, 200, 255_000];
   expect(submit.mock.calls).toEqual([sent, sent]);
 });
 

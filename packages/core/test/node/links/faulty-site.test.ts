@@ -157,6 +157,27 @@ test("floods of offers, checkpoints, frames and calls end the connection", () =>
   expect(mock.call().send("k", one({}))).toBe("");
 });
 
+test("pieces beyond the granted room, and spans that no feed has, end the connection", () => {
+  const { sites, mock } = world();
+  const piece = (...bytes: number[]) => mock.say({ kind: "piece", batch: 1, bytes: Uint8Array.from(bytes) });
+  const granted = () => [mock.offer("b/k", 10), mock.await("wanted")];
+  const span = (after: bigint, last: bigint) =>
+    mock.say({ ...CHECKPOINT, cursors: [{ ...CURSOR, end: 9n, spans: [{ after, last }] }] });
+  const breaches: [() => unknown, string][] = [
+    [() => piece(), "unexpected piece"],
+    [() => [granted(), piece(1, 0, 0, 0)], "a message of 16777216 bytes"],
+    [() => [granted(), piece(0, 0, 0, 1, 2)], "unexpected piece"],
+    [() => span(5n, 4n), "spans that no feed has"],
+    [() => span(5n, 10n), "spans that no feed has"],
+  ];
+  for (const [act, reason] of breaches) {
+    mock.call();
+    act();
+    sites.timeline.run(10);
+    expect(mock.halt).toContain(reason);
+  }
+});
+
 test("a site that drags out a huge state holds up no other link, and the reaping of one partition", () => {
   const { sites, hq, mock } = world();
   const remove = (key: string) =>
