@@ -17,12 +17,15 @@ import type { Transport } from "../src/transports/transport.js";
 export * from "../src/testing.js";
 export { memoryNode } from "../src/testing/memory-node.js";
 
+/** Some tests replace the original. */
+const connect = RawClient.connect.bind(RawClient);
+
 /** A test with a clock of its own is about the node, which stays in memory. */
 export async function startMemoryNode(clock?: Clock): Promise<Transport> {
   if (clock !== undefined) return startInMemory(clock);
   const data = await mkdtemp(join(tmpdir(), "kvorum-url-"));
   const node = await open({ name: "memory", data, http: "127.0.0.1:0", partitions: 64, log: () => {} });
-  const client = await RawClient.connect([`http://${node.http}`]);
+  const client = await connect([`http://${node.http}`]);
   const close = client.close.bind(client);
   client.close = async () => {
     await close();

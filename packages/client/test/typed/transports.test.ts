@@ -201,7 +201,8 @@ describe("a subscriber of the client's diagnostics channel", () => {
       ["list-keys", undefined],
     ]);
     expect(ended[2]).toMatchObject({
-      ...{ bucket: "notes", siblings: 2, retries: 2, hedged: false, target: "embedded" },
+      ...{ bucket: "notes", siblings: 2, retries: 2, hedged: false },
+      target: expect.stringMatching(/^embedded$|^http:/),
       quorum: { needed: 1, received: 1, fallbacks: 0 },
     });
     expect(ended[2]?.durationMs).toBeGreaterThan(1);
