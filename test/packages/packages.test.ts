@@ -99,6 +99,8 @@ async function compile(project: string, files: readonly string[], types: string,
 /** The command, the types, and a program with an embedded node, a cluster of `nodes` processes and its console. */
 async function expectWorking(project: string, client: string, nodes: number): Promise<void> {
   expect(await run(project, "npx", "--no", "--", "kvorum", "--version")).toContain(version);
+  // No page of the manual loads the carried library for certificates.
+  await run(project, "node_modules/.bin/kvorum", "certs", "init", "--dir", mkdtempSync(join(project, "certs-")));
   if (isLong) await compile(project, [copyProgram(project, "program.ts", client)], "node");
   const smoke = copyProgram(project, "smoke.mjs", client);
   expect(await run(project, process.execPath, smoke, String(nodes))).toContain("works on Node");
