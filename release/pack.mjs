@@ -16,7 +16,7 @@ export const tarballOf = ({ name, version }) => `${name.replace("@", "").replace
 
 /** Writes a package into the folder `to` as users get it: it carries our other packages and its largest dependencies. */
 async function assemble(workspace, to) {
-  const { folder, manifest } = workspace;
+  const { folder } = workspace;
   const dependencies = dependenciesOf(workspace);
   // npm signs where a package was built only if its manifest names the repository, which a build on GitHub knows.
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name } = process.env;

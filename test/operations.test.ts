@@ -62,8 +62,11 @@ test("a linter finds no mistake in the OpenAPI document", async () => {
   const linter = fileURLToPath(new URL("../node_modules/.bin/redocly", import.meta.url));
   const { stdout } = spawnSync(linter, ["lint", "--format", "json", path], { env, encoding: "utf8" });
   // The linter does not know that a WebSocket succeeds with 101.
-  const upgrade = { ruleId: "operation-2xx-response", location: [{ pointer: "#/paths/~1v1~1link/get/responses" }] };
-  expect(JSON.parse(stdout)).toMatchObject({ totals: { errors: 0, warnings: 1 }, problems: [upgrade] });
+  const problems = ["link", "client"].map((name) => ({
+    ruleId: "operation-2xx-response",
+    location: [{ pointer: `#/paths/~1v1~1${name}/get/responses` }],
+  }));
+  expect(JSON.parse(stdout)).toMatchObject({ totals: { errors: 0, warnings: 2 }, problems });
 });
 
 test("a request is found in the log by the id that its client gave", async () => {

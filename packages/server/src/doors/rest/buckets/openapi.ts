@@ -24,7 +24,7 @@ export const bucketOperations: readonly OperationDescription[] = [
     responses: {
       "200": {
         description: "A page of keys, or with values=true of entries",
-        content: oneOf(["KeyPage", "EntryPage"]),
+        content: oneOf("KeyPage", "EntryPage"),
       },
       ...problems(...read),
     },

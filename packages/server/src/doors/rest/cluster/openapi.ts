@@ -19,7 +19,7 @@ export const clusterOperations: readonly OperationDescription[] = [
     summary: "The owners of every partition; with a bucket and a key, the place of that key",
     parameters: [parameters.bucketInQuery, parameters.keyInQuery, parameters.sort],
     responses: {
-      "200": { description: "The ring, or a place", content: oneOf(["Ring", "Place"]) },
+      "200": { description: "The ring, or a place", content: oneOf("Ring", "Place") },
       ...problems("bad-parameter"),
     },
   },

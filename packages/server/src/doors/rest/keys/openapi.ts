@@ -7,9 +7,9 @@ import {
   bytesContent,
   json,
   jsonContent,
-  oneOf,
   problems,
   read,
+  referenceTo,
   withoutContent,
   write,
   type OperationDescription,
@@ -37,8 +37,8 @@ const asEnvelope = {
 };
 const envelope = jsonContent("Envelope", ENVELOPE_TYPE);
 /** Generators read a response as its first type, so that one has both schemas. */
-const orEnvelope = (name: "ExplainedWrite" | "Problem", type?: string) => ({
-  ...oneOf(["Envelope", name], type),
+const orEnvelope = (name: "ExplainedWrite" | "Problem", type = "application/json") => ({
+  [type]: { schema: { anyOf: [referenceTo("Envelope"), referenceTo(name)] } },
   ...envelope,
 });
 const decisionContext: parameters.Parameter = {

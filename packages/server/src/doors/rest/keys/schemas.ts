@@ -166,11 +166,12 @@ export const kvorumPatch = z.strictObject({
 });
 
 /** Generators make a class of a schema with `allOf`, and choose a request's Content-Type by the class of its body. */
-const bodyOf = (description: string, schema = {}) => z.unknown().meta({ description, allOf: [schema] });
+const bodyOf = (description: string, type = ["object", "array", "string", "number", "boolean", "null"]) =>
+  z.unknown().meta({ description, allOf: [{ type }] });
 
 /** Only for the OpenAPI document. */
 export const jsonBodies = {
   JsonValue: bodyOf("Any JSON"),
   MergePatch: bodyOf("A JSON Merge Patch (RFC 7396)"),
-  PathDecision: bodyOf("The chosen value for each path", { type: ["object", "array"] }),
+  PathDecision: bodyOf("The chosen value for each path", ["object", "array"]),
 };

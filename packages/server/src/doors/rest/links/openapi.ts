@@ -22,7 +22,7 @@ export const linkOperations: readonly OperationDescription[] = [
     tags,
     summary: "Invite another site, or call one that has invited this one. Repeating it renews token or address",
     parameters,
-    requestBody: { required: true, content: oneOf(["LinkInvitation", "LinkOrder"]) },
+    requestBody: { required: true, content: oneOf("LinkInvitation", "LinkOrder") },
     responses: {
       "200": json("NewLink", "The link"),
       ...problems(...changed, "too-large", "link-refused", "bucket-linked"),

@@ -69,9 +69,13 @@ export function bytesContent(...otherTypes: readonly string[]): NonNullable<Resp
 }
 
 export function jsonContent(name: DocumentName, type = "application/json"): NonNullable<Response["content"]> {
-  return { [type]: { schema: { $ref: `#/components/schemas/${name}` } } };
+  return { [type]: { schema: referenceTo(name) } };
 }
 
-export function oneOf(names: readonly DocumentName[], type = "application/json"): NonNullable<Response["content"]> {
-  return { [type]: { schema: { oneOf: names.map((name) => ({ $ref: `#/components/schemas/${name}` })) } } };
+export function oneOf(...names: readonly DocumentName[]): NonNullable<Response["content"]> {
+  return { "application/json": { schema: { oneOf: names.map(referenceTo) } } };
+}
+
+export function referenceTo(name: DocumentName): { readonly $ref: string } {
+  return { $ref: `#/components/schemas/${name}` };
 }
