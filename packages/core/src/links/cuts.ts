@@ -46,6 +46,10 @@ export class Cuts {
     if (this.isTooLarge(bytes)) [this.#limit, this.#trials] = [undefined, 0];
   }
 
+  get hasLimit(): boolean {
+    return this.#limit !== undefined;
+  }
+
   isTooLarge(bytes: number): boolean {
     return this.#limit !== undefined && bytes >= this.#limit.bytes;
   }

@@ -10,7 +10,7 @@ import { parseLike } from "./shapes.js";
 /** Transports agree on this name before the first frame. */
 export const LINK_PROTOCOL = "kvorum-link.1";
 
-/** What a site knows of the messages. 1 is release 0.3, and 2 adds pieces and spans. */
+/** What a site knows of the messages. 1 is release 0.3, and 2 adds pieces, spans and `held`. */
 export const LINK_REVISION = 2;
 
 /** The digest is 0 if members have named different states. A size of 0 only asks whether the state is wanted. */
@@ -45,6 +45,8 @@ interface Fields {
   /** The next bytes of a large `states`, so that other messages can pass it. `batch` counts the pieces. */
   piece: { batch: number; bytes: Uint8Array };
   got: { batch: number };
+  /** The first keys that the sender holds back as too large for the connection, for the receiver's status. Sent when they change. */
+  held: { keys: readonly Offered[] };
 }
 
 export type LinkMessage<Kind extends keyof Fields = keyof Fields> = {
@@ -57,6 +59,15 @@ interface Codec<T> {
 }
 
 const TEXT_CHARS_MAX = 500;
+
+const offered: Codec<Offered> = {
+  write(writer, { id, digest, bytes }) {
+    writer.blob(id);
+    writer.u64(digest);
+    writer.uvarint(bytes);
+  },
+  read: (reader) => ({ id: reader.blob(), digest: reader.u64(), bytes: reader.uvarint() }),
+};
 
 /** Append only: a message begins with its kind's place here. */
 const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
@@ -86,14 +97,7 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
     },
     read: (reader) => ({ state: readOneOf(reader, haltStates), reason: plainText(reader.string()) }),
   },
-  offer: ofBatch<"keys", Offered>("keys", {
-    write(writer, { id, digest, bytes }) {
-      writer.blob(id);
-      writer.u64(digest);
-      writer.uvarint(bytes);
-    },
-    read: (reader) => ({ id: reader.blob(), digest: reader.u64(), bytes: reader.uvarint() }),
-  }),
+  offer: ofBatch<"keys", Offered>("keys", offered),
   wanted: ofBatch<"places", number>("places", {
     write: (writer, place) => writer.uvarint(place),
     read: (reader) => reader.uvarint(),
@@ -146,6 +150,10 @@ const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
     read: (reader) => ({ batch: reader.uvarint(), bytes: reader.blob() }),
   },
   got: { write: (writer, { batch }) => writer.uvarint(batch), read: (reader) => ({ batch: reader.uvarint() }) },
+  held: {
+    write: (writer, { keys }) => writeList(writer, keys, (key) => offered.write(writer, key)),
+    read: (reader) => ({ keys: readList(reader, () => offered.read(reader), linkLimits.failedKeysShown) }),
+  },
 };
 
 const kinds = Object.keys(codecs) as (keyof Fields)[];

@@ -22,7 +22,7 @@ export interface LinkStatus {
   readonly syncedAt: number | null;
   /** Since `syncedAt`, or since the link got its token. */
   readonly lagSeconds: number;
-  /** The first few of `failedCount` keys of this site that do not cross. They are tried again. */
+  /** The first few of `failedCount` keys that do not cross. They are tried again. */
   readonly failedKeys: readonly {
     readonly bucket: string;
     readonly key: string;

@@ -31,7 +31,7 @@ export interface LinkView extends Narrowing {
   readonly syncedAtMs: number;
   /** Since `syncedAtMs`, or since the link got its token. */
   readonly lagMs: number;
-  /** The first few of `failedCount` keys of this site that do not cross. */
+  /** The first few of `failedCount` keys that do not cross: this site's, and those that the other holds back as too large. */
   readonly failedKeys: readonly FailedKey[];
   readonly failedCount: number;
   /** The states that this connection has carried, and an estimate of those that wait on both sides, or without a connection on this one. */

@@ -1,10 +1,10 @@
 /** A connection after its handshake. It checks the other site's position, and then runs both directions. */
 import { durationText } from "../../base/duration-text.js";
 import { namesOf } from "../../base/key-id.js";
-import { Backlog, isFailing } from "../../links/backlog.js";
+import { Backlog, isFailing, type WaitingKey } from "../../links/backlog.js";
 import type { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
-import { plainText, type LinkMessage } from "../../links/messages.js";
+import { plainText, type LinkMessage, type Offered } from "../../links/messages.js";
 import type { SiteNames } from "../membership/site-names.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { unexpected } from "./channel.js";
@@ -40,6 +40,8 @@ export class Exchange {
   #agedAtMs = -Infinity;
   #isReady = false;
   #isOtherReady = false;
+  #toldHeld = "";
+  #otherHeld: readonly Offered[] = [];
 
   constructor(
     readonly options: ExchangeOptions,
@@ -88,7 +90,9 @@ export class Exchange {
     if (this.isFlowing) this.#tellSites();
     this.#sender.offer();
     this.#feeds.poll();
-    if (this.isFlowing) this.#checkpoints.sendIfDue();
+    if (!this.isFlowing) return;
+    this.#tellHeld();
+    this.#checkpoints.sendIfDue();
   }
 
   report(): Partial<LinkReport> {
@@ -105,21 +109,40 @@ export class Exchange {
   }
 
   #failures(): Omit<Unsent, "keysLeft"> {
-    const failing = this.#backlog.keys.filter((key) => isFailing(key) || this.cuts.isTooLarge(key.bytes));
-    const failedKeys = failing.slice(0, linkLimits.failedKeysShown).map((failed) => {
-      const { bucket, key, sort = "" } = namesOf(this.options.environment.primitives, failed.id);
-      const reason = isFailing(failed)
-        ? plainText(failed.problem, 200)
-        : `its ${sizeText(failed.bytes)} are too large for a connection that ends so soon; it is sent when the connection is faster or lasts longer`;
-      return { bucket, key: plainText(key, NAME_CHARS), sort: plainText(sort, NAME_CHARS), reason };
+    const own = this.#keysThat((key) => isFailing(key) || this.cuts.isTooLarge(key.bytes));
+    const failing = [
+      ...own.map((key) => ({ id: key.id, reason: isFailing(key) ? key.problem : tooLargeText("a", key.bytes) })),
+      ...this.#otherHeld.map(({ id, bytes }) => ({ id, reason: tooLargeText("the other site's", bytes) })),
+    ];
+    const failedKeys = failing.slice(0, linkLimits.failedKeysShown).map(({ id, reason }) => {
+      const { bucket, key, sort = "" } = namesOf(this.options.environment.primitives, id);
+      const names = { bucket, key: plainText(key, NAME_CHARS), sort: plainText(sort, NAME_CHARS) };
+      return { ...names, reason: plainText(reason, 200) };
     });
     return { failedKeys, failedCount: failing.length };
+  }
+
+  /** Each key once: while it crosses, it also waits if another owner has named it since. */
+  #keysThat(holds: (key: WaitingKey) => boolean): WaitingKey[] {
+    return [...new Map(this.#backlog.keys.filter(holds).map((key) => [key.name, key])).values()];
+  }
+
+  /** The operator of a device may have no access to the status of the site that sends. */
+  #tellHeld(): void {
+    const held = this.cuts.hasLimit ? this.#keysThat(({ bytes }) => this.cuts.isTooLarge(bytes)) : [];
+    const shown = held.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, linkLimits.failedKeysShown);
+    const [{ channel }, names] = [this.agreement, shown.map(({ name }) => name).join()];
+    if (names === this.#toldHeld || !channel.isCurrent) return;
+    this.#toldHeld = names;
+    channel.send({ kind: "held", keys: shown.map(({ id, bytes }) => ({ id, bytes, digest: 0n })) });
   }
 
   /** Why the link is behind although nothing fails. Empty while keys cross briskly. */
   #delay(): string {
     const [{ channel }, { large, pace }] = [this.agreement, this.#sender];
     const nowMs = this.options.environment.clock.monotonicMs();
+    if (nowMs - channel.heardAtMs > NOTICED_MS)
+      return `the other site has been silent for ${durationText(nowMs - channel.heardAtMs)}; the connection may be lost`;
     if ([...channel.claimsSinceMs.values()].some((sinceMs) => nowMs - sinceMs > NOTICED_MS))
       return "a batch waits for memory that other slow links are using";
     const rate = pace.bytesPerSecond > 0 ? `, at about ${sizeText(pace.bytesPerSecond)}/s` : "";
@@ -153,12 +176,21 @@ export class Exchange {
         return this.#receiver.offer(message);
       case "checkpoint":
         return this.#checkpoints.checkpoint(message);
+      case "held":
+        if (message.keys.some(({ id }) => this.options.linked.offerProblem(this.agreement.link, id) !== undefined))
+          throw unexpected(message);
+        this.#otherHeld = message.keys;
+        return;
       case "sites":
         return this.options.siteNames.hear(this.agreement.link, this.agreement.other.name, message.instances);
       default:
         throw unexpected(message);
     }
   }
+}
+
+function tooLargeText(whose: string, bytes: number): string {
+  return `${whose} value of ${sizeText(bytes)} is too large for a connection that ends so soon; it is sent when the connection is faster or lasts longer`;
 }
 
 function sizeText(bytes: number): string {

@@ -301,7 +301,7 @@ export class Links implements LinkApi {
       oldest?.handshake.channel.halt({ state: "offline", reason: "the site has called again" });
     if (options.canServe() && options.linkFacts.get(link.id) === link)
       channel.scope.start(this.#open(connection, running));
-    else channel.halt(NOT_READY);
+    else channel.halt(CATCHING_UP);
     return channel;
   }
 
@@ -340,6 +340,10 @@ const NEXT_CALL = "its next call of the other site";
 const STOPPED: Halt = { state: "offline", reason: "a member has stopped" };
 const REMOVED: Halt = { state: "blocked", reason: "the other site has removed the link" };
 const NOT_READY: Halt = { state: "offline", reason: "too few members of a site are ready" };
+const CATCHING_UP: Halt = {
+  state: "offline",
+  reason: "the member that was called is starting, or catching up with its cluster; a later call may succeed",
+};
 const NO_TOKEN: Halt = {
   state: "blocked",
   reason: "this site can't read the link's token, as after a restore; repeat `kvorum link add`",

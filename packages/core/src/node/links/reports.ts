@@ -163,8 +163,8 @@ function termsText({ terms }: SiteLink): string {
 function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state" | "reason"> {
   if (last !== undefined)
     return isConnected(last) ? { state: "offline", reason: `${last.via} held the connection, and is down` } : last;
-  const reason = isCalling(link) ? "connecting" : "the other site has not called yet";
-  return { state: link.pairing === undefined ? "waiting" : "offline", reason };
+  const [state, when] = link.pairing === undefined ? (["waiting", "yet"] as const) : (["offline", "again"] as const);
+  return { state, reason: isCalling(link) ? "connecting" : `the other site has not called ${when}` };
 }
 
 function adviceFor(link: SiteLink, restored: Halt | undefined): string {

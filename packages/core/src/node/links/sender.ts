@@ -88,17 +88,19 @@ export class Sender {
   /** Tells the link what the end of this connection has shown. */
   end(): void {
     const endMs = this.agreement.channel.heardAtMs;
-    this.cuts.ended(this.#qualityAt(endMs), endMs, this.#open > 0, this.large);
+    this.cuts.ended(this.#quality, endMs, this.#open > 0, this.large);
   }
 
-  #qualityAt(nowMs: number): Quality {
-    return { windowBytes: this.pace.windowBytes, roundTripMs: this.pace.roundTripMs, ageMs: nowMs - this.#beganMs };
+  /** A silent connection does not age: it may be lost already. */
+  get #quality(): Quality {
+    const ageMs = this.agreement.channel.heardAtMs - this.#beganMs;
+    return { windowBytes: this.pace.windowBytes, roundTripMs: this.pace.roundTripMs, ageMs };
   }
 
   #offerLarge(): void {
     if (this.#hasLargeBatch) return;
     const nowMs = this.#nowMs;
-    const choose = (due: WaitingKey[]): WaitingKey | undefined => this.cuts.choose(due, this.#qualityAt(nowMs), nowMs);
+    const choose = (due: WaitingKey[]): WaitingKey | undefined => this.cuts.choose(due, this.#quality, nowMs);
     const key = this.backlog.takeLarge(nowMs, this.pace.windowBytes, choose);
     if (key === undefined) return;
     this.#hasLargeBatch = true;

@@ -87,3 +87,19 @@ test("a link that holds tombstones is named, and is a risk only while it is behi
   const lines = [expect.stringMatching(/till is offline, lags by .* holds tombstones.*kvorum link remove till/)];
   expect(risk()).toMatchObject({ ok: false, okWithoutLinks: true, linksAtRisk: ["till"], lines });
 });
+
+test("a connection that is lost without a reset is not blamed on the other site", () => {
+  const sites = new Sites();
+  const [hq] = [sites.found("hq", 1), sites.found("till", 1)];
+  hq.put("n1", "k", "1");
+  sites.link("till", "hq");
+  sites.timeline.until(() => sites.status("hq", "till").via !== "", 10_000, "a connection", 1);
+  sites.isCut = true;
+  sites.timeline.run(10_000);
+  expect(sites.status("hq", "till").reason).toMatch(/silent for \d+ s; the connection may be lost/);
+
+  hq.stop("n1");
+  hq.start("n1");
+  hq.settle();
+  expect(sites.status("hq", "till")).toMatchObject({ state: "offline", reason: "the other site has not called again" });
+});

@@ -21,15 +21,19 @@ export function linkTable({ colours, invocation }: Cli, links: readonly LinkStat
 
 /** Such as `syncing: about 1,200 keys to compare`. It has another site's words, so it must be made printable. */
 export function stateText(link: LinkStatus): string {
-  const details = detailsOf(link);
+  const [first] = link.failedKeys;
+  const details = detailsOf(
+    link,
+    first === undefined ? "" : ` (${shownNames(first)}${link.failedCount > 1 ? ", …" : ""})`,
+  );
   return details === "" ? link.state : `${link.state}: ${details}`;
 }
 
-function detailsOf({ state, reason, via, keysLeft, failedCount }: LinkStatus): string {
+function detailsOf({ state, reason, via, keysLeft, failedCount }: LinkStatus, names = ""): string {
   const keys = plural(keysLeft, "key");
   const left =
     state !== "live" && keysLeft > failedCount && (via === null ? `${keys} to send` : `about ${keys} to compare`);
-  const failed = failedCount > 0 && `${plural(failedCount, "key does", "keys do")} not cross`;
+  const failed = failedCount > 0 && `${plural(failedCount, "key does", "keys do")} not cross${names}`;
   return [left, failed, reason].filter(Boolean).join("; ");
 }
 

@@ -38,7 +38,7 @@ export function sharersOf({ lines }: World, site: Site, key: string): Site[] {
 /** Offers are the only messages that name keys. */
 export function watchOffers(line: Line, { ledger, faulty }: World): void {
   line.listeners.add((message, from) => {
-    if (message.kind !== "offer" || faulty.has(from)) return;
+    if ((message.kind !== "offer" && message.kind !== "held") || faulty.has(from)) return;
     for (const key of message.keys.map(({ id }) => nameOfId(from.primitives, id) ?? ""))
       if (!carries(line, from, key)) ledger.report(STAYS_OUTSIDE, `${from.name} offers ${key} on ${line.name}`);
   });

@@ -79,6 +79,9 @@ export const poor: readonly LinkedScenario[] = [
       const large = yield* fill(scene, b, "large", 1, 200_000);
       const isNamed = (): boolean => says(b, a, ({ failedKeys }) => failedKeys[0]?.key === "large0");
       yield* scene.within(40_000, "the value's name", isNamed);
+      const isNamedThere = ({ failedKeys: [first], failedCount }: LinkView): boolean =>
+        failedCount === 1 && first?.key === "large0" && first.reason.includes("the other site's value of 200 kB");
+      yield* scene.within(20_000, "its name at the site that lacks it", () => says(a, b, isNamedThere));
       const keys = yield* fill(scene, b, "k", 150, 300);
       yield* scene.within(90_000, "the later keys", () => hasAll(a, keys));
       yield* sleep(10_000);
@@ -95,6 +98,26 @@ export const poor: readonly LinkedScenario[] = [
       yield* scene.within(0, `few offers (${offered})`, () => offered < 5);
       [line.bytesPerMs, line.delayMs] = [250, 20];
       yield* scene.within(15_000, "the large value", () => hasAll(a, large));
+      yield* scene.within(10_000, "no name", () => says(a, b, ({ failedCount }) => failedCount === 0));
+    },
+  },
+  {
+    name: "a connection that is lost without a reset does not count as a better one",
+    finds: {},
+    *play(scene, a, b) {
+      const line = Object.assign(yield* scene.join(b, a), { bytesPerMs: 2, lifeMs: 12_000 });
+      line.cut()();
+      const large = yield* fill(scene, b, "large", 1, 200_000);
+      const isNamed = (): boolean => says(b, a, ({ failedCount }) => failedCount === 1);
+      yield* scene.within(40_000, "the value's name", isNamed);
+      line.cut()();
+      yield* sleep(10_000);
+      const mend = line.cut([]);
+      yield* sleep(25_000);
+      yield* scene.within(0, "the name after the silence", isNamed);
+      mend();
+      [line.bytesPerMs, line.lifeMs] = [Infinity, Infinity];
+      yield* scene.within(30_000, "the large value on a connection that lasts", () => hasAll(a, large));
     },
   },
   ...(["to", "from"] as const).map((direction): LinkedScenario => ({

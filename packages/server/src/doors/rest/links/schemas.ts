@@ -48,7 +48,7 @@ export const linkStatus = z.object({
   lagSeconds: z.number().meta({ description: "Since syncedAt, or since the link got its token" }),
   failedKeys: z
     .array(z.object({ bucket: z.string(), key: z.string(), sort: z.string().optional(), reason: z.string() }))
-    .meta({ description: "The first keys of this site that do not cross. Their names need the right list" }),
+    .meta({ description: "The first keys that do not cross. Their names need the right list" }),
   failedCount: count,
   keysSent: count.meta({ description: "On the present connection" }),
   keysReceived: count.meta({ description: "On the present connection" }),
