@@ -2,7 +2,7 @@
  * The network port: sends messages to addresses and delivers those that arrive. Every implementation really encodes and
  * decodes them.
  */
-import type { Certified } from "../wire/handshake.js";
+import type { Certified, Remote } from "../wire/handshake.js";
 import type { Envelope, Hello, Message, Proof } from "../wire/messages.js";
 import type { RefusalKind } from "../wire/refusal.js";
 import type { Hangup } from "./hangup.js";
@@ -17,14 +17,12 @@ export type Address = string;
 export type SendResult = "taken" | "full" | "too-large" | "closed";
 
 /** The connection that a message arrived on, and the way to reply. */
-export interface Link {
+export interface Link extends Remote {
   readonly hello: Hello;
   /** A version of the protocol that both sides speak: 1 or 2. Greetings do not tell a later one. */
   readonly protocol: number;
   /** Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
-  /** Whether it came through the HTTP port. */
-  readonly isWebSocket?: boolean | undefined;
   readonly hangup: Hangup;
   /** Answers the request `requestId` on the same connection. Like any frame, the answer is lost if the connection is. */
   reply(requestId: number, message: Message): void;
@@ -32,7 +30,7 @@ export interface Link {
 
 export interface NetworkHandler {
   /** Checks the greeting of a new inbound connection, as `Host.admit` in handshake.ts does. */
-  admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined;
+  admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
   /** Checks the answer to this node's greeting `own`. Returns the reason not to believe it, or undefined. */
   doubt?(hello: Hello, own?: Hello): string | undefined;
   /** See `Host.challenge`. Undefined where members prove nothing. */

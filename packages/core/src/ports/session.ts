@@ -88,7 +88,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     readonly owner: SessionOwner<P>,
     open: (handler: PipeHandler) => P,
   ) {
-    this.handshake = new Handshake(side, owner, () => this.pipe.certified);
+    this.handshake = new Handshake(side, owner, () => this.pipe.certified, this);
     this.greetedAs = owner.clusterId();
     this.pipe = open(this);
     this.pipe.allow(allMessages.framesFrom("stranger"));

@@ -24,6 +24,14 @@ export interface Certified {
   readonly names: readonly string[];
 }
 
+/** Where an inbound connection comes from. */
+export interface Remote {
+  /** The other side's `host:port`. */
+  readonly address?: string | undefined;
+  /** Whether it came through the HTTP port. */
+  readonly isWebSocket?: boolean | undefined;
+}
+
 export interface Host {
   clusterId(): bigint;
   /** This side's greeting. `to`: the address to which it opens a connection, or the greeting that it answers. */
@@ -34,7 +42,7 @@ export interface Host {
    * The reason to refuse this greeting, or undefined. `certified`: undefined without TLS, or without a certificate.
    * `own`: the answer that contained a challenge; the greeting's credential is then the proof that came after it.
    */
-  admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined;
+  admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
   /** The reason not to believe the answer to this side's greeting, or undefined. Clients believe every node. */
   doubt?(hello: Hello, certified?: Certified, own?: Hello): string | undefined;
   /** This side's proof, which the answer to its greeting asks for. */
@@ -58,6 +66,7 @@ export class Handshake {
     readonly side: "opener" | "acceptor",
     readonly host: Host,
     readonly certified: () => Certified | undefined = () => undefined,
+    readonly remote: Remote = {},
   ) {}
 
   /** The greeting with which this side opens a connection to `address`. */
@@ -104,7 +113,7 @@ export class Handshake {
     const certified = this.certified();
     const reason =
       this.side === "acceptor"
-        ? this.host.admit(hello, certified, this.#own)
+        ? this.host.admit(hello, certified, this.#own, this.remote)
         : this.host.doubt?.(hello, certified, this.#own);
     if (reason !== undefined) return this.#refuse(reason);
     this.hello = hello;

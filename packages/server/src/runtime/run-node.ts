@@ -185,7 +185,7 @@ async function startOn(
       ),
     },
     handler: {
-      admit: (hello, certified, own) => starter.admit(hello, certified, own),
+      admit: (...greeting) => starter.admit(...greeting),
       doubt: (hello, own) => starter.doubt(hello, own),
       challenge: (hello) => starter.challenge(hello),
       prove: (own, answer) => starter.prove(own, answer),

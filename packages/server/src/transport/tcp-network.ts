@@ -33,6 +33,7 @@ import {
   type Clock,
   type Envelope,
   type Hello,
+  type Remote,
   type Message,
   type Network,
   type Proof,
@@ -225,8 +226,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#options.clusterId();
   }
 
-  admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
-    return this.#nameProblem(hello, certified) ?? this.#options.handler.admit(hello, certified, own);
+  admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
+    return this.#nameProblem(hello, certified) ?? this.#options.handler.admit(hello, certified, own, remote);
   }
 
   doubt(hello: Hello, certified?: Certified, own?: Hello): string | undefined {

@@ -120,7 +120,7 @@ export class WebClients {
       },
       // Without `challenge` and `markers`, nothing that is meant for members leaves here.
       handler: {
-        admit: (hello, certified) => (hello.role === "client" ? handler.admit(hello, certified) : ONLY_CLIENTS),
+        admit: (hello, ...rest) => (hello.role === "client" ? handler.admit(hello, ...rest) : ONLY_CLIENTS),
         receive: (envelope, link) => handler.receive(envelope, link),
         refused: () => {},
         lost: () => {},

@@ -81,6 +81,14 @@ describe("four members with tokens", () => {
     expect(log).toHaveBeenCalledWith("warn", "a client's WebSocket was refused", { from: "127.0.0.1", why: reason });
   });
 
+  test("name the WebSocket and its address in the audit log", async () => {
+    const origin = expect.objectContaining({ door: "websocket", from: "127.0.0.1" });
+    await (await Page.open(`${urls()[1]}/v1/client`)).greet();
+    expect(log).toHaveBeenCalledWith("warn", "audit: refused", origin);
+    await (await clientAt(...urls())).configure("audited", { r: 1 });
+    expect(log).toHaveBeenCalledWith("info", "audit", origin);
+  });
+
   /** Each key has three owners, and is asked for at all four members. */
   test("each serve every call, also for keys of others, and name no address", async () => {
     const sent: Buffer[] = [];

@@ -16,7 +16,7 @@ import { operands } from "../../base/shell.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 import { ThrottledLog, type Log } from "../../ports/log.js";
-import type { Certified } from "../../wire/handshake.js";
+import type { Certified, Remote } from "../../wire/handshake.js";
 import type { Hello } from "../../wire/messages.js";
 import { refusalWords } from "../../wire/refusal.js";
 import type { Reply } from "../api/api.js";
@@ -169,12 +169,12 @@ export class Access implements AccessControl, TokenAdmin {
    * Why this side refuses a greeting; undefined if it accepts it. Joiners prove themselves with their request. `own`: this
    * side's answer, if it contained a challenge.
    */
-  refusalOf(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
+  refusalOf(hello: Hello, certified?: Certified, own?: Hello, remote: Remote = {}): string | undefined {
     if (!this.#isRequired || hello.role === "joiner") return undefined;
     if (hello.role === "member") return this.#unproven(hello, this.proofs?.isProvenOpener(hello, own));
     const credential = credentialOf(hello, certified);
     if (this.identify(credential) !== undefined) return undefined;
-    this.denied({ door: "peer", name: hello.name, why: "no valid token" });
+    this.denied({ ...whereFrom(remote), name: hello.name, why: "no valid token" });
     if (this.isUnheardOf(credential) && this.seemsCutOff())
       return "this member does not know the token, and hears no majority";
     return `${refusalWords.unauthorized}${this.grantProblem(credential) ?? "a token that is valid here is needed"}`;
@@ -359,4 +359,9 @@ class TokenHolder implements Caller {
   bucketOfTable(name: string): string | undefined {
     return this.#tables?.bucketOf(name);
   }
+}
+
+/** The fields of an audit line that say where a client is. As for HTTP, `from` has no port. */
+export function whereFrom({ address, isWebSocket }: Remote): { door: string; from: string | undefined } {
+  return { door: isWebSocket === true ? "websocket" : "peer", from: address?.replace(/^\[|\]?:\d+$/g, "") };
 }

@@ -22,7 +22,7 @@ import { keysToFind, rightsToFind } from "../../wire/range-messages.js";
 import { keysToWatch, rightsToWatch } from "../../wire/watch-messages.js";
 import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
-import { credentialOf } from "./access.js";
+import { whereFrom, credentialOf } from "./access.js";
 
 const WHOLE_BUCKET: readonly Keys[] = [{ prefix: "" }];
 
@@ -47,8 +47,9 @@ export class ClientGate {
    * Returns the message, or why it is refused. A request for the conflicts of all buckets is limited to one bucket if
    * the client has rights on that one only.
    */
-  pass(message: Message, { hello: from, certified }: Link): Message | Outcome<never> {
+  pass(message: Message, link: Link): Message | Outcome<never> {
     if (!this.#access.isRequired) return message;
+    const { hello: from, certified } = link;
     const { needs } = descriptors[message.kind];
     if (needs === undefined) return message;
     const known = this.#callers.get(from);
@@ -56,29 +57,35 @@ export class ClientGate {
     if (caller === everyone) return message;
     if (caller === undefined) {
       const detail = this.#access.grantProblem(credentialOf(from, certified)) ?? refusalText("unauthorized", needs);
-      return this.#refuse("unauthorized", message, from, caller, detail);
+      return this.#refuse("unauthorized", message, link, caller, detail);
     }
     if (caller !== known) this.#callers.set(from, caller);
     const isOverAll = message.kind === "client-conflicts" && message.bucket === "";
     if (isOverAll && caller.isValid) {
       const scope = scopeOf(caller, ["list"], undefined);
       return scope === undefined
-        ? this.#refuse("forbidden", message, from, caller, noScopeText(caller, ["list"], undefined))
+        ? this.#refuse("forbidden", message, link, caller, noScopeText(caller, ["list"], undefined))
         : { ...message, bucket: scope.bucket ?? "", tableBucket: scope.tableBucket };
     }
     const bucket = this.#bucketOf(message);
     const refused = message.kind === "transact" ? refusalOfTransaction(caller, message.operations) : undefined;
-    if (refused !== undefined) return this.#refuse(refused.code, message, from, caller, refused.detail);
+    if (refused !== undefined) return this.#refuse(refused.code, message, link, caller, refused.detail);
     const needed = needsOf(message) ?? needs;
     for (const keys of caller.isGrant === true ? keysOf(this.#primitives, message) : WHOLE_BUCKET) {
       const refusal = refusalOf(caller, needed, bucket, keys);
       if (refusal !== undefined)
-        return this.#refuse(refusal, message, from, caller, refusalText(refusal, needed, caller));
+        return this.#refuse(refusal, message, link, caller, refusalText(refusal, needed, caller));
     }
     if ("explain" in message && message.explain === true && refusalOf(caller, "token") !== undefined)
-      return this.#refuse("forbidden", message, from, caller, refusalText("forbidden", "token"));
+      return this.#refuse("forbidden", message, link, caller, refusalText("forbidden", "token"));
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
-      this.#log("info", "audit", { door: "peer", by: caller.name, name: from.name, message: message.kind, bucket });
+      this.#log("info", "audit", {
+        ...whereFrom(link),
+        by: caller.name,
+        name: from.name,
+        message: message.kind,
+        bucket,
+      });
     if (message.kind === "transact") return this.#names.transaction(caller.name, message);
     if (message.kind === "put") return this.#names.put(caller.name, message);
     if (message.kind === "client-puts") return this.#names.puts(caller.name, message);
@@ -88,11 +95,11 @@ export class ClientGate {
   #refuse(
     code: "unauthorized" | "forbidden",
     { kind }: Message,
-    { name }: Hello,
+    link: Link,
     caller: Caller | undefined,
     detail: string,
   ): Outcome<never> {
-    this.#access.denied({ door: "peer", by: caller?.name, name, message: kind, why: code });
+    this.#access.denied({ ...whereFrom(link), by: caller?.name, name: link.hello.name, message: kind, why: code });
     return fail(code, detail);
   }
 

@@ -9,7 +9,7 @@ import { heldBack } from "../../ports/no-network.js";
 import type { Address, Link, NetworkHandler } from "../../ports/network.js";
 import type { Losses } from "../../ports/storage.js";
 import { NO_CLUSTER, PROTOCOL_VERSION } from "../../wire/frame.js";
-import type { Certified } from "../../wire/handshake.js";
+import type { Certified, Remote } from "../../wire/handshake.js";
 import type { Envelope, Hello, Proof, Message } from "../../wire/messages.js";
 import type { RefusalKind } from "../../wire/refusal.js";
 import { Access } from "../access/access.js";
@@ -105,11 +105,13 @@ export class Starter implements NetworkHandler {
 
   // ── NetworkHandler ──
 
-  admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
+  admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
     if (hello.role !== "client" && this.#options.storage.isStartUnrecorded) return STILL_STARTING;
     if (this.#node !== undefined)
       return (
-        this.#node.oldMemberRefusal(hello) ?? this.#access?.refusalOf(hello, certified, own) ?? this.#node.admit(hello)
+        this.#node.oldMemberRefusal(hello) ??
+        this.#access?.refusalOf(hello, certified, own, remote) ??
+        this.#node.admit(hello)
       );
     // This node is waiting for its seeds. Another waiting node may connect, so that they can elect a founder.
     const isWaiting = this.#joining?.answer !== undefined && hello.role === "joiner";

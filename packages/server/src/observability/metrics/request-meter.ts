@@ -40,6 +40,7 @@ export class RequestMeter {
       protocol: link.protocol,
       hangup: link.hangup,
       certified: link.certified,
+      address: link.address,
       isWebSocket: link.isWebSocket,
       reply: (id, answer) => {
         const failure = answer.kind === "failed" ? answer.failure : undefined;
