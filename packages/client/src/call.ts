@@ -80,6 +80,7 @@ export interface Dispatcher {
 const GRACE_MS = 100;
 /** A shorter timeout says nothing against the member behind a URL. */
 const FAIR_WAIT_MS = 500;
+const SIGNED_OUT = 'the user is signed out: the token function gave "", and this cluster requires a token or a grant';
 
 export class Call<T> implements Waiter {
   sentMs: number;
@@ -172,6 +173,7 @@ export class Call<T> implements Waiter {
     if (this.#settled) return;
     const nowMs = this.dispatcher.nowMs();
     this.#deadlineMs = Math.min(nowMs + this.asked.timeoutMs, this.latestMs - GRACE_MS);
+    if (this.#deadlineMs <= nowMs) this.#note("no connection was ready in time");
     this.#askAgain(nowMs, () => this.#unreachable());
   }
 
@@ -323,14 +325,16 @@ export class Call<T> implements Waiter {
       return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
     if ((this.#distrust ?? this.#disbelief) !== undefined) {
+      const { current = "", isRenewable } = this.dispatcher.tokens;
       // Only of a grant do members tell what is wrong with it.
-      const why = this.#distrust ?? (isGrant(this.dispatcher.tokens.current ?? "") ? this.#disbelief : undefined);
-      return new KvorumError("unauthorized", why ?? refusalTexts.unauthorized, { effect: this.#effect() });
+      const why = this.#distrust ?? (isGrant(current) ? this.#disbelief : undefined);
+      const usual = isRenewable && current === "" ? SIGNED_OUT : refusalTexts.unauthorized;
+      return new KvorumError("unauthorized", why ?? usual, { effect: this.#effect() });
     }
-    const effect = this.#effect();
+    const [effect, { failure }] = [this.#effect(), this.dispatcher.tokens];
+    if (failure !== undefined) return new UnreachableError(failure.message, { effect, cause: failure.cause });
     return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {
       effect,
-      ...this.dispatcher.tokens.failure,
     });
   }
 

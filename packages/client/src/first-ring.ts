@@ -7,12 +7,17 @@ import { KvorumError, TimeoutError, UnreachableError } from "./errors.js";
 import { FIRST_RELEASE, FULL_STOP, THIS_RELEASE } from "./first-release.js";
 import { URL_OPENING_MS } from "./member-connection.js";
 import { isPassing } from "./passing.js";
+import { UnopenedError } from "./url-socket.js";
 import { onAbort } from "./waits/aborts.js";
 import { now, timeOutAfter } from "./waits/time.js";
 
 /** Time between two attempts. The next one begins although the last may still be waiting. */
 const ASK_AGAIN_MS = 250;
 const LOOPBACK = /^(127\.|::1$)/;
+/** Only `connect` gives advice. If a client that has worked loses its members, its setup is not the cause. */
+const NO_PROCESS = ". Is a cluster running? `npx kvorum dev` starts one here";
+const NO_WEB_SOCKET =
+  ". Check that the URL leads to the HTTP port of a node of release 0.4 or later, that its --cors-origin allows this page's origin, and that each proxy passes on WebSocket upgrades of /v1/client";
 
 /**
  * Asks the seeds for the ring until one answers or the timeout passes. Seeds may still be starting, and their names may not resolve yet.
@@ -47,16 +52,17 @@ export function firstRing(
       // Another seed may still answer.
       if (plainSeeds.every((each) => old.has(each))) end(() => reject(tooOld(old)));
     };
-    let isRefusedHere = false;
+    let hint = "";
     session.watchUnmet((seed, { isCutOff, error }) => {
-      if (unfailed.delete(seed) && unfailed.size === 0) timeoutMs = givenMs ?? sharedLimits.requestTimeoutMs;
-      isRefusedHere ||= error?.code === "ECONNREFUSED" && LOOPBACK.test(error.address ?? "");
+      if (unfailed.delete(seed) && unfailed.size === 0)
+        timeoutMs = givenMs ?? Math.max(sharedLimits.requestTimeoutMs, Math.round(now() - begunMs));
+      if (error instanceof UnopenedError) hint = NO_WEB_SOCKET;
+      else if (error?.code === "ECONNREFUSED" && LOOPBACK.test(error.address ?? "")) hint ||= NO_PROCESS;
       if (isCutOff && plainSeeds.includes(seed) && !probed.has(seed)) void probe(seed);
     });
     const ask = (): void => {
       const leftMs = begunMs + timeoutMs - now();
-      if (leftMs <= 0)
-        return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, isRefusedHere)));
+      if (leftMs <= 0) return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, hint)));
       cancelAsk = timeOutAfter(Math.min(ASK_AGAIN_MS, leftMs), ask);
       session.refreshRing().then(
         () => end(resolve),
@@ -76,10 +82,9 @@ function tooOld(seeds: ReadonlySet<string>): KvorumError {
   return new KvorumError("protocol", `${met}: ${FULL_STOP}`);
 }
 
-/** The error of the whole wait, made from that of the last attempt. `isRefusedHere`: no process listens at a seed on this machine. */
-function afterAll(failure: unknown, timeoutMs: number, isRefusedHere: boolean): unknown {
+/** The error of the whole wait, made from that of the last attempt. */
+function afterAll(failure: unknown, timeoutMs: number, hint: string): unknown {
   if (failure instanceof TimeoutError) return new TimeoutError("read", timeoutMs);
   if (!(failure instanceof UnreachableError)) return failure;
-  const hint = isRefusedHere ? ". Is a cluster running? `npx kvorum dev` starts one here" : "";
   return new UnreachableError(`${failure.message}; tried for ${timeoutMs} ms${hint}`);
 }

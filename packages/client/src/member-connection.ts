@@ -315,10 +315,13 @@ export class MemberConnection {
 
   #closed(why: string, malformed: boolean): void {
     const waiters = this.#waiters.matching(() => true);
+    // A member closes a connection that does not greet in time.
+    const lacksToken = this.#held !== undefined && this.peer.tokens.current === undefined;
+    const cause = lacksToken && this.#frames.reached && this.#frames.isCutOff ? this.#obstacle : why;
     const held = this.#release(() => true);
     const reached = this.#frames.reached && !this.#refused;
     const isForeign = malformed && !this.#greeted;
-    const [reason, { refusal }] = [`${this.address}: ${why}`, this.#handshake];
+    const [reason, { refusal }] = [`${this.address}: ${cause}`, this.#handshake];
     if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames);
     this.ended({ wasGreeted: this.#greeted, wasAwaited: waiters.length > 0, reason, refusal });
     for (const waiter of held) waiter.lost(reason, false, isForeign, refusal);

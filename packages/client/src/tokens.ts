@@ -20,7 +20,7 @@ export class Tokens {
   /** Whether a member has accepted the current token. */
   isProven = false;
   /** Set if the function has failed since it gave the last token. */
-  failure: { readonly cause: unknown } | undefined;
+  failure: Error | undefined;
   #asking: Promise<void> | undefined;
   #askAgainMs = 0;
   #failures = 0;
@@ -63,9 +63,9 @@ export class Tokens {
       if (isAwaited()) [this.current, this.failure, this.#failures] = [token.trim(), undefined, 0];
     } catch (cause) {
       if (!isAwaited()) return;
-      this.failure = { cause };
+      this.failure = new Error(`the token function has failed: ${reasonOf(cause)}`, { cause });
       this.#askAgainMs = this.clock.monotonicMs() + Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** this.#failures++);
-      throw new Error(`the token function has failed: ${reasonOf(cause)}`, { cause });
+      throw this.failure;
     }
   }
 }

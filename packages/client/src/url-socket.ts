@@ -9,9 +9,8 @@ const BUFFERED_BYTES_MAX = 1024 * 1024;
 /** A WebSocket has no event for a buffer that has drained. */
 const DRAIN_LOOK_MS = 10;
 
-/** Browsers do not tell a page why an opening has failed. */
-const LIKELY_CAUSES =
-  "check that a node of release 0.4 or later runs there, that its --cors-origin allows this page's origin, and that each proxy passes WebSocket upgrades of /v1/client on";
+/** An opening has failed for an unknown reason: browsers do not tell it to a page. */
+export class UnopenedError extends Error {}
 
 interface Events {
   data: Uint8Array;
@@ -104,7 +103,7 @@ export class UrlSocket implements FrameSocket {
   #fail(error: SocketError | undefined): void {
     if (this.connecting && !(error?.code && error.message)) {
       const detail = error?.message ? ` (${error.message})` : "";
-      this.#emit("error", new Error(`the WebSocket did not open${detail}: ${LIKELY_CAUSES}`));
+      this.#emit("error", new UnopenedError(`the WebSocket did not open${detail}`));
     } else if (error?.message) this.#emit("error", error);
     this.#emit("close", undefined);
   }

@@ -108,7 +108,7 @@ describe.each(["TCP", "a URL"])("over %s", (over) => {
     for (let call = 0; call < 5; call++) {
       const error = await rejection(raw.get("b", "k"));
       expect(error).toMatchObject({ code: "unreachable", cause: { message: expect.stringContaining(text) } });
-      expect(String(error)).toContain("the token function has failed");
+      expect(String(error)).toMatch(/^UnreachableError: the token function has failed/);
     }
     expect(token).toHaveBeenCalledTimes(2);
     token.mockImplementation(() => tokenOf(2));
@@ -132,6 +132,23 @@ describe.each(["TCP", "a URL"])("over %s", (over) => {
     clock.advance(3_000);
     await raw.get("b", "k");
     expect(token).toHaveBeenCalledTimes(3);
+  });
+
+  test("a user who is signed out is not told to create a token", async () => {
+    const { seeds } = await members();
+    expect(String(await rejection(connect(seeds, { token: () => "", timeout: 60_000 })))).toContain("signed out");
+    expect(String(await rejection(connect(seeds, { timeout: 60_000 })))).toContain("kvorum token create");
+  });
+
+  test("if members close connections because it hangs, the error names it", async () => {
+    const { nodes, token, expire, raw } = await connected();
+    expire();
+    token.mockImplementation(() => new Promise(() => {}));
+    const called = rejection(raw.get("b", "k"));
+    await vi.waitFor(() => expect(token).toHaveBeenCalledTimes(2), 60_000);
+    const cutting = setInterval(() => nodes.forEach((node) => node.cut()), 200);
+    onTestFinished(() => clearInterval(cutting));
+    expect(String(await called)).toContain("the token function has not returned");
   });
 
   test("closing the client ends a call that waits for it", async () => {

@@ -78,12 +78,20 @@ describe("a seed that is a URL (I1045)", () => {
     expect(() => globalWebSockets(undefined, "install ws")).toThrow("this runtime lacks: install ws");
   });
 
-  test("an opening that fails names the likely causes", async () => {
+  test("an opening that fails names the likely causes, once for all URLs", async () => {
     const front = await balancer([]);
     front.isDown = true;
-    await soon(async () => String(await rejection(connect(front.url, { timeout: 300 })))).toMatch(
-      /did not open \(.*502\).*--cors-origin.*proxy/,
+    const urls = [front.url, `${front.url}/db`];
+    await soon(async () => String(await rejection(connect(urls, { timeout: 300 })))).toMatch(
+      /did not open \(.*502\); \S+ the WebSocket did not open \(.*502\); tried .*--cors-origin.*proxy/,
     );
+  });
+
+  test("an outage after the client has worked gives no advice on the setup", async () => {
+    const { nodes, front, raw } = await behindOneUrl(1);
+    front.isDown = true;
+    nodes[0]?.cut();
+    await soon(async () => String(await rejection(raw.get("b", "k")))).toMatch(/did not open \(.*502\)$/);
   });
 
   test("is all that the client dials, also if a ring names members", async () => {
