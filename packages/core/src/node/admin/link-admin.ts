@@ -9,7 +9,7 @@ import { noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base
 import { linkLimits } from "../../links/limits.js";
 import { FIRST_MERGE, isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
 import { narrowingOf, type Narrowing } from "../../links/narrowing.js";
-import type { Greeting } from "../../links/pairing.js";
+import type { Greeting, Halt } from "../../links/pairing.js";
 import { areRivals, successorOf } from "../../links/rivals.js";
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
@@ -37,6 +37,8 @@ export interface LinkAdminOptions extends LinkChecksOptions {
 
 const NEW_TERMS = { to: "", insecure: false, keepDeletesMs: linkLimits.keepDeletesMs, mergeAt: 0, resyncs: 0 };
 const OWN_CLUSTER = fail("link-refused", "both ends of the link are the same cluster; add the link at the other site");
+/** A poor connection may break during the call, and a site that has just started may not be ready. */
+const PROBE = { rounds: 3, pauseMs: 1_000, withinMs: 20_000 };
 const RIVALS = { attempts: 5, pauseMs: 300 };
 
 /** `id`: that of the known link, or a new one. */
@@ -93,20 +95,26 @@ export class LinkAdmin implements LinkAdminApi {
     );
   }
 
-  /** Asks the other site's addresses in turn which buckets it offers. If none answers, this gives the first failure. */
+  /** Asks the other site's addresses in turn which buckets it offers. If none answers, this gives the first failure of the last round. */
   *#probe(name: string, target: Parameters<Links["probe"]>[0]): Task<Outcome<Greeting>> {
-    const { environment, links } = this.options;
-    let failure: Outcome<never> | undefined;
-    for (const to of target.to.split(",")) {
-      const isPaired = this.#named(name)[0]?.pairing !== undefined;
-      const greeting = yield* waitFor<Outcome<Greeting>>(`the greeting of ${to}`, (done) =>
-        links.probe({ ...target, to }, isPaired, done),
-      );
-      if (greeting.ok)
-        return greeting.value.side.cluster === clusterIdText(environment.identity.clusterId) ? OWN_CLUSTER : greeting;
-      failure ??= greeting;
+    const [{ clock, identity }, { links }] = [this.options.environment, this.options];
+    const lastRoundMs = clock.monotonicMs() + PROBE.withinMs;
+    for (let round = 1; ; round++) {
+      const halts: Halt[] = [];
+      for (const to of target.to.split(",")) {
+        const isPaired = this.#named(name)[0]?.pairing !== undefined;
+        const result = yield* waitFor<Greeting | Halt>(`the greeting of ${to}`, (done) =>
+          links.probe({ ...target, to }, isPaired, done),
+        );
+        if ("side" in result)
+          return result.side.cluster === clusterIdText(identity.clusterId) ? OWN_CLUSTER : ok(result);
+        halts.push(result);
+      }
+      const mayPass = halts.some(({ state }) => state === "offline");
+      if (!mayPass || round === PROBE.rounds || clock.monotonicMs() > lastRoundMs)
+        return fail("link-refused", (halts[0] as Halt).reason);
+      yield* sleep(clock, PROBE.pauseMs, "its next call of the other site");
     }
-    return failure as Outcome<never>;
   }
 
   /** The terms are published last, because the link exists with them. */

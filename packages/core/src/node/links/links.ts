@@ -3,7 +3,7 @@
  * Two callers only repeat each other's work, so they need no election.
  */
 import { hashOfToken, hexOf } from "../../access/token.js";
-import { fail, ok } from "../../base/failure.js";
+import { ok } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Cancel, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
@@ -15,7 +15,6 @@ import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../li
 import { isAbandoned } from "../../links/rivals.js";
 import { openToken, sealToken } from "../../links/sealed-token.js";
 import type { LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "../../ports/link-transport.js";
-import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { LinkApi, LinkView } from "../api/links.js";
 import type { Jobs } from "../jobs.js";
@@ -122,12 +121,12 @@ export class Links implements LinkApi {
   }
 
   /** Asks a site what a token is for. */
-  probe(target: LinkTarget, isPaired: boolean, reply: Reply<Greeting>): void {
+  probe(target: LinkTarget, isPaired: boolean, reply: (result: Greeting | Halt) => void): void {
     const [{ environment, scope }, { dialer }] = [this.#options, this];
-    if (dialer === undefined) return reply(fail("link-refused", "this node can't call other sites"));
+    if (dialer === undefined) return reply({ state: "blocked", reason: "this node can't call other sites" });
     const channel = new Channel(environment, scope.child(), (listener) => dialer(target, listener));
     let greeting: Greeting | undefined;
-    channel.onEnd = ({ reason }) => reply(greeting ? ok(greeting) : fail("link-refused", reason));
+    channel.onEnd = (halt) => reply(greeting ?? halt);
     channel.scope.onStop(() => channel.closed(STOPPED.reason));
     channel.scope.start(channel.next("hello"), (hello) => {
       if (!isValidGreeting(hello.greeting)) return channel.halt(INVALID_GREETING);

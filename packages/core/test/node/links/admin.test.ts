@@ -152,6 +152,20 @@ test("the caller of a removed link calls less and less often", () => {
   expect(sites.status("till", "hq")).toMatchObject({ state: "blocked" });
 });
 
+test("add calls again after a broken connection, but not after a refusal", () => {
+  const { sites } = world("hq", "till");
+  const token = sites.invite("hq", "till");
+  const dial = vi.spyOn(sites, "dial");
+  expect(said(sites.add("till", "hq", token.replace(/..$/, "ff")))).toMatch(/^link-refused: the token is refused/);
+  expect(dial).toHaveBeenCalledTimes(1);
+  dial.mockImplementationOnce((_, listener) => {
+    sites.timeline.after(5_000, () => listener.closed("the connection has broken"));
+    return { send() {}, close() {} };
+  });
+  expect(said(sites.add("till", "hq", token))).toBe("ok");
+  sites.wait("till", "hq");
+});
+
 test("after many refusals, repeating the same add calls at once", () => {
   const { sites } = world("hq", "till");
   const token = sites.invite("hq", "till");
