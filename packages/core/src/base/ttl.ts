@@ -7,7 +7,8 @@ export const STAYS = 0;
 /** What is wrong with a TTL that a program passed; undefined if it is valid. {@link STAYS} is. */
 export function ttlProblem(ttlSeconds: number): string | undefined {
   const isFine = Number.isSafeInteger(ttlSeconds) && ttlSeconds >= STAYS && ttlSeconds <= sharedLimits.ttlSecondsMax;
-  return isFine ? undefined : `a TTL is ${TTL_WORDS}, not ${ttlSeconds}`;
+  if (isFine) return undefined;
+  return `a TTL is ${TTL_WORDS}, not ${Object(ttlSeconds) === ttlSeconds ? "an object" : ttlSeconds}`;
 }
 
 /** What is wrong with a moment that a program passed for a value to expire; undefined if it is valid. One that is over is, from 1980 on. */

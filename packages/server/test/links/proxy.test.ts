@@ -172,12 +172,9 @@ test("a link's ca is trusted in addition to what Node.js trusts, and only by tha
       console.log(await new Promise((said) => socket.on("secureConnect", () => said("trusted")).on("error", () => said("refused"))));
       socket.destroy();
     }`;
-  for (const [flags, name] of [
-    [[], "NODE_EXTRA_CA_CERTS"],
-    [["--use-openssl-ca"], "SSL_CERT_FILE"],
-  ]) {
-    const env = { [name as string]: join(folder, "system.crt") };
-    const run = promisify(execFile)(process.execPath, [...flags, "--input-type=module", "-e", program], { env });
-    expect((await run).stdout, name).toBe("trusted\ntrusted\nrefused\n");
+  const file = join(folder, "system.crt");
+  for (const env of [{ NODE_EXTRA_CA_CERTS: file }, { NODE_OPTIONS: "--use-openssl-ca", SSL_CERT_FILE: file }]) {
+    const run = promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], { env });
+    expect((await run).stdout, Object.keys(env).join()).toBe("trusted\ntrusted\nrefused\n");
   }
 });
