@@ -392,7 +392,11 @@ test("a request that has met other transactions says so, although its last attem
     .fn<Transport["transact"]>()
     .mockRejectedValueOnce(new KvorumError("transaction-conflict", "held"))
     .mockRejectedValue(new KvorumError("quorum-not-met", "too few answered in time", { effect: "unknown" }));
-  const retrying = new RetryingTransport({ transact, closed: new AbortController().signal } as never);
+  const retrying = new RetryingTransport({
+    transact,
+    closed: new AbortController().signal,
+    defaultTimeoutMs: 5_000,
+  } as never);
   const failed = retrying.transact([], {}).catch((error: unknown) => error);
   await vi.advanceTimersByTimeAsync(5_000);
   expect(await failed).toMatchObject({ code: "transaction-conflict", effect: "unknown" });
