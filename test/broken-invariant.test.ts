@@ -1,4 +1,4 @@
-// tier: short
+// tier: more
 /** A node in which an assertion fails ends before it acknowledges anything, and says what to report (decision 35). */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// tier: short
+// tier: more
 /** Requests within the limits neither end a node with a heap of 512 MB, nor block a key or other requests (I510 to I513). */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";

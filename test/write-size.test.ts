@@ -1,4 +1,4 @@
-// tier: short
+// tier: more
 /** The number of bytes that a write puts on each disk does not depend on the number of earlier writes to the key. */
 import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";

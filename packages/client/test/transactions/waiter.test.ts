@@ -1,3 +1,4 @@
+// tier: more
 /** Programs that wait for a lock get it in the order of their arrival (I492). In virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Rng } from "../../../core/src/base/rng.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** What the calls on documents tell a program is what the node knows: raced deletes, large merges, and their own results. */
 import { Rng } from "@kvorum/core";
 import { afterAll, describe, expect, test } from "vitest";

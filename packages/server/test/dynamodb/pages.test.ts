@@ -1,3 +1,4 @@
+// tier: more
 /** Query and Scan on four members: against a sorted list of the items, and at their limits. */
 import type { AttributeValue, CreateTableInput, QueryInput, ScanInput } from "@aws-sdk/client-dynamodb";
 import { Rng } from "@kvorum/core";

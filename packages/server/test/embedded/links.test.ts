@@ -1,3 +1,4 @@
+// tier: more
 /** The life of a till: an embedded node without a port, which calls a head office (I655, I656). */
 import { execFile } from "node:child_process";
 import { once } from "node:events";

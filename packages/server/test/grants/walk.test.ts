@@ -1,3 +1,4 @@
+// tier: more
 /**
  * One user's grant against every route and every message of clients (I1021). The requests are derived from the tables of
  * both, so a new route or message is tried without a change here.

@@ -1,3 +1,4 @@
+// tier: more
 /** Registers in lists, repair, refills, removals, reaping and expiry (I358 to I365). */
 import { expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * All clocks were a year ahead and have been corrected. Everything that was written in that time can be replaced,
  * without a restart or a loss.

@@ -1,3 +1,4 @@
+// tier: more
 /** A document expires as a whole (I917), what has expired stays out of a new one (I918), and edits keep the expiry (I919). */
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** The wall clock of one member is wrong by hours. It must still treat expired values like the other members. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

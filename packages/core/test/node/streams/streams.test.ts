@@ -1,3 +1,4 @@
+// tier: more
 /** Streams on whole nodes in virtual time: what the simulator's short runs with small values do not reach. */
 import { expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** Transactions on nodes in virtual time (I370 to I378). The simulator adds faults at random. */
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
