@@ -137,6 +137,8 @@ export default defineConfig({
         test: {
           name: "general-path",
           include: ["packages/core/test/node/{requests,handoff,tombstones}/*.test.ts"],
+          // These spend most of their time in background work, which is the same on both paths.
+          exclude: isLong ? [] : ["**/{absent-members,wrong-clocks,document-expiry}.test.ts"],
           env: { KVORUM_TEST_GENERAL_PATH: "1" },
           ...computing,
           sequence: { groupOrder: 1 },

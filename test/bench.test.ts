@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { count } from "../packages/core/test/counts.js";
 
 const run = promisify(execFile);
 const main = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));
@@ -48,7 +49,7 @@ test.concurrent("YCSB's workloads run on every system that is named, also in an 
 });
 
 test.concurrent("the rows of the matrix are printed in the order asked for, as a Markdown table", async () => {
-  const rows = ["down-put", "delete", "update", "sibling-put", "expiry-read"];
+  const rows = ["down-put", "update", "delete", "sibling-put", "expiry-read"].slice(0, count(2, 5));
   const { lines, machine, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum");
   expect(lines.map(({ row }) => row)).toEqual(rows);
   expect(stdout).toContain(machine.model);

@@ -58,7 +58,7 @@ async function spaceIsBack(node: KvorumNode, ...disks: SmallDisk[]): Promise<voi
 
 test.each([
   ["kilobytes", "{}", kilobytes],
-  ["a consistent bucket", '{"consistency":"consistent"}', kilobytes],
+  ...(isLong ? [["a consistent bucket", '{"consistency":"consistent"}', kilobytes] as const] : []),
   ...(isLong ? [["tiny values", "{}", () => "v"] as const] : []),
 ])(
   "I941: deleting the bucket frees a disk that is full of %s, also across a kill",
@@ -147,7 +147,7 @@ test.runIf(isLong)(
 
 test.each([
   ["its reserve", [], 3],
-  ["no reserve", [], 3],
+  ...(isLong ? [["no reserve", [], 3] as const] : []),
   ["no reserve", [], 1],
   ["LMDB", ["--engine", "lmdb"], 1],
 ])(

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, json, resolvers } from "@kvorum/client";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { count, isLong } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Http } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
@@ -20,7 +21,7 @@ const env = () => ({ TMPDIR: path("tmp"), KVORUM_URL: http().url });
 const restore = (...flags: string[]) => run(["restore", "--from", path("place"), ...flags], env());
 const REPLACE = ["--replace", "--yes"];
 const call = (operation: string, request: object) => dynamodb(cluster().node(0), operation, request);
-const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
+const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 /** More than one page. */
 const MANY = 2_100;
 
@@ -87,7 +88,7 @@ function startLoad(): () => Promise<number> {
   let [isStopped, written] = [false, 0];
   const clients = [0, 1, 2].map(async (at) => {
     const { http: own } = cluster().node(at);
-    for (; !isStopped; await sleep(20)) {
+    for (; !isStopped; await sleep(count(250, 20))) {
       await set(own, kv("busy", `k${written++}`), 1);
       const operations = ["a", "b"].map((key) => ({
         op: "put",
@@ -248,7 +249,7 @@ it("a client that read before the restore adds its increment to the restored num
 });
 
 it.each([
-  ["prices", "was changed", undefined],
+  ...(isLong ? [["prices", "was changed", undefined] as const] : []),
   ["sales", "was made again as another kind", { consistency: "consistent" }],
   ["seats", "was made again as a plain one", { conflicts: "lww" }],
 ])("the bucket %s comes back after it %s", async (bucket, _, remade) => {

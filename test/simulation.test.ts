@@ -3,12 +3,15 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, it } from "vitest";
-import { count } from "../packages/core/test/counts.js";
+import { count, isLong } from "../packages/core/test/counts.js";
 import { SHORT_LIVED } from "./support/program.js";
 
 const MAIN = fileURLToPath(new URL("../packages/simulator/cli/dist/main.js", import.meta.url));
 /** As in `npm run sim`, with less optimization, since these runs are short. */
 const V8_FLAGS = [...SHORT_LIVED, "--always-sparkplug", "--max-inlined-bytecode-size-cumulative=300"];
+
+/** These tests are about the command, so small clusters will do. */
+const SMALL = isLong ? [] : ["--nodes", "2"];
 
 interface Ended {
   readonly code: number;
@@ -34,7 +37,7 @@ const reportOf = ({ stdout }: Ended): Report => JSON.parse(stdout) as Report;
 
 describe("npm run sim", () => {
   const SEEDS = count(2, 12);
-  const seeds = ["--seeds", String(SEEDS), "--json"];
+  const seeds = ["--seeds", String(SEEDS), ...SMALL, "--json"];
   let alone: Ended;
   beforeAll(async () => {
     alone = await sim(...seeds, "--workers", "1");
@@ -69,16 +72,16 @@ describe("npm run sim", () => {
     expect(replayed.stdout).toContain(`VIOLATED ${violation?.invariant} at seed ${violation?.seed}`);
   });
 
-  it.each(["stale-ring-accepted", "session-takes-less"])(
+  it.each(["session-takes-less", "stale-ring-accepted"].slice(0, count(1, 2)))(
     "finds %s, which shows with only some seeds of its scenario",
     async (plant) => {
-      const found = await sim("--plant", plant, "--seeds", "1", "--json");
+      const found = await sim("--plant", plant, "--seeds", "1", ...SMALL, "--json");
       expect([found.code, reportOf(found).violations[0]?.replay]).toEqual([1, expect.stringContaining("--scenario")]);
     },
   );
 
   it("prints the story of one seed", async () => {
-    const told = await sim("--seed", "42", "--trace");
+    const told = await sim("--seed", "42", ...SMALL, "--trace");
     expect(told.code).toBe(0);
     expect(told.stdout).toMatch(/the cluster is founded: n1/);
     expect(told.stdout).toMatch(/c1 > n\d: PUT carts\//);

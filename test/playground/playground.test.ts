@@ -10,6 +10,7 @@ import { createPrimitives } from "@kvorum/client/internal";
 import { chapters, sources, type ChapterId } from "@kvorum/playground";
 import type { BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isLong } from "../../packages/core/test/counts.js";
 import { play, plays } from "../../packages/playground/test/moves.js";
 import { looks, openPage, useBrowser, type ConsolePage } from "../support/browser.js";
 import { controlOf, keyboard, mouse, type Hand } from "./hands.js";
@@ -81,7 +82,8 @@ describe.each(readers)("a reader with %s", (name, look, hand) => {
   afterAll(() => opened.page.close());
 
   // In one page and in order: the link at the end of each chapter leads to the next.
-  it.each(ids)("plays %s to its end, with the same states as in Node.js", async (id) => {
+  const played = isLong || hand === mouse ? ids : ids.slice(0, 2);
+  it.each(played)("plays %s to its end, with the same states as in Node.js", async (id) => {
     const { page } = opened;
     await page.getByRole("heading", { name: chapters[id].question }).waitFor();
     await hand(page, "Pause");

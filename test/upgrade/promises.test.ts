@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isLong } from "../../packages/core/test/counts.js";
 import { answersOf } from "./face/answers.js";
 import { commandsOf } from "./face/commands.js";
 import { typesOf } from "./face/types.js";
@@ -59,7 +60,9 @@ describe.each(releases)("the programs of %s", (release) => {
   afterAll(() => cluster?.close());
 
   const hasMerging = !["b8fd16d", "e6a9945"].includes(release);
-  it.each([
+  // The examples and smoke.mjs differ little between releases. All are compiled, but a short run runs only the first and the last.
+  const runsAll = isLong || release === releases[0] || release === releases.at(-1);
+  it.runIf(runsAll).each([
     ["shopping-cart.js", hasMerging ? "1 version: 3 pen, 1 lamp, 1 ink" : "1 version: book, lamp, pen, ink"],
     ["stock-count.js", "1 version after the write-back"],
     ["account-balance.js", "2 balances, the latest: 7500 cents"],
@@ -71,7 +74,7 @@ describe.each(releases)("the programs of %s", (release) => {
   });
 
   it("compile and run: the fake, an embedded node, a cluster, and what later releases have changed", async () => {
-    expect(await run(process.execPath, ["smoke.mjs", "1"], programs)).toContain("works on Node");
+    if (runsAll) expect(await run(process.execPath, ["smoke.mjs", "1"], programs)).toContain("works on Node");
     expect(await run(process.execPath, ["uses.js", join(programs, "data")], programs)).toBe("end\n");
   });
 });

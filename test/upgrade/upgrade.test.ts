@@ -9,6 +9,7 @@ import * as today from "@kvorum/client";
 import { frameFor } from "@kvorum/client/internal";
 import { PROTOCOL_VERSION, RELEASE } from "@kvorum/core";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { count } from "../../packages/core/test/counts.js";
 import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
 import type { KvorumNode } from "../support/node.js";
@@ -51,7 +52,7 @@ function keepWriting(client: Client, kvorum: today.Kvorum, name: string): () => 
   const failures: unknown[] = [];
   const stop = new AbortController();
   const writing = (async () => {
-    for (let at = 0; !stop.signal.aborted; at++, await sleep(25)) {
+    for (let at = 0; !stop.signal.aborted; at++, await sleep(count(100, 25))) {
       await bucket.put(`k${at}`, `k${at}`).then(
         () => keys.push(`k${at}`),
         (error: unknown) => failures.push(error),
@@ -108,7 +109,8 @@ function keepTransferring(client: Client, kvorum: today.Kvorum): () => Promise<n
   const stop = new AbortController();
   const moving = (async () => {
     let moved = 0;
-    for (; !stop.signal.aborted; moved++, await sleep(100)) await kvorum.transaction(transfer, { timeout: 120_000 });
+    for (; !stop.signal.aborted; moved++, await sleep(count(300, 100)))
+      await kvorum.transaction(transfer, { timeout: 120_000 });
     return moved;
   })();
   return () => {
@@ -145,7 +147,7 @@ describe.each(rollingReleases)("a cluster of %s", (releaseName) => {
     const retry = inRounds(await keyWrites(programs));
     await retry(nodes);
     const ready = new Set(nodes);
-    const clients = new ServiceClients(ready, 500, 20);
+    const clients = new ServiceClients(ready, count(100, 500), 20);
     const upgrade = async (node: KvorumNode): Promise<void> => {
       await node.start({ program: undefined });
       // Both kinds of members have to see each other as up, and agree on the ring.
