@@ -4,7 +4,7 @@ import { FeedReading, type Backlog } from "../../links/backlog.js";
 import { feedName, further, type Cursor } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import { isReadOnlyCaller } from "../../links/link.js";
-import { rolledBack } from "../../links/pairing.js";
+import { rolledBack, type Halt } from "../../links/pairing.js";
 import { covers } from "../../links/spans.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { FeedSaid } from "../../wire/link-messages.js";
@@ -40,10 +40,12 @@ interface Source {
 const RETRY_MS = 250;
 /** After a feed's end. Each page costs its member a flush. */
 const PAUSE_MS = 25;
+const OVERTAKEN: Halt = { state: "offline", reason: "another connection has gone further" };
 
 export class SiteFeeds {
   readonly #sources = new Map<number, Source>();
   readonly #saved = new Map<string, Cursor>();
+  readonly #beganMs: number;
   #gaveUpAtMs = 0;
   /** Until then, the members only check the saved position. */
   isFlowing = false;
@@ -54,6 +56,7 @@ export class SiteFeeds {
     readonly agreement: Agreement,
     readonly backlog: Backlog,
   ) {
+    this.#beganMs = options.environment.clock.monotonicMs();
     this.saved({ cursors: agreement.cursors, gone: [] });
   }
 
@@ -180,6 +183,9 @@ export class SiteFeeds {
       channel.scope.noteFailure(source.problem);
       yield* sleep(environment.clock, RETRY_MS, `the next attempt to read the feed of ${source.name}`);
     } else {
+      // An old connection may have been overtaken by a second one, whose position the feed has released. A new one can tell (I649).
+      if (reply.verdict === "behind" && environment.clock.monotonicMs() - this.#beganMs > keepDeletesMs / 2)
+        yield* channel.quit(OVERTAKEN);
       if (reply.verdict !== "fits") yield* channel.quit(rolledBack(link, reply.verdict === "ahead"));
       source.problem = undefined;
       source.isChecked = true;

@@ -1,6 +1,7 @@
 /** A site with old data stops its link, and the advice that it gives works (I649). A site that has lost data gets it again (I662). */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { reinstate } from "../../../src/node/start/reinstating.js";
+import { LinkHolds } from "../../../src/node/tombstones/link-holds.js";
 import { testPrimitives } from "../../primitives.js";
 import { foldersOf, startOn, storageOn } from "../folders.js";
 import { Sites } from "./sites.js";
@@ -194,4 +195,21 @@ describe("a site that loses data", { timeout: 60_000 }, () => {
     site.settle();
     expectEqual(sites, ["first"]);
   });
+});
+
+test("an old connection that another has overtaken does not take the other site for an old copy", () => {
+  const sites = new Sites();
+  for (const name of BOTH) sites.found(name, 1, QUIET);
+  sites.link("shop", "hq", { keepDeletesMs: 4_000 });
+  for (const name of BOTH) sites.wait(name, OTHER[name]);
+  sites.timeline.run(4_000);
+  // What a feed has released for a second connection. A new connection resumes from that position, unless the site has lost it.
+  const released = { pass: 0, released: { number: 1n << 70n, atMs: 0 }, pending: [] };
+  const releaseOf = vi.spyOn(LinkHolds.prototype, "releaseOf").mockReturnValue(released);
+  onTestFinished(() => releaseOf.mockRestore());
+  const states = () => BOTH.map((name) => sites.status(name, OTHER[name]).state);
+  sites.timeline.until(() => states().some((state) => state !== "live"), 10_000, "the end of the connection", 10);
+  expect(states()).not.toContain("diverged");
+  sites.timeline.run(5_000);
+  expect(states()).toEqual(["diverged", "diverged"]);
 });
