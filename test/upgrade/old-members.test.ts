@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { count } from "../../packages/core/test/counts.js";
 import { useCluster, type ClusterOptions } from "../support/cluster.js";
 import type { KvorumNode } from "../support/node.js";
 import { kvorum } from "../support/program.js";
@@ -31,12 +32,14 @@ async function expectRefusal(node: KvorumNode, running: KvorumNode): Promise<voi
 const logs = (node: KvorumNode, text: string): Promise<unknown> =>
   until(`${node.name} logs "${text}"`, () => node.log.some((line) => line.includes(text)));
 
-describe.each<[string, string, ClusterOptions]>([
+const clusters: [string, string, ClusterOptions][] = [
   ["b8fd16d", "", {}],
+  ["cddfcbf4", " with tokens and TLS", { flags: AUTH, isSecure: true }],
   ["e6a9945", "", {}],
   ["cddfcbf4", "", {}],
-  ["cddfcbf4", " with tokens and TLS", { flags: AUTH, isSecure: true }],
-])("a cluster of %s%s", (releaseName, _, options) => {
+];
+
+describe.each(clusters.slice(0, count(2, 4)))("a cluster of %s%s", (releaseName, _, options) => {
   const { program } = useRelease(releaseName);
   const cluster = useCluster({ ...options, count: 2, program });
   const pair = () => [cluster().node(0), cluster().node(1)] as const;
