@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, json, resolvers } from "@kvorum/client";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { count, isLong } from "../packages/core/test/counts.js";
+import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Http } from "./support/http.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
@@ -249,7 +249,7 @@ it("a client that read before the restore adds its increment to the restored num
 });
 
 it.each([
-  ...(isLong ? [["prices", "was changed", undefined] as const] : []),
+  ["prices", "was changed", undefined],
   ["sales", "was made again as another kind", { consistency: "consistent" }],
   ["seats", "was made again as a plain one", { conflicts: "lww" }],
 ])("the bucket %s comes back after it %s", async (bucket, _, remade) => {
