@@ -30,7 +30,7 @@ export function requestsFor({ method, path }: Route): HttpRequest[] {
   return [...new Map(requests.map((request) => [JSON.stringify(request), request])).values()];
 }
 
-/** What is tried in a place with this name. Any text may be a key, whatever it is called. */
+/** What is tried in a place with this name. A parameter of any name may be a key. */
 function textsFor(name: string, bucket: string): string[] {
   if (/bucket/i.test(name)) return [bucket, CLOSED];
   if (name === "name") return ["plain"];
