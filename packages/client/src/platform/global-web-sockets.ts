@@ -4,7 +4,7 @@ import type { OpenWebSocket, StandardWebSocket } from "./types.js";
 
 type Constructor = new (url: string, protocol: string) => StandardWebSocket;
 
-/** @throws Error that ends with `remedy`, if there is none, or if `tls` is given */
+/** @throws Error that ends with `remedy`, if the runtime has no WebSocket, or if `tls` is given */
 export function globalWebSockets(tls: TlsOptions | undefined, remedy: string): OpenWebSocket {
   const { WebSocket } = globalThis as unknown as { readonly WebSocket?: Constructor };
   if (WebSocket === undefined) throw new Error(`a URL needs a WebSocket, which this runtime lacks: ${remedy}`);
