@@ -76,6 +76,13 @@ module.exports = {
       from: { path: "^packages/core/src/merging/" },
       to: { pathNot: "^packages/core/src/(merging|versions|base)/" },
     },
+    ...["copies", "read", "sequences", "record", "values"].map((folder, at, all) => ({
+      name: `merging-${folder}-imports-only-downward`,
+      comment: "each folder of the merge can be read without those above it",
+      severity: "error",
+      from: { path: `^packages/core/src/merging/${folder}/` },
+      to: { path: `^packages/core/src/merging/(${["write", ...all.slice(0, at)].join("|")})/` },
+    })),
     {
       name: "consensus-imports-only-merging-versions-and-base",
       comment: "its rules are pure, so that a model can check them without a node",

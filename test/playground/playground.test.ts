@@ -113,7 +113,7 @@ describe("the playground", () => {
       expect(await served.text()).toBe(readFileSync(`packages/core/src/${path}`, "utf8"));
     }
     // The measurement tells chapters apart.
-    expect(inNode.get("gossip")?.ran).not.toContain("merging/merge.ts");
+    expect(inNode.get("gossip")?.ran).not.toContain("merging/read/merge.ts");
   });
 
   it("gets to the same state when it is played frame by frame, and shows a message's fields", async () => {

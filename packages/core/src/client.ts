@@ -23,15 +23,15 @@ export * from "./base/rng.js";
 export * from "./base/trace.js";
 export * from "./base/transaction.js";
 export * from "./base/ttl.js";
-export { applyAnswers, valueAt } from "./merging/answers.js";
-export * from "./merging/document.js";
-export * from "./merging/json.js";
-export { mergeVersions } from "./merging/merge.js";
-export * from "./merging/patch.js";
-export { PATCH_VALUE } from "./merging/patching.js";
-export { continuesSave } from "./merging/successive.js";
-export { contentOf } from "./merging/values.js";
-export { recordChanges } from "./merging/recording.js";
+export { applyAnswers, valueAt } from "./merging/values/answers.js";
+export * from "./merging/read/document.js";
+export * from "./merging/values/json.js";
+export { mergeVersions } from "./merging/read/merge.js";
+export * from "./merging/values/patch.js";
+export { PATCH_VALUE } from "./merging/write/patching.js";
+export { continuesSave } from "./merging/write/successive.js";
+export { contentOf } from "./merging/record/contents.js";
+export { recordChanges } from "./merging/write/recording.js";
 export {
   RulesAt,
   changesSettings,
@@ -39,9 +39,9 @@ export {
   mergeRulesProblem,
   mergeRuleText,
   takesNewest,
-} from "./merging/rules.js";
-export type { ChangesSetting, MergeRule, MergeRules } from "./merging/rules.js";
-export * from "./merging/settings.js";
+} from "./merging/values/rules.js";
+export type { ChangesSetting, MergeRule, MergeRules } from "./merging/values/rules.js";
+export * from "./merging/read/settings.js";
 export type * from "./merging/types.js";
 export * from "./node/api/api.js";
 export { bucketChangeProblem } from "./node/api/bucket-change.js";

@@ -3,8 +3,8 @@ import { MalformedError, Reader, Writer } from "../base/bytes.js";
 import { fail, type FailureCode, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { noText } from "../base/no-text.js";
-import { patchTypes } from "../merging/patch.js";
-import { PATCH_VALUE, type SentPatch } from "../merging/patching.js";
+import { patchTypes } from "../merging/values/patch.js";
+import { PATCH_VALUE, type SentPatch } from "../merging/write/patching.js";
 import {
   conditionFailure,
   isOutdated,

@@ -4,7 +4,7 @@
  * no number is rounded on the way.
  */
 import { layOutLike } from "./json-layout.js";
-import { canonicalJson, isJsonList, parseJson } from "../merging/json.js";
+import { canonicalJson, isJsonList, parseJson } from "../merging/values/json.js";
 import type { Choice } from "./write-back.js";
 
 /**

@@ -1,6 +1,6 @@
 /** Guesses what the parts of a document mean to people: what an element is called, and which fields are timestamps. */
-import { isJsonNumber, isJsonObject, type Json } from "../merging/json.js";
-import { pointerOf, type Step } from "../merging/paths.js";
+import { isJsonNumber, isJsonObject, type Json } from "../merging/values/json.js";
+import { pointerOf, type Step } from "../merging/values/paths.js";
 import type { OpenPath } from "../merging/types.js";
 
 const NAMING_FIELDS = ["title", "name", "text"];

@@ -3,9 +3,9 @@ import type { Stamp } from "../base/hlc.js";
 import type { Primitives } from "../base/primitives.js";
 import type { Dot } from "../versions/actor.js";
 import type { VersionVector } from "../versions/version-vector.js";
-import type { Json } from "./json.js";
-import type { Step } from "./paths.js";
-import type { ChangesSetting } from "./rules.js";
+import type { Json } from "./values/json.js";
+import type { Step } from "./values/paths.js";
+import type { ChangesSetting } from "./values/rules.js";
 
 /** A `Sibling` is one. */
 export interface MergeVersion {

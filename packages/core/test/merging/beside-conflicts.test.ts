@@ -1,9 +1,9 @@
 /** Edits of a JSON value whose conflicts stay open (I603). */
 import { expect, it } from "vitest";
 import type { Stamp } from "../../src/base/hlc.js";
-import { besideConflicts } from "../../src/merging/beside-conflicts.js";
-import { showDocument } from "../../src/merging/document.js";
-import { mergeVersions } from "../../src/merging/merge.js";
+import { besideConflicts } from "../../src/merging/write/beside-conflicts.js";
+import { showDocument } from "../../src/merging/read/document.js";
+import { mergeVersions } from "../../src/merging/read/merge.js";
 import { EMPTY_STATE } from "../../src/versions/key-state.js";
 import type { Sibling } from "../../src/versions/sibling.js";
 import { vectorBytes } from "../../src/versions/vector-codec.js";

@@ -2,9 +2,9 @@
 import { expect, test } from "vitest";
 import { copiesOf } from "../../src/merging/copies/copies.js";
 import { hashOf, historiesOf, type Exported } from "../../src/merging/copies/history.js";
-import { mergeVersions } from "../../src/merging/merge.js";
-import { recordChanges } from "../../src/merging/recording.js";
-import type { MergeRules } from "../../src/merging/rules.js";
+import { mergeVersions } from "../../src/merging/read/merge.js";
+import { recordChanges } from "../../src/merging/write/recording.js";
+import type { MergeRules } from "../../src/merging/values/rules.js";
 import { EMPTY_CONTEXT } from "../../src/versions/context.js";
 import { compareAge } from "../../src/versions/sibling.js";
 import { count } from "../counts.js";

@@ -2,8 +2,8 @@
 import type { DocumentAction } from "../../src/base/document-action.js";
 import { copiesOf } from "../../src/merging/copies/copies.js";
 import { historiesOf } from "../../src/merging/copies/history.js";
-import { EDIT_DOCUMENT } from "../../src/merging/document-edits.js";
-import { showDocument, type ShownDocument } from "../../src/merging/document.js";
+import { EDIT_DOCUMENT } from "../../src/merging/write/document-edits.js";
+import { showDocument, type ShownDocument } from "../../src/merging/read/document.js";
 import { EMPTY_CONTEXT } from "../../src/versions/context.js";
 import { EMPTY_STATE } from "../../src/versions/key-state.js";
 import { compareAge } from "../../src/versions/sibling.js";

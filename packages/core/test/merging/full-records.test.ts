@@ -1,8 +1,8 @@
 /** What still merges when records are full (I275, I625, I626). */
 import { describe, expect, it } from "vitest";
 import { Rng } from "../../src/base/rng.js";
-import { besideConflicts } from "../../src/merging/beside-conflicts.js";
-import { showDocument } from "../../src/merging/document.js";
+import { besideConflicts } from "../../src/merging/write/beside-conflicts.js";
+import { showDocument } from "../../src/merging/read/document.js";
 import { checksumOf } from "../../src/merging/record/checksum.js";
 import { decodeRecord, encodeRecord } from "../../src/merging/record/codec.js";
 import { leafOf, type ChangeNode } from "../../src/merging/record/record.js";

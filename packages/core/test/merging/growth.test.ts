@@ -1,7 +1,7 @@
 /** How often patches and the printer read a value: a measure of their time that does not depend on the machine (I513). */
 import { expect, it } from "vitest";
-import { printJson, printJsonWithin, type Json } from "../../src/merging/json.js";
-import { applyPatch, KVORUM_PATCH_TYPE, parsePatch } from "../../src/merging/patch.js";
+import { printJson, printJsonWithin, type Json } from "../../src/merging/values/json.js";
+import { applyPatch, KVORUM_PATCH_TYPE, parsePatch } from "../../src/merging/values/patch.js";
 
 function patched(value: Json, patch: object): unknown {
   const parsed = parsePatch(KVORUM_PATCH_TYPE, JSON.stringify(patch));

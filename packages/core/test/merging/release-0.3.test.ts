@@ -1,7 +1,7 @@
 /** A client of release 0.3 is shown another merge than this release's (I907). test/upgrade has the same with the real client. */
 import { expect, it } from "vitest";
-import { besideConflicts } from "../../src/merging/beside-conflicts.js";
-import { showDocument } from "../../src/merging/document.js";
+import { besideConflicts } from "../../src/merging/write/beside-conflicts.js";
+import { showDocument } from "../../src/merging/read/document.js";
 import { meet, sites, type Site } from "./sites.js";
 import { bytesOf, hashing } from "./support.js";
 

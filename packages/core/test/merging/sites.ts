@@ -1,6 +1,6 @@
 /** Replicas of one document that take writes while they are apart, and meet again. */
-import { KVORUM_PATCH_TYPE } from "../../src/merging/patch.js";
-import type { ChangesSetting, MergeRules } from "../../src/merging/rules.js";
+import { KVORUM_PATCH_TYPE } from "../../src/merging/values/patch.js";
+import type { ChangesSetting, MergeRules } from "../../src/merging/values/rules.js";
 import { merge } from "../../src/versions/merge.js";
 import { DocumentKey } from "./document-key.js";
 

@@ -2,7 +2,7 @@
 import type { Stamp } from "../../src/base/hlc.js";
 import { mergeVersions, recordChanges } from "../../src/checks.js";
 import type { ChangesSetting, Merge, MergeOptions, MergeRules } from "../../src/checks.js";
-import type { NewVersion } from "../../src/merging/versions-function.js";
+import type { NewVersion } from "../../src/merging/write/versions-function.js";
 import { EMPTY_CONTEXT, contextOf, type CausalContext } from "../../src/versions/context.js";
 import { EMPTY_STATE, type KeyState } from "../../src/versions/key-state.js";
 import type { Sibling } from "../../src/versions/sibling.js";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, applyPatch, parsePatch, patchRulesProblem } from "../../src/checks.js";
 import { mergeRulesProblem, parseJson, printJson, sameJson, type Json, type PatchType } from "../../src/checks.js";
-import { addDecimals, compareDecimals, numberOf } from "../../src/merging/decimal.js";
+import { addDecimals, compareDecimals, numberOf } from "../../src/merging/values/decimal.js";
 
 const json = (text: string): Json => (parseJson(text) as { value: Json }).value;
 

@@ -1,7 +1,7 @@
 /** Functions on available keys, in a cluster with one member that does not own the key. */
 import { expect, it } from "vitest";
 import { fail, ok, type Outcome } from "../../src/base/failure.js";
-import type { VersionsFunction } from "../../src/merging/versions-function.js";
+import type { VersionsFunction } from "../../src/merging/write/versions-function.js";
 import type { Ran } from "../../src/node/api/functions.js";
 import { TestCluster } from "./cluster.js";
 import { split } from "./patching.js";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { computedHere, NOT_COMPUTED } from "../../src/base/computation.js";
 import type { Outcome } from "../../src/base/failure.js";
 import type { Offload } from "../../src/base/primitives.js";
-import { mergeVersions } from "../../src/merging/merge.js";
+import { mergeVersions } from "../../src/merging/read/merge.js";
 import type { PutCommand, PutDone } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
 import { TestCluster } from "./cluster.js";

@@ -1,7 +1,7 @@
 /** Patches of the key `b/k` in a {@link TestCluster}. */
 import type { Outcome } from "../../src/base/failure.js";
-import { mergeVersions } from "../../src/merging/merge.js";
-import { patchTypeFor } from "../../src/merging/patch.js";
+import { mergeVersions } from "../../src/merging/read/merge.js";
+import { patchTypeFor } from "../../src/merging/values/patch.js";
 import type { BucketChange } from "../../src/node/api/api.js";
 import type { Got, PutCommand, PutDone } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";

@@ -24,7 +24,7 @@ export const sources = {
     "versions/version-vector.ts": "compares clocks",
     "versions/write.ts": "replaces what a writer has seen",
     "versions/merge.ts": "keeps concurrent versions",
-    "merging/merge.ts": "merges their values",
+    "merging/read/merge.ts": "merges their values",
   },
   gossip: {
     "gossip/peers.ts": "picks the nodes to gossip with",

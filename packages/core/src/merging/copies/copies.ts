@@ -2,7 +2,7 @@
 import { Reader } from "../../base/bytes.js";
 import { COPIED_INSTANCE, type Lifetime } from "../../versions/actor.js";
 import { VersionVector } from "../../versions/version-vector.js";
-import type { ChangesSetting } from "../rules.js";
+import type { ChangesSetting } from "../values/rules.js";
 import type { Hashing } from "../types.js";
 import { hashOf, withHistories, type Exported } from "./history.js";
 import { renamed } from "./renaming.js";

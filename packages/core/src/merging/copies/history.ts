@@ -4,7 +4,7 @@ import type { Stamp } from "../../base/hlc.js";
 import { sharedLimits } from "../../base/limits.js";
 import { decodeVector, encodeVector, vectorBytes } from "../../versions/vector-codec.js";
 import type { Hashing, MergeVersion } from "../types.js";
-import { bytesOfText } from "../values.js";
+import { bytesOfText } from "../record/contents.js";
 import { renamed } from "./renaming.js";
 
 export interface Exported extends Pick<MergeVersion, "value" | "contentType"> {

@@ -12,12 +12,12 @@ import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { withMarks } from "../record/provenance.js";
 import { eachEntry, type ChangeNode, type Entry } from "../record/record.js";
-import { forgetValues } from "../recording.js";
-import { isBlindPut } from "../release-0.2.js";
+import { forgetValues } from "../record/forgetting.js";
+import { isBlindPut } from "../record/release-0.2.js";
 import type { Hashing, MergeVersion } from "../types.js";
-import { mayBeShortened, recordOf } from "../values.js";
-import { writerSpans } from "../writers.js";
-import { isBeforeAllWrites } from "./clocks.js";
+import { mayBeShortened, recordOf } from "../record/contents.js";
+import { writerSpans } from "../record/writers.js";
+import { isBeforeAllWrites } from "../read/copied-clocks.js";
 import { sealAgain } from "./sealing-again.js";
 
 export interface Renamed {

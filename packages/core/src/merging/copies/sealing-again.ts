@@ -1,16 +1,16 @@
 /** Sealed values are salted with dots, so they must be sealed again when these get other names. */
 import { u32At } from "../../base/bytes.js";
-import type { Json } from "../json.js";
+import type { Json } from "../values/json.js";
 import { carriedBy } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import type { Marks } from "../record/marks.js";
 import { eachEntry, type ChangeNode, type Earlier, type Entry, type Kept, type Sealed } from "../record/record.js";
 import { digestOf, seal, unseal } from "../record/sealing.js";
 import { ORDER, Trail } from "../record/trail.js";
-import { RulesAt } from "../rules.js";
-import { Site } from "../site.js";
+import { RulesAt } from "../values/rules.js";
+import { Site } from "../read/merge-path.js";
 import type { Hashing, MergeVersion } from "../types.js";
-import { contentOf, linesOf } from "../values.js";
+import { contentOf, linesOf } from "../record/contents.js";
 
 type Rename = (since: Marks) => Marks;
 

@@ -2,7 +2,6 @@
  * A path's birth is the write that created it. A version that has not seen this write cannot have removed the path, so
  * records may forget the names of removed paths, as an observed-remove set without tombstones does (I626).
  */
-import type { Cursor } from "./cursor.js";
 import { OWN, sameMarks, type Marks } from "./marks.js";
 import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type Entry, type Kept } from "./record.js";
 
@@ -30,7 +29,7 @@ export function bornAt(since: Marks | undefined): readonly Earlier[] {
 }
 
 /** The same for a merged path. */
-export function commonBirth(cursors: readonly Cursor[]): readonly Earlier[] {
+export function commonBirth(cursors: readonly { readonly entry: Entry }[]): readonly Earlier[] {
   const [first, ...others] = cursors.map(({ entry }) => birthOf(entry));
   return first && others.every((other) => other && sameMarks(first, other)) ? bornAt(first) : NO_EARLIER;
 }

@@ -2,7 +2,7 @@
  * A write that leaves a question open carries each candidate over into a new version (decision 84). The entry has the
  * new version's dot, so that no other version of the write supersedes it, and the candidate's own stamp.
  */
-import type { Json } from "../json.js";
+import type { Json } from "../values/json.js";
 import type { OpenPath } from "../types.js";
 import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
 import { eachEntry, type ChangeNode, type Entry, type Kept, type MarkedCandidate, type Question } from "./record.js";

@@ -1,8 +1,9 @@
 /** One path in one value, with what the value's record says about it. */
-import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "../json.js";
-import { addDecimals, decimalIn, isAddable, type Decimal } from "../decimal.js";
-import type { PathRule } from "../rules.js";
-import type { Shape } from "../shapes.js";
+import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "../values/json.js";
+import { addDecimals, decimalIn, isAddable, type Decimal } from "../values/decimal.js";
+import type { PathRule } from "../values/rules.js";
+import type { Shape } from "../values/shapes.js";
+import { birthOf, bornAt } from "./births.js";
 import { isEditedCandidate } from "./carried.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
@@ -101,6 +102,14 @@ export class Cursor {
       totals: [{ dot, from: dot.n, sum: addDecimals(value, before, -1), stamp: entry.stamp, receipts: NO_RECEIPTS }],
     };
   }
+}
+
+/** What the entries above say about a path that has a value, as an entry of its own. */
+export function entryFrom({ entry }: Above): Entry {
+  const { marks, stamp, earlier } = entry;
+  const isCreated = earlier[0]?.kept.kind === "absent";
+  if (isCreated) return { ...entry, earlier: earlier.slice(0, 1) };
+  return { ...boundOf(marks, NO_MARKS, stamp), earlier: bornAt(birthOf(entry)) };
 }
 
 export function isCountable(value: Json | undefined): value is Decimal {

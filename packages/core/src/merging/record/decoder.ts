@@ -2,8 +2,8 @@
 import { MalformedError, type Reader } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
 import { ChainActor, compareActors, type Actor, type Dot } from "../../versions/actor.js";
-import { decimalIn, type Decimal } from "../decimal.js";
-import type { Shape } from "../shapes.js";
+import { decimalIn, type Decimal } from "../values/decimal.js";
+import type { Shape } from "../values/shapes.js";
 import type { MergeVersion } from "../types.js";
 import { assignedTally, tallyOfStored } from "./assignments.js";
 import {

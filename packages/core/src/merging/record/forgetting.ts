@@ -1,5 +1,5 @@
 /** Makes a record say less, and nothing false: an entry that is dropped joins the one above it, as an upper bound. */
-import { birthOf, bornAt } from "./births.js";
+import { birthOf, bornAt, isBirth } from "./births.js";
 import { carriedBy } from "./carried.js";
 import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, type ChangeNode, type Earlier, type Entry } from "./record.js";
@@ -75,6 +75,14 @@ export function withoutValues(entry: Entry): Entry {
     entry,
     carriedBy(entry) ? [first, { ...(second as Earlier), kept: first.kept }] : bornAt(birthOf(entry)),
   );
+}
+
+/** Changes the record. Also drops the values that earlier writes kept under another setting. */
+export function forgetValues(node: ChangeNode): void {
+  const { entry } = node;
+  if (entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open" && !isBirth(kept)) === true)
+    node.entry = withoutValues(entry);
+  node.children?.forEach(forgetValues);
 }
 
 /** Keeps a birth, and enough of the last earlier value to recognise it in a sibling. */

@@ -3,9 +3,8 @@
  * writes to that entry. A merge would then suspect them of having changed the counter, and could not compute its sum.
  * So the writer gives the counter its own entry before the cut.
  */
-import { stepTo, takeApart } from "../shapes.js";
-import { Cursor, isCountable } from "./cursor.js";
-import { entryFrom } from "./joining.js";
+import { stepTo, takeApart } from "../values/shapes.js";
+import { Cursor, isCountable, entryFrom } from "./cursor.js";
 import { OWN } from "./marks.js";
 import { leafOf, type ChangeNode } from "./record.js";
 import type { Trail } from "./trail.js";

@@ -7,7 +7,7 @@ import { Writer } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
 import type { Dot } from "../../versions/actor.js";
-import { addDecimals, decimalIn, type Decimal } from "../decimal.js";
+import { addDecimals, decimalIn, type Decimal } from "../values/decimal.js";
 import { eachEntry, type ChangeNode, type Total } from "./record.js";
 
 const RECEIPT_NAME_BYTES = 8;

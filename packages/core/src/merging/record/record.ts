@@ -1,8 +1,8 @@
 /** A version's change record: a tree of the paths that were changed, by whom, and what stood there before (decision 62). */
 import type { Dot } from "../../versions/actor.js";
-import type { Decimal } from "../decimal.js";
-import type { Json } from "../json.js";
-import type { Shape } from "../shapes.js";
+import type { Decimal } from "../values/decimal.js";
+import type { Json } from "../values/json.js";
+import type { Shape } from "../values/shapes.js";
 import type { Candidate, OpenPath } from "../types.js";
 import { NO_MARKS, type Marks } from "./marks.js";
 import type { Provenance } from "./provenance.js";

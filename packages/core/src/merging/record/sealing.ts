@@ -6,7 +6,7 @@
  */
 import { Writer, equalBytes, u32At } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
-import { canonicalJson, parseJson, printJson, type Json } from "../json.js";
+import { canonicalJson, parseJson, printJson, type Json } from "../values/json.js";
 import type { Hashing } from "../types.js";
 import type { Sealed } from "./record.js";
 

@@ -1,7 +1,7 @@
 /** Counts the changes of a number with the rule `sum`: one total for each chain of writes, however many processes write. */
 import { compareActors, compareDots, formatActor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
-import { addDecimals, compareDecimals, type Decimal } from "../decimal.js";
+import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
 import { joinAssignments, unseenAssignment } from "./assignments.js";
 import { coversAll, unionOf } from "./marks.js";
 import { standInFor } from "./old-starts.js";

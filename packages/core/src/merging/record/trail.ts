@@ -1,10 +1,10 @@
 /** A path as records know it: its rules, its token, and what may stay readable there (decision 62). */
 import { encodeBase64url } from "../../base/base64url.js";
 import { formatDot } from "../../versions/actor.js";
-import { JsonNumber } from "../decimal.js";
-import { canonicalJson, isJsonList, type Json } from "../json.js";
-import { pointerOf, type Step } from "../paths.js";
-import type { RulesAt } from "../rules.js";
+import { JsonNumber } from "../values/decimal.js";
+import { canonicalJson, isJsonList, type Json } from "../values/json.js";
+import { pointerOf, type Step } from "../values/paths.js";
+import type { RulesAt } from "../values/rules.js";
 import type { Hashing } from "../types.js";
 import type { Marks } from "./marks.js";
 import { digestOf } from "./sealing.js";

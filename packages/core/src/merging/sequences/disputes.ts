@@ -2,7 +2,7 @@
  * A write to a list or a text that is in question. Only the disputed items are carried, so the write's other changes reach all
  * candidates through the merge, like those of any other write (I906).
  */
-import type { Json } from "../json.js";
+import type { Json } from "../values/json.js";
 import { NO_MARKS, OWN } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";

@@ -1,9 +1,9 @@
 /** Passes the identities of a sequence's items on to the value that a write makes of it. */
-import { isJsonNumber, type Json } from "../json.js";
+import { isJsonNumber, type Json } from "../values/json.js";
 import type { Cursor } from "../record/cursor.js";
 import { NO_MARKS, OWN, type Marks } from "../record/marks.js";
 import { GONE_MAX, originOf, tagOf, type Provenance } from "../record/provenance.js";
-import type { PathRule } from "../rules.js";
+import type { PathRule } from "../values/rules.js";
 import { matched } from "./matching.js";
 import {
   contentsOf,

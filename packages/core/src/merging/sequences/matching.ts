@@ -2,7 +2,7 @@
  * Finds the items that two sequences have in common. Those that each has only once are matched first, as in the patience diff,
  * because they tell more than blank lines do.
  */
-import { unmoved } from "../shapes.js";
+import { unmoved } from "../values/shapes.js";
 
 /** The work is counted in steps and not in time, so that all writers get the same result. What is left then counts as replaced. */
 const STEPS_MAX = 1_000_000;

@@ -1,8 +1,8 @@
 /** A list without ids or a text, as items with their origins. */
-import { canonicalJson, isJsonList, type Json } from "../json.js";
+import { canonicalJson, isJsonList, type Json } from "../values/json.js";
 import { NO_MARKS, type Marks } from "../record/marks.js";
 import { itemCount, originOf, runsOf, type Origin, type Provenance } from "../record/provenance.js";
-import type { PathRule } from "../rules.js";
+import type { PathRule } from "../values/rules.js";
 
 export type SequenceKind = "list" | "text";
 

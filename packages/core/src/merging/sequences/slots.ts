@@ -2,7 +2,7 @@
 import { formatDot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
-import { interleaved } from "../shapes.js";
+import { interleaved } from "../values/shapes.js";
 import type { Item, Sequence } from "./sequence.js";
 
 /** One version's sequence. */

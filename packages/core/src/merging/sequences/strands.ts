@@ -4,7 +4,7 @@ import { carriedBy } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { itemCount, type Provenance } from "../record/provenance.js";
 import { leafOf } from "../record/record.js";
-import type { PathRule } from "../rules.js";
+import type { PathRule } from "../values/rules.js";
 import { contentsOf, provenanceOf, sequenceKind, sequenceOf, type Content } from "./sequence.js";
 import { haveOneStart, type Strand } from "./slots.js";
 import { woven } from "./weaving.js";

@@ -4,7 +4,7 @@ import { GONE_MAX, tagOf } from "../record/provenance.js";
 import { undisputed } from "./following.js";
 import { keysOfItems, lineEndOf, valueOf, type Item, type Sequence, type SequenceKind } from "./sequence.js";
 import { knows, marksOf, sinceOf, slotsOf, type Slot, type Strand } from "./slots.js";
-import type { Json } from "../json.js";
+import type { Json } from "../values/json.js";
 
 /** The merged sequence with one strand's items in the disputed places. */
 export interface Variant extends Sequence {

@@ -5,7 +5,7 @@
 import type { TextCodec } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { all, type Task } from "../../base/task.js";
-import { decodeDiscards } from "../../merging/discard-codec.js";
+import { decodeDiscards } from "../../merging/write/discard-codec.js";
 import { formatDot } from "../../versions/actor.js";
 import { compareAge, type Sibling } from "../../versions/sibling.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";

@@ -4,7 +4,7 @@ import { bucketCommand } from "../../base/names.js";
 import { quorumArgProblem } from "../../base/quorum-arg.js";
 import { quoted } from "../../base/shell.js";
 import { ttlProblem } from "../../base/ttl.js";
-import { changesSettings, mergeRulesProblem } from "../../merging/rules.js";
+import { changesSettings, mergeRulesProblem } from "../../merging/values/rules.js";
 import { consistencies, type BucketChange, type BucketConfig } from "./api.js";
 import { indexSettingsProblem } from "./index-settings.js";
 

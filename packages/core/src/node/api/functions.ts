@@ -4,7 +4,7 @@ import type { Ballot } from "../../consensus/ballot.js";
 import type { Operation, RegisterFunction } from "../../consensus/operation.js";
 import type { OperationName } from "../../consensus/receipts.js";
 import type { Content } from "../../consensus/register.js";
-import type { VersionsFunction } from "../../merging/versions-function.js";
+import type { VersionsFunction } from "../../merging/write/versions-function.js";
 import type { KeyState } from "../../versions/key-state.js";
 import type { Request, RequestOptions } from "./request.js";
 

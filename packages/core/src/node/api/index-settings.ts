@@ -1,8 +1,8 @@
 /** A bucket's setting `indexes`: its check, and what the entries of each index depend on (decision 86). */
 import { sharedLimits } from "../../base/limits.js";
 import { quote, utf8Length } from "../../base/names.js";
-import { namesOfPointer } from "../../merging/paths.js";
-import type { MergeRule, MergeRules } from "../../merging/rules.js";
+import { namesOfPointer } from "../../merging/values/paths.js";
+import type { MergeRule, MergeRules } from "../../merging/values/rules.js";
 
 export interface IndexSetting {
   /** JSON Pointers, such as `/due`. The index is sorted by their values. One path may have one `*`, for each element of a list. */

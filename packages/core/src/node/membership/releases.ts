@@ -3,7 +3,7 @@ import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
-import type { TimeOfRelease02 } from "../../merging/release-0.2.js";
+import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Ring } from "../../ring/ring.js";
 import type { FactStore } from "./fact-store.js";

@@ -1,6 +1,6 @@
 /** The definitions of the indexes in the buckets' settings. Every write asks for them, and compares them by identity. */
 import type { Primitives } from "../../base/primitives.js";
-import type { TimeOfRelease02 } from "../../merging/release-0.2.js";
+import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import type { BucketConfig } from "../api/api.js";
 import type { IndexSetting } from "../api/index-settings.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";

@@ -2,10 +2,10 @@
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
-import { showDocument } from "../../merging/document.js";
-import { isJsonList, isJsonObject, memberOf, sameJson, type Json } from "../../merging/json.js";
-import { withReleases, type TimeOfRelease02 } from "../../merging/release-0.2.js";
-import { bytesOfText } from "../../merging/values.js";
+import { showDocument } from "../../merging/read/document.js";
+import { isJsonList, isJsonObject, memberOf, sameJson, type Json } from "../../merging/values/json.js";
+import { withReleases, type TimeOfRelease02 } from "../../merging/record/release-0.2.js";
+import { bytesOfText } from "../../merging/record/contents.js";
 import { partOfValue } from "../../ordering/index-values.js";
 import { kindOfValue } from "../../versions/reading/conflict.js";
 import type { Sibling } from "../../versions/sibling.js";

@@ -1,5 +1,5 @@
 /** Types for what a replica has of a key, and for changes of it. */
-import type { Replacing } from "../../merging/discards.js";
+import type { Replacing } from "../../merging/write/discards.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
 import type { KeyState } from "../../versions/key-state.js";

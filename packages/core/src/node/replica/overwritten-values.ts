@@ -13,7 +13,7 @@ import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { wait, type Task } from "../../base/task.js";
 import { lastExpiry } from "../../deciding/write-back.js";
-import { FIND_DISCARDS } from "../../merging/discards.js";
+import { FIND_DISCARDS } from "../../merging/write/discards.js";
 import type { MergeVersion } from "../../merging/types.js";
 import { HASH_MAX, type IndexEntry, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { OverwrittenList, type OverwrittenEntry } from "../../replication/overwritten-list.js";

@@ -1,7 +1,7 @@
 /** Tells the key's history about a write that may have discarded candidates (I924). */
 import { namesOf } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
-import { withReleases } from "../../merging/release-0.2.js";
+import { withReleases } from "../../merging/record/release-0.2.js";
 import { compareDots, type Dot } from "../../versions/actor.js";
 import { valued, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
 import { isHiddenByDelete, racedDeletes } from "../../versions/reading/conflict.js";

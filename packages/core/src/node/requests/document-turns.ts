@@ -6,7 +6,7 @@ import { BusyKeys } from "../../base/busy-keys.js";
 import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
-import { UPDATE_LOST } from "../../merging/document-edits.js";
+import { UPDATE_LOST } from "../../merging/write/document-edits.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";

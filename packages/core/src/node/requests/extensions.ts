@@ -1,8 +1,8 @@
 /** Gives a new version its change record, and marks it as a touch (decision 63). */
 import { computedHere, isOffloaded } from "../../base/computation.js";
 import type { Stamp } from "../../base/hlc.js";
-import { RECORD_CHANGES, type Recording } from "../../merging/patching.js";
-import { withReleases } from "../../merging/release-0.2.js";
+import { RECORD_CHANGES, type Recording } from "../../merging/write/patching.js";
+import { withReleases } from "../../merging/record/release-0.2.js";
 import type { CausalContext } from "../../versions/context.js";
 import { isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";

@@ -6,7 +6,7 @@ import type { TextCodec } from "../../base/bytes.js";
 import { encodeRecord } from "../../merging/record/codec.js";
 import { OWN, OWN_PAST, OWN_STAMP } from "../../merging/record/marks.js";
 import { creationOf } from "../../merging/record/record.js";
-import { RulesAt } from "../../merging/rules.js";
+import { RulesAt } from "../../merging/values/rules.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { Buckets } from "../membership/buckets.js";
 

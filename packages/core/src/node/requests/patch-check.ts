@@ -2,8 +2,8 @@
 import { compute } from "../../base/computation.js";
 import { fail } from "../../base/failure.js";
 import type { Primitives } from "../../base/primitives.js";
-import { KVORUM_PATCH_TYPE } from "../../merging/patch.js";
-import { CHECK_PATCH, type SentPatch } from "../../merging/patching.js";
+import { KVORUM_PATCH_TYPE } from "../../merging/values/patch.js";
+import { CHECK_PATCH, type SentPatch } from "../../merging/write/patching.js";
 import type { BucketConfig, Reply } from "../api/api.js";
 
 /** For an available bucket, where concurrent patches must be merged. Returns what `compute` does. */

@@ -1,7 +1,7 @@
 /** The four kinds of write, each with only the fields that it can honour. write-plan.ts decodes a command into one of them. */
 import type { QuorumArg } from "../../base/quorum-arg.js";
-import type { DocumentEdit } from "../../merging/document-edits.js";
-import type { SentPatch } from "../../merging/patching.js";
+import type { DocumentEdit } from "../../merging/write/document-edits.js";
+import type { SentPatch } from "../../merging/write/patching.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { OperationTag, PutCommand } from "../../wire/messages.js";
 import type { DocumentWrite } from "../../wire/put-messages.js";

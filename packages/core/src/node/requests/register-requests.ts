@@ -12,7 +12,7 @@ import type { Operation, Seen } from "../../consensus/operation.js";
 import { DRAWN_BY_NODE, type OperationName, type Receipt } from "../../consensus/receipts.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Value } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
-import { CHECK_PATCH } from "../../merging/patching.js";
+import { CHECK_PATCH } from "../../merging/write/patching.js";
 import { MISMATCH, refusedBefore } from "../../receipts/earlier-attempt.js";
 import type { GetCommand, Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";

@@ -20,7 +20,7 @@ import type { Origin, Sibling } from "../../versions/sibling.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { PutDone } from "../../wire/messages.js";
 import { compute } from "../../base/computation.js";
-import { RECORD_CHANGES } from "../../merging/patching.js";
+import { RECORD_CHANGES } from "../../merging/write/patching.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";

@@ -2,7 +2,7 @@
 import type { Outcome } from "../../../src/base/failure.js";
 import { idOf } from "../../../src/base/key-id.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
-import { KVORUM_PATCH_TYPE } from "../../../src/merging/patch.js";
+import { KVORUM_PATCH_TYPE } from "../../../src/merging/values/patch.js";
 import type { OperationTag, PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { isConsistentKind, isOrderedKind, keyKinds } from "../../../src/base/key-id.js";
 import { Rng } from "../../../src/base/rng.js";
-import type { MergeRules } from "../../../src/merging/rules.js";
+import type { MergeRules } from "../../../src/merging/values/rules.js";
 import { count } from "../../counts.js";
 import { valueOf } from "../consensus/register-cluster.js";
 import { Library } from "./library.js";

@@ -1,7 +1,7 @@
 /** The bucket `b` of a test cluster, with JSON documents and the indexes of its settings. */
 import type { Outcome } from "../../../src/base/failure.js";
 import { isConsistentKind } from "../../../src/base/key-id.js";
-import { showDocument } from "../../../src/merging/document.js";
+import { showDocument } from "../../../src/merging/read/document.js";
 import type { BucketChange, BucketConfig } from "../../../src/node/api/api.js";
 import type { FindQuery, FoundPage, IndexView } from "../../../src/node/api/bucket-indexes.js";
 import type { ItemPage, PageItem } from "../../../src/node/api/ranges.js";

@@ -5,7 +5,7 @@ import { Writer } from "../../../src/base/bytes.js";
 import { factStampMax, STAMP_MAX, stampMs } from "../../../src/base/hlc.js";
 import { limits } from "../../../src/base/limits.js";
 import { sizeProblem } from "../../../src/links/arrival.js";
-import { mergeVersions } from "../../../src/merging/merge.js";
+import { mergeVersions } from "../../../src/merging/read/merge.js";
 import { checksumOf } from "../../../src/merging/record/checksum.js";
 import { receiptsIn } from "../../../src/merging/record/codec.js";
 import { COUNTER_MAX } from "../../../src/versions/actor.js";

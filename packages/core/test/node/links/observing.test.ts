@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Reader, Writer } from "../../../src/base/bytes.js";
 import { readLinkMessage, writeLinkMessage } from "../../../src/links/messages.js";
-import { withWriters } from "../../../src/merging/settings.js";
+import { withWriters } from "../../../src/merging/read/settings.js";
 import { decodeState } from "../../../src/versions/state-codec.js";
 import { testPrimitives } from "../../primitives.js";
 import { Sites } from "./sites.js";

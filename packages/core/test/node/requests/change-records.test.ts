@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
-import { recordChanges } from "../../../src/merging/recording.js";
+import { recordChanges } from "../../../src/merging/write/recording.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
 import type { Sibling } from "../../../src/versions/sibling.js";

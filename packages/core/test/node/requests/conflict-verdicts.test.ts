@@ -1,7 +1,7 @@
 /** I640: lists tell the keys that wait for a decision from those that merge, with bounded work. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
-import { WAITING_SINCE } from "../../../src/merging/waiting.js";
+import { WAITING_SINCE } from "../../../src/merging/read/waiting.js";
 import type { ConflictQuery, ConflictViews } from "../../../src/node/api/api.js";
 import { TestCluster } from "../cluster.js";
 

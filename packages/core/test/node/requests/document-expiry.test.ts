@@ -2,8 +2,8 @@
 /** A document expires as a whole (I917), what has expired stays out of a new one (I918), and edits keep the expiry (I919). */
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
-import { showDocument } from "../../../src/merging/document.js";
-import { KVORUM_PATCH_TYPE } from "../../../src/merging/patch.js";
+import { showDocument } from "../../../src/merging/read/document.js";
+import { KVORUM_PATCH_TYPE } from "../../../src/merging/values/patch.js";
 import type { BucketChange, ConflictViews } from "../../../src/node/api/api.js";
 import { creationStamp } from "../../../src/versions/creation-stamp.js";
 import { valueStamp } from "../../../src/versions/sibling.js";

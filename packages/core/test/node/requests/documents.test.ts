@@ -1,7 +1,7 @@
 /** Writes of documents at their owners: rebasing (I621), questions that stay open (I622), and turns (I623). */
 import { expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
-import { showDocument } from "../../../src/merging/document.js";
+import { showDocument } from "../../../src/merging/read/document.js";
 import type { DocumentWrite, PutCommand, PutDone } from "../../../src/wire/put-messages.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";

@@ -2,7 +2,7 @@
 import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
 import { fail, ok } from "../../../base/failure.js";
 import { isRegister } from "../../../base/key-id.js";
-import type { VersionsFunction } from "../../../merging/versions-function.js";
+import type { VersionsFunction } from "../../../merging/write/versions-function.js";
 import type { FunctionReply, RunFunction } from "../../../wire/function-messages.js";
 import type { OperationTag } from "../../../wire/messages.js";
 import { operationIdOf } from "../../../wire/operation-tag.js";

@@ -2,7 +2,7 @@
 import type { DocumentAction } from "../../../base/document-action.js";
 import type { Computation } from "../../../base/primitives.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
-import type { FunctionInput, Made, ReadNeed } from "../../../merging/versions-function.js";
+import type { FunctionInput, Made, ReadNeed } from "../../../merging/write/versions-function.js";
 import type { CausalContext } from "../../../versions/context.js";
 import type { FunctionReply } from "../../../wire/function-messages.js";
 import type { OperationTag, PutDone } from "../../../wire/messages.js";

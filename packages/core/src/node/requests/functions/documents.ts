@@ -1,7 +1,7 @@
 /** A write of a document is a function that runs in a round at the key's first owner (decision 84). */
 import { ok } from "../../../base/failure.js";
 import type { KeyId } from "../../../base/key-id.js";
-import { EDIT_DOCUMENT } from "../../../merging/document-edits.js";
+import { EDIT_DOCUMENT } from "../../../merging/write/document-edits.js";
 import { isCurrentContext } from "../../../versions/context-token.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
 import type { Reply } from "../../api/api.js";

@@ -3,7 +3,7 @@ import { Writer } from "../../../base/bytes.js";
 import { ok, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
 import type { Primitives } from "../../../base/primitives.js";
-import type { FunctionInput, Made, NewVersion } from "../../../merging/versions-function.js";
+import type { FunctionInput, Made, NewVersion } from "../../../merging/write/versions-function.js";
 import { newestStamp, type KeyState } from "../../../versions/key-state.js";
 import { isOfFunction, isRestoring, marked, type Operation } from "../../../versions/operation.js";
 import { touchOf } from "../../../versions/touch.js";

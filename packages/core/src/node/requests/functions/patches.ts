@@ -2,7 +2,7 @@
 import { Writer } from "../../../base/bytes.js";
 import { ok } from "../../../base/failure.js";
 import type { Primitives } from "../../../base/primitives.js";
-import { PATCH_VERSIONS, type PatchArgument } from "../../../merging/patching.js";
+import { PATCH_VERSIONS, type PatchArgument } from "../../../merging/write/patching.js";
 import type { Operation } from "../../../versions/operation.js";
 import type { PutDone } from "../../../wire/messages.js";
 import type { Reply } from "../../api/api.js";

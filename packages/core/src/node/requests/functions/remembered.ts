@@ -6,7 +6,7 @@
  * knowable, only one attempt is ever applied: the first, at its home, which is the owner that wrote the remembered version and
  * has held the key since.
  */
-import type { FunctionInput } from "../../../merging/versions-function.js";
+import type { FunctionInput } from "../../../merging/write/versions-function.js";
 import { compareLifetimes, type Lifetime } from "../../../versions/actor.js";
 import type { Declined } from "../../../wire/put-messages.js";
 

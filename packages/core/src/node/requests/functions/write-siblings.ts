@@ -4,7 +4,7 @@ import { fail, ok } from "../../../base/failure.js";
 import { contentTypeProblem, writerProblem } from "../../../base/names.js";
 import { expiresProblem, ttlProblem } from "../../../base/ttl.js";
 import { copiesOf } from "../../../merging/copies/copies.js";
-import type { NewVersion, VersionsFunction } from "../../../merging/versions-function.js";
+import type { NewVersion, VersionsFunction } from "../../../merging/write/versions-function.js";
 import { EMPTY_CONTEXT } from "../../../versions/context.js";
 import { newestStamp } from "../../../versions/key-state.js";
 import type { Operation } from "../../../versions/operation.js";

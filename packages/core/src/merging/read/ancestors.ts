@@ -1,0 +1,194 @@
+/**
+ * Finds what stood at a path before versions parted. Their clocks are intersected, and any version that has seen that cut
+ * undoes its changes outside it. So one record also serves the versions that have none.
+ */
+import { VersionVector, orderVectors } from "../../versions/version-vector.js";
+import { isBeforeAllWrites } from "./copied-clocks.js";
+import { earlierAt, type Old } from "./earlier.js";
+import { canonicalJson, isJsonList, sameJson, type Json } from "../values/json.js";
+import { coversAll } from "../record/marks.js";
+import type { Earlier } from "../record/record.js";
+import { ORDER } from "../record/trail.js";
+import { identityIn, partsIn, putTogether, type Parts, type Shape } from "../values/shapes.js";
+import { identitiesIn, type Side, type Site, type Way } from "./merge-path.js";
+import type { Held, MergeVersion } from "../types.js";
+import { mayBeShortened } from "../record/contents.js";
+
+export class Ancestors {
+  readonly #cuts: Cut[] = [];
+  readonly #pairs = new Map<VersionVector, Map<VersionVector, Cut>>();
+
+  constructor(private readonly versions: readonly MergeVersion[]) {}
+
+  /** What stood at the site when the events that both clocks have had happened. */
+  between(site: Site, a: VersionVector, b: VersionVector): Old {
+    return this.#cutOf(a, b).oldAt(site);
+  }
+
+  /** The same for all pairs of these sides; undefined if one is not known, or if they differ. */
+  common(site: Site, sides: readonly Side[]): Held | undefined {
+    let common: Held | undefined;
+    for (const a of sides) {
+      for (const b of sides) {
+        if (b === a) break;
+        const old = this.between(site, a.version.clock, b.version.clock);
+        if (typeof old !== "object" || !sameJson((common ??= old).value, old.value)) return undefined;
+      }
+    }
+    return common;
+  }
+
+  #cutOf(a: VersionVector, b: VersionVector): Cut {
+    const known = this.#pairs.get(a) ?? new Map<VersionVector, Cut>();
+    let cut = known.get(b);
+    if (cut !== undefined) return cut;
+    const events = a.intersection(b);
+    const isComplete = !events.isEmpty || (!mayBeShortened(a) && !mayBeShortened(b));
+    if (isComplete) cut = this.#cuts.find((other) => orderVectors(other.events, events) === 0);
+    if (cut === undefined) {
+      cut = new Cut(events, isComplete ? this.versions.map(({ clock }) => clock.dominates(events)) : undefined);
+      if (isComplete) this.#cuts.push(cut);
+    }
+    this.#pairs.set(a, known.set(b, cut));
+    return cut;
+  }
+}
+
+/** The value as it was after some events. */
+class Cut {
+  readonly #olds = new Map<Site, Old>();
+  readonly #replaced = new Map<Site, Old>();
+  readonly #parts = new Map<Held, Map<Shape, Parts | undefined>>();
+
+  /** `isWitness`: for each version, whether it has seen the events. Undefined if some of the events may be missing. */
+  constructor(
+    readonly events: VersionVector,
+    private readonly isWitness: readonly boolean[] | undefined,
+  ) {}
+
+  oldAt(site: Site): Old {
+    if (this.isWitness === undefined) return undefined;
+    if (isBeforeAllWrites(this.events) && !hasInitialValue(site)) return { value: undefined };
+    if (this.#olds.has(site)) return this.#olds.get(site);
+    // A list and its elements may ask for each other. The second question gets no answer.
+    this.#olds.set(site, undefined);
+    const old = this.#find(site);
+    this.#olds.set(site, old);
+    return old;
+  }
+
+  #find(site: Site): Old {
+    const witnesses = this.#witnesses(site);
+    const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
+    if (unchanged !== undefined) return { value: unchanged.at.value };
+    const replaced = this.#replacedAt(site);
+    if (typeof replaced === "object") return replaced;
+    for (const side of witnesses) {
+      const undone = this.#undone(site, side);
+      if (undone !== undefined) return undone;
+    }
+    const { way } = site;
+    const isOtherShape = ({ at }: Side): boolean => at.node?.children !== undefined && at.node.shape !== way?.shape;
+    return replaced ?? (way?.parent.sides.some(isOtherShape) ? this.#partOf(this.oldAt(way.parent), way) : undefined);
+  }
+
+  #witnesses({ sides }: Site): Side[] {
+    return sides.filter((_, place) => this.isWitness?.[place]);
+  }
+
+  /** From the earlier values of this path, or of one above it that was replaced as a whole. */
+  #replacedAt(site: Site): Old {
+    if (this.#replaced.has(site)) return this.#replaced.get(site);
+    let old: Old = site.way && this.#partOf(this.#replacedAt(site.way.parent), site.way);
+    for (const side of this.#witnesses(site)) {
+      if (typeof old !== "object") old = earlierAt(site, side, this.events) ?? old;
+    }
+    this.#replaced.set(site, old);
+    return old;
+  }
+
+  #partOf(whole: Old, { shape, key, isOrder }: Way): Held | undefined {
+    if (typeof whole !== "object") return undefined;
+    const known = this.#parts.get(whole) ?? new Map<Shape, Parts | undefined>();
+    if (!known.has(shape)) this.#parts.set(whole, known.set(shape, partsIn(whole.value, shape)));
+    const parts = known.get(shape);
+    if (parts === undefined) return shape !== "{}" && isJsonList(whole.value) ? undefined : { value: undefined };
+    if (isOrder) return { value: identitiesIn(parts, shape) };
+    return key === undefined ? undefined : { value: parts.get(key) };
+  }
+
+  /** The side's value, in which each part that changed outside the cut is as it was. */
+  #undone(site: Site, side: Side): Held | undefined {
+    const { shape, children } = side.at.node ?? {};
+    if (shape === undefined || children === undefined || !coversAll(this.events, side.at.ownMarks)) return undefined;
+    const place = site.sides.indexOf(side);
+    const parts = site.levels(shape)[place]?.parts;
+    if (parts === undefined) return undefined;
+
+    const values = new Map(parts);
+    const moves: Move[] = [];
+    for (const [token, { entry }] of children) {
+      if (token === ORDER) continue;
+      const child = site.belowToken(shape, token);
+      const old = this.oldAt(child);
+      if (typeof old !== "object") return undefined;
+      const id = old.value === undefined || shape === "{}" ? undefined : identityIn(old.value, shape);
+      const key = child.way?.key ?? (id === undefined ? undefined : canonicalJson(id));
+      if (key === undefined && old.value !== undefined) return undefined;
+      if (key === undefined) continue;
+      if (parts.has(key) !== (old.value !== undefined)) {
+        const at = entry?.earlier.findLast((earlier) => earlier.at !== undefined)?.at ?? Infinity;
+        moves.push({ key, stamp: entry?.stamp ?? 0, at: parts.has(key) ? -1 : at });
+      }
+      if (old.value !== undefined) values.set(key, old.value);
+    }
+    let keys = movedBack([...parts.keys()], moves);
+    if (!coversAll(this.events, children.get(ORDER)?.entry?.marks ?? [])) {
+      const order = this.oldAt(site.order(shape));
+      if (typeof order !== "object" || !isJsonList(order.value)) return undefined;
+      keys = inOrderOf(keys, order.value.map(canonicalJson));
+    }
+    return {
+      value: putTogether(
+        shape,
+        keys.map((key) => [key, values.get(key) as Json]),
+      ),
+    };
+  }
+}
+
+/** Whether a version has started from an initial value, which no write has made. */
+function hasInitialValue({ way, sides }: Site): boolean {
+  if (way !== undefined) return hasInitialValue(way.parent);
+  const isInitial = ({ since, kept }: Earlier): boolean => since.length === 0 && kept.kind !== "absent";
+  return sides.some(({ at: { entry } }) => entry.marks.length === 0 || entry.earlier.some(isInitial));
+}
+
+/** A part that was removed from the index `at`, or added if that is -1. */
+interface Move {
+  readonly key: string;
+  readonly stamp: number;
+  readonly at: number;
+}
+
+/** Undoes the newest write first, so that each index means what it meant to its writer. */
+function movedBack(keys: string[], moves: Move[]): string[] {
+  const writes = new Map<number, Move[]>();
+  for (const move of moves.sort((a, b) => b.stamp - a.stamp || (a.at === b.at ? 0 : a.at - b.at))) {
+    if (writes.get(move.stamp)?.push(move) === undefined) writes.set(move.stamp, [move]);
+  }
+  let before = keys;
+  for (const write of writes.values()) {
+    const added = new Set(write.filter(({ at }) => at < 0).map(({ key }) => key));
+    if (added.size > 0) before = before.filter((key) => !added.has(key));
+    for (const { key, at } of write) if (at >= 0) before.splice(at, 0, key);
+  }
+  return before;
+}
+
+/** Sorts the keys that `order` has, and leaves the others in their places. */
+function inOrderOf(keys: readonly string[], order: readonly string[]): string[] {
+  const [present, sorted] = [new Set(keys), new Set(order)];
+  const next = [...sorted].filter((key) => present.has(key)).reverse();
+  return keys.map((key) => (sorted.has(key) ? (next.pop() as string) : key));
+}

@@ -1,0 +1,39 @@
+/** Merges the concurrent edits of one candidate that is an object, a set or a list with ids, while its question stays open (I906). */
+import { carriedBy, isEditedCandidate } from "../record/carried.js";
+import { Cursor } from "../record/cursor.js";
+import { coversAll, sameMarks, type Marks } from "../record/marks.js";
+import { boundOf } from "../record/record.js";
+import { Site, type Side } from "./merge-path.js";
+
+/** The sides that go on from one candidate, of which one has edited it beside its question. Each group has at least two. */
+export function branchesAmong(site: Site, sides: readonly Side[]): Side[][] {
+  const groups: { readonly origin: Marks; readonly sides: Side[] }[] = [];
+  for (const side of sides.toSorted((a, b) => a.at.stamp - b.at.stamp)) {
+    const { node } = side.at;
+    const origin = node?.children && isEditedCandidate(node.entry) ? carriedBy(node.entry)?.origin : undefined;
+    if (origin && !groups.some((group) => sameMarks(group.origin, origin))) groups.push({ origin, sides: [] });
+  }
+  for (const side of groups.length === 0 ? [] : sides) {
+    const carried = carriedBy(side.at.node?.entry);
+    const group = groups.findLast(({ origin }) =>
+      carried ? sameMarks(origin, carried.origin) : coversAll(side.version.clock, origin),
+    );
+    if (group && site.shapeOf([...group.sides, side]) !== undefined) group.sides.push(side);
+  }
+  return groups.map((group) => group.sides).filter(({ length }) => length > 1);
+}
+
+/** The group as it would be if the candidate had never been carried: only the edits below it are changes. */
+export function withoutCarrying(site: Site, group: readonly Side[]): { site: Site; sides: Side[] } {
+  const all = site.sides.map((side) => {
+    const { value, node, above, stamp } = side.at;
+    const origin = group.includes(side) ? carriedBy(node?.entry)?.origin : undefined;
+    if (origin === undefined) return side;
+    const entry = boundOf(origin, origin, stamp);
+    return { ...side, at: new Cursor(value, { entry, shape: node?.shape, children: node?.children }, above) };
+  });
+  return {
+    site: new Site(site.trail, all, site.way),
+    sides: group.map((side) => all[site.sides.indexOf(side)] as Side),
+  };
+}

@@ -1,0 +1,62 @@
+/**
+ * An increment beside a question counts for each candidate (I906). Only the write's own version has it, in the tally of its carried
+ * entry. The merge adds it to the others, and to a decision or a later change that has missed it.
+ */
+import { compareDots, formatActor } from "../../versions/actor.js";
+import { addDecimals, type Decimal } from "../values/decimal.js";
+import { unseenAssignment } from "../record/assignments.js";
+import { carriedBy } from "../record/carried.js";
+import { amountIn, Cursor, entryFrom } from "../record/cursor.js";
+import { unionOf } from "../record/marks.js";
+import { withoutRepeats } from "../record/receipts.js";
+import { leafOf, NO_EARLIER, type Total } from "../record/record.js";
+import type { PathRule } from "../values/rules.js";
+import type { Side } from "./merge-path.js";
+
+/** The sides with all those increments. Each that has them all says so in `totals`. */
+export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefined): readonly Side[] {
+  const latest = new Map<string, Total>();
+  for (const { at } of sides) {
+    for (const total of (carriedBy(at.node?.entry) && at.node?.entry?.tally?.totals) ?? []) {
+      const known = latest.get(formatActor(total.dot.actor));
+      // Of two totals up to one event, that with fewer receipts has taken back a repeated increment.
+      const lead = known === undefined ? 1 : total.dot.n - known.dot.n || known.receipts.length - total.receipts.length;
+      if (lead > 0) latest.set(formatActor(total.dot.actor), total);
+    }
+  }
+  if (latest.size === 0) return sides;
+  const { totals } = withoutRepeats([...latest.values()].sort((a, b) => compareDots(a.dot, b.dot)));
+  // The number of a put that has read nothing is never added to (I628).
+  const isSet = ({ at }: Side): boolean =>
+    sides.every(({ at: other, version }) => other === at || unseenAssignment(at.tally, version.clock));
+  return sides.map((side) =>
+    carriedBy(side.at.node?.entry) === undefined && isSet(side) ? side : caughtUp(side, totals, rule),
+  );
+}
+
+function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefined): Side {
+  const { at, version } = side;
+  let value = amountIn(at.value, rule);
+  if (value === undefined) return side;
+  const entry = at.node?.entry ?? entryFrom(at.above);
+  const isCarrier = carriedBy(entry) !== undefined;
+  const tally = isCarrier ? (entry.tally ?? { base: carriedBy(entry)?.origin ?? [], totals: [] }) : at.tally;
+  const own = new Map(tally.totals.map((total) => [formatActor(total.dot.actor), total]));
+  let { base } = tally;
+  let { marks } = entry;
+  for (const total of totals) {
+    const { dot, from, sum } = total;
+    const mine = own.get(formatActor(dot.actor));
+    const isSame = mine?.from === from;
+    if (isSame ? mine.dot.n > dot.n : version.clock.covers(dot)) continue;
+    // It has seen a part of the total, and does not say which.
+    if (!isSame && version.clock.get(dot.actor) >= from) return side;
+    value = addDecimals(value, isSame ? addDecimals(sum, mine.sum, -1) : sum) as Decimal;
+    if (isSame || mine === undefined) own.set(formatActor(dot.actor), total);
+    else base = unionOf([base, [dot]]);
+    if (!isCarrier && !version.clock.covers(dot)) marks = unionOf([marks, [dot]]);
+  }
+  const joined = { ...tally, base, totals: [...own.values()].sort((a, b) => compareDots(a.dot, b.dot)) };
+  const node = leafOf({ ...entry, marks, earlier: marks === entry.marks ? entry.earlier : NO_EARLIER, tally: joined });
+  return { ...side, at: new Cursor(rule === "count" ? String(value) : value, node, at.above), totals };
+}

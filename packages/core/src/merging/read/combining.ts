@@ -1,0 +1,114 @@
+/** The rules: what becomes of a path that several versions have changed. */
+import type { VersionVector } from "../../versions/version-vector.js";
+import type { Ancestors } from "./ancestors.js";
+import { hasUnseenCopy, isBeforeAllWrites, mayCountTwice } from "./copied-clocks.js";
+import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
+import { canonicalJson, isJsonList, isJsonNumber, type Json } from "../values/json.js";
+import { unseenAssignment } from "../record/assignments.js";
+import { amountIn, isCountable } from "../record/cursor.js";
+import {
+  addUnseen,
+  aligned,
+  besideAssignment,
+  countedOnce,
+  fromEqualStarts,
+  hasDiscarded,
+  joinTallies,
+  type Counter,
+} from "../record/tally.js";
+import { takesNewest, type PathRule } from "../values/rules.js";
+import type { Side, Site } from "./merge-path.js";
+import type { Held, MergeText } from "../types.js";
+
+export interface Combining {
+  readonly ancestors: Ancestors;
+  readonly mergeText: MergeText | undefined;
+}
+
+/** The result of a rule for sides that are in conflict; undefined if it does not apply to their values. */
+export function combined(
+  rule: PathRule | undefined,
+  site: Site,
+  sides: readonly Side[],
+  how: Combining,
+): Held | undefined {
+  const values = sides.map(({ at }) => at.value);
+  if (takesNewest(rule)) return { value: sides.reduce((a, b) => (b.at.stamp >= a.at.stamp ? b : a)).at.value };
+  if (rule === "max" || rule === "min") return extreme(values, rule === "max" ? 1 : -1);
+  if (rule === "text") return mergedText(site, sides, how);
+  if (rule !== "union" || !values.every(isJsonList)) return undefined;
+  return { value: [...new Map(values.flat().map((element) => [canonicalJson(element), element])).values()] };
+}
+
+/** Of numbers, or of texts such as dates. */
+function extreme(values: readonly (Json | undefined)[], sign: number): Held | undefined {
+  if (values.every(isJsonNumber)) return { value: values.reduce((a, b) => (compareDecimals(b, a) * sign > 0 ? b : a)) };
+  if (!values.every((value) => typeof value === "string")) return undefined;
+  return { value: values.toSorted().at(sign > 0 ? -1 : 0) };
+}
+
+function mergedText(site: Site, sides: readonly Side[], { ancestors, mergeText }: Combining): Held | undefined {
+  const texts = sides.map(({ at: { value }, version: { clock } }) => ({ value, clock }));
+  const merged = folded(texts, (a, b) => {
+    const old = ancestors.between(site, a.clock, b.clock);
+    const base = typeof old === "object" ? old.value : undefined;
+    if (typeof a.value !== "string" || typeof b.value !== "string") return undefined;
+    if (typeof base !== "string" && a.value !== b.value) return undefined;
+    const value = a.value === b.value ? a.value : mergeText?.(base as string, [a.value, b.value]);
+    return value === undefined ? undefined : { value, clock: a.clock.union(b.clock) };
+  });
+  return merged && { value: merged.value };
+}
+
+/** Every change of the sides once. Undefined if they are not all numbers, or if a side's changes are not known. */
+export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
+  const { rule } = site.trail.rules;
+  if (!sides.every(({ at }) => amountIn(at.value, rule) !== undefined)) return undefined;
+  const counters = sides.map(({ at, version }) => ({
+    value: amountIn(at.value, rule) as Decimal,
+    tally: at.tally,
+    clock: version.clock,
+  }));
+  const isOfRelease02 = sides.every(({ version }) => version.release02 === "certainly");
+  const byStart = (a: Counter, b: Counter): Decimal | undefined => {
+    // Under this rule only increments count, so writers that set one value count as one, unless that was a reset.
+    if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
+    const old = ancestors.between(site, a.clock, b.clock);
+    // Equal decisions about one conflict are one decision.
+    if (old === "open") return fromEqualStarts(a, b);
+    // Both have created the key, and no record tells any more whether they added to 0. In release 0.2 all writes did.
+    if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
+    const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
+    return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
+  };
+  const sum = folded(counters, (one, other) => {
+    if (mayCountTwice(one.clock, other.clock)) return undefined;
+    const [a, b] = [aligned(one, other), aligned(other, one)];
+    const value =
+      isSetBeside(a, b) || isSetBeside(b, a)
+        ? besideAssignment(a, b)
+        : (addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b));
+    return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
+  });
+  return sum && countedOnce(sum);
+}
+
+/** A put in the history of a copy is no news to a writer that has read what the copy replaced. */
+function isSetBeside({ tally }: Counter, { clock }: Counter): boolean {
+  const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);
+  return actors !== undefined && !hasUnseenCopy(actors, clock);
+}
+
+/** Merges two at a time. One that can't be merged yet may become so when the result has seen more. */
+function folded<T extends { readonly clock: VersionVector }>(
+  [first, ...others]: readonly T[],
+  merge: (a: T, b: T) => T | undefined,
+): T | undefined {
+  let result = first as T;
+  for (let waiting = others; waiting.length > 0;) {
+    const before = result;
+    waiting = waiting.filter((other) => result === (result = merge(result, other) ?? result));
+    if (result === before) return undefined;
+  }
+  return result;
+}

@@ -1,0 +1,124 @@
+/** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
+import type { VersionVector } from "../../versions/version-vector.js";
+import { provenanceOfEqual } from "../sequences/strands.js";
+import type { Shape } from "../values/shapes.js";
+import { commonBirth } from "../record/births.js";
+import { isDecision } from "../record/carried.js";
+import { Cursor, entryFrom } from "../record/cursor.js";
+import { coveringDeep } from "../record/forgetting.js";
+import { NO_MARKS, coversAll, sameMarks, unionOf } from "../record/marks.js";
+import { NO_EARLIER, boundOf, type ChangeNode, type Entry } from "../record/record.js";
+import { ORDER } from "../record/trail.js";
+
+interface Joined {
+  readonly version: { readonly clock: VersionVector };
+  readonly at: Cursor;
+}
+
+/**
+ * The record of a value that is taken from one side. The entries above it will be joined with those of the others. So
+ * where these differ, it gets an entry of its own for what they said.
+ */
+export function takenAmong(
+  { value, node, above }: Cursor,
+  others: readonly Cursor[],
+  hasSums: boolean,
+): ChangeNode | undefined {
+  if (value === undefined || node?.entry !== undefined) return node;
+  if (others.every((other) => sameMarks(other.above.entry.marks, above.entry.marks))) return node;
+  const entry = { ...entryFrom(above), tally: hasSums ? above.entry.tally : undefined };
+  return { entry, shape: node?.shape, children: node?.children };
+}
+
+/** The entry of a value that was made of all these values as wholes. */
+export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): Entry {
+  const marks = unionOf(cursors.map((at) => at.marks));
+  const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
+  const stamp = Math.max(...cursors.map((at) => at.stamp));
+  // A number or a text has no paths below it, of which one could have been removed.
+  const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
+  const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
+  const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
+  return { marks, removals, isExact, isAbsent, stamp, earlier: commonBirth(cursors), tally: undefined };
+}
+
+/**
+ * The record of a value that was merged part by part. `merged` has the records of the parts that differed, by token. The
+ * cursors must be in `shape`.
+ */
+export function joinParts(
+  sides: readonly Joined[],
+  shape: Shape,
+  merged: ReadonlyMap<string, ChangeNode | undefined>,
+): ChangeNode | undefined {
+  const tokens = new Set([...sides.flatMap(({ at }) => [...(at.node?.children?.keys() ?? [])]), ...merged.keys()]);
+  const aboves = sides.map(({ at }) => at.forParts);
+  const children = new Map<string, ChangeNode>();
+  for (const token of tokens) {
+    const child = merged.has(token) ? merged.get(token) : joinEqual(below(token));
+    if (child !== undefined) children.set(token, shape === "[]" ? withAllRemovals(child, token, sides) : child);
+  }
+  const entry = joinOwn(sides.map(({ at }) => at));
+  if (children.size === 0) return entry && { entry, shape: undefined, children: undefined };
+  const isOpen = [...children.values()].some(({ open }) => open !== undefined);
+  return isOpen ? { entry, shape, children, open: "below" } : { entry, shape, children };
+
+  /** The values are equal, and only the entries tell whether there is one. An object is the careful guess of its kind. */
+  function below(token: string): Joined[] {
+    const nodes = sides.map(({ at }) => at.node?.children?.get(token));
+    const value = nodes.some((node) => node?.entry?.isAbsent) ? undefined : {};
+    const isWhole = shape === "[]" || token === ORDER;
+    return sides.map(({ version }, place) => ({
+      version,
+      at: new Cursor(value, nodes[place], aboves[place] as Cursor["above"], isWhole),
+    }));
+  }
+}
+
+/**
+ * An addition to a set wins over the removals that it has not seen, so these are not among its marks, and its earlier
+ * values don't tell of them. The entry names them, and gives those values up: an ancestor from them could be wrong.
+ */
+function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joined[]): ChangeNode {
+  const { entry } = element;
+  const entries = sides.map(({ at }) => at.node?.children?.get(token)?.entry);
+  const removals = unionOf([entry, ...entries].map((each) => each?.removals ?? NO_MARKS));
+  if (entry === undefined || removals.length === 0) return element;
+  const hasSeenAll = sides.some(({ version }, place) => entries[place] === entry && coversAll(version.clock, removals));
+  return hasSeenAll ? element : { ...element, entry: { ...entry, removals, earlier: NO_EARLIER } };
+}
+
+/** The record of a value that all sides have. */
+export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
+  const cursors = sides.map(({ at }) => at);
+  if (cursors.every(({ node }) => node === undefined)) return undefined;
+  const knowing = sides.filter(({ version }) => cursors.every(({ marks }) => coversAll(version.clock, marks)));
+  if (knowing.length > 0) return knowing.find(({ at }) => at.node !== undefined)?.at.node;
+  const shape = cursors.find(({ node }) => node?.children !== undefined)?.node?.shape;
+  if (shape !== undefined) {
+    const shaped = sides.map(({ version, at }) => ({ version, at: at.shaped(shape) }));
+    return joinParts(shaped, shape, new Map());
+  }
+  const isAbsent = cursors[0]?.value === undefined;
+  const entry = isAbsent ? joinWholes(cursors, true) : joinOwn(cursors);
+  const provenance = provenanceOfEqual(sides);
+  return { entry: entry && provenance ? { ...entry, provenance } : entry, shape, children: undefined };
+}
+
+/** The entry for the paths below that have none. */
+function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
+  const entries = cursors.map(({ node }) => node?.entry);
+  const [first] = entries;
+  if (entries.every((entry) => entry === undefined)) return undefined;
+  const isExact = entries.every((entry) => entry?.isExact === true);
+  if (isExact && entries.every((entry) => sameMarks((entry as Entry).marks, (first as Entry).marks))) return first;
+  const isShallow = entries.some((entry) => entry?.isShallow);
+  const bound = boundOf(
+    unionOf(cursors.map(({ entry, node }) => (isShallow && node?.entry ? coveringDeep(entry) : entry.marks))),
+    unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
+    Math.max(...cursors.map(({ entry }) => entry.stamp)),
+  );
+  // A decision to keep an object stays a known change when it is merged with an edit of one of its parts.
+  const isKept = entries.some(isDecision) && cursors.every(({ entry }) => entry.isExact);
+  return { ...bound, isExact: isExact || isKept, isShallow, earlier: commonBirth(cursors) };
+}

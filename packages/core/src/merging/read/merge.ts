@@ -1,0 +1,139 @@
+/** The three-way merge of a key's versions (decision 62). */
+import { assert } from "../../base/assert.js";
+import { compareBytes, equalBytes } from "../../base/bytes.js";
+import { compareDots } from "../../versions/actor.js";
+import { Ancestors } from "./ancestors.js";
+import { changedPaths } from "./changed.js";
+import { printJson, sameJson, type Json } from "../values/json.js";
+import { Cursor } from "../record/cursor.js";
+import { Trail } from "../record/trail.js";
+import { RulesAt, takesNewest, type MergeRules } from "../values/rules.js";
+import { mayBeRewritten } from "./setter.js";
+import { siteField } from "./settings.js";
+import { Site } from "./merge-path.js";
+import type { Hashing, Merge, MergeOptions, MergeVersion } from "../types.js";
+import { bytesOfText, contentOf, isCopyOfFirst, isFirst, recordOf } from "../record/contents.js";
+import { Walk, type Outcome } from "./walk.js";
+
+/** A version that has a value, and its place in the caller's list. */
+interface Placed {
+  readonly version: MergeVersion;
+  readonly index: number;
+}
+
+/** Versions of one kind, ready to be merged. */
+interface Prepared {
+  readonly kind: "json" | "text";
+  readonly root: Site;
+  readonly ancestors: Ancestors;
+  /** The newest version as text. */
+  readonly like: string;
+}
+
+/** Merges the versions of one read, of which at least one has a value. Their order makes no difference. */
+export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
+  const placed = oldestFirst(versions);
+  const prepared = prepare(placed, rules, options);
+  if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules, options);
+
+  const { kind, root, ancestors, like } = prepared;
+  const { mergeText, decide, isOfRelease03 } = options;
+  const walk = new Walk({ ancestors, mergeText, decide, isOfRelease03, isText: kind === "text", isRecorded: false });
+  const { value, draft } = walk.merge(root, root.sides);
+  const isComplete = walk.open.length === 0 && value !== undefined;
+  // A version that equals the merge is kept as it was written, so the draft has its order of members too.
+  const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
+  const print = (merged: Json): string =>
+    kind === "text" && typeof merged === "string" ? merged : printJson(merged, like);
+  return {
+    kind,
+    open: walk.open,
+    value,
+    draft: same?.at.value ?? draft,
+    bytes: same?.version.value ?? (isComplete ? bytesOfText(print(value), options.text) : undefined),
+    contentType: contentTypeOf(placed, kind),
+    ancestor: () => ancestors.common(root, root.sides),
+    changed: () => changedPaths(root, ancestors, versions.length),
+  };
+}
+
+/** The merged value with its record, for the write that follows. Undefined if the versions are not all of this kind. */
+export function mergeForWrite(
+  versions: readonly MergeVersion[],
+  kind: "json" | "text",
+  rules: MergeRules,
+  options: MergeOptions,
+): (Outcome & Pick<Walk, "questions">) | undefined {
+  const prepared = prepare(oldestFirst(versions), rules, options);
+  if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
+  const { root, ancestors } = prepared;
+  const { mergeText, isOfRelease03 } = options;
+  const walk = new Walk({ ancestors, mergeText, isOfRelease03, isText: kind === "text", isRecorded: true });
+  return { ...walk.merge(root, root.sides), questions: walk.questions };
+}
+
+function oldestFirst(versions: readonly MergeVersion[]): Placed[] {
+  const placed = versions
+    .map((version, index) => ({ version, index }))
+    .filter(({ version }) => version.deleted !== true);
+  assert(placed.length > 0, "a merge has a version with a value");
+  return placed.sort(
+    ({ version: a }, { version: b }) =>
+      a.stamp - b.stamp || compareDots(a.dot, b.dot) || compareBytes(a.value, b.value),
+  );
+}
+
+/** Returns the reason if the versions can't be merged. */
+function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing): Prepared | string {
+  const { text } = hashing;
+  const sides = [];
+  let newest;
+  for (const { version, index } of placed) {
+    const content = contentOf(version, text);
+    if (content.kind === "bytes") return `a version ${content.reason}`;
+    if (content.kind !== (newest ?? content).kind) return "some versions are JSON and others are text";
+    newest = content;
+    sides.push({ version, index, at: Cursor.root(content.value, recordOf(version, text)) });
+  }
+  const { kind, source } = newest as NonNullable<typeof newest>;
+  const root = new Site(Trail.root(RulesAt.root(rules), hashing), sides);
+  return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), like: source };
+}
+
+/** Versions that can only be compared as bytes. Only the rule `newest` for the whole value can choose among them. */
+function unmerged(
+  placed: readonly Placed[],
+  count: number,
+  reason: string,
+  rules: MergeRules,
+  { text }: Hashing,
+): Merge {
+  const { value, contentType } = (placed.at(-1) as Placed).version;
+  const isDecided =
+    takesNewest(RulesAt.root(rules).rule) || placed.every(({ version }) => equalBytes(version.value, value));
+  const isCreated = placed.every(({ version }) => isFirst(version) || isCopyOfFirst(version, text));
+  const ancestor = isCreated ? { value: undefined } : undefined;
+  const candidates = placed.map(({ version, index }) => ({
+    value: undefined,
+    versions: [index],
+    stamp: version.stamp,
+    ...(version.sites && !mayBeRewritten(version, placed) && siteField(version.sites[version.dot.actor.instance])),
+  }));
+  return {
+    kind: "bytes",
+    reason,
+    open: isDecided ? [] : [{ path: "", steps: [], kind: isCreated ? "conflict" : "unknown", ancestor, candidates }],
+    value: undefined,
+    draft: undefined,
+    bytes: isDecided ? value : undefined,
+    contentType,
+    ancestor: () => ancestor,
+    changed: () => Array.from({ length: count }, () => []),
+  };
+}
+
+function contentTypeOf(placed: readonly Placed[], kind: "json" | "text"): string {
+  const { contentType } = (placed.at(-1) as Placed).version;
+  const isShared = placed.every(({ version }) => version.contentType === contentType);
+  return isShared || kind === "text" ? contentType : "application/json";
+}

@@ -1,0 +1,44 @@
+/** The settings of a bucket that say how its values are merged, and what their change records keep. */
+import type { Sibling } from "../../versions/sibling.js";
+import { withReleases, type TimeOfRelease02 } from "../record/release-0.2.js";
+import type { ChangesSetting, MergeRules } from "../values/rules.js";
+import type { MergeVersion } from "../types.js";
+
+export interface MergeSettings {
+  /** The rules for merging concurrent changes, by path; absent without rules. */
+  readonly merge?: MergeRules | undefined;
+  /** What a version keeps of the values that it replaced; absent for the default, `digests`. */
+  readonly changes?: ChangesSetting | undefined;
+}
+
+const DEFAULTS: MergeSettings = Object.freeze({});
+let last = { json: "{}", settings: DEFAULTS };
+
+/** Reads the settings of an answer (`Got.merging`). Do not modify them: successive reads of a bucket share the object. */
+export function mergeSettingsOf(json: string | undefined): MergeSettings {
+  if (json === undefined) return DEFAULTS;
+  if (json !== last.json) last = { json, settings: JSON.parse(json) as MergeSettings };
+  return last.settings;
+}
+
+/** What `Got.merging` says about the writers of the versions, beside the bucket's settings. */
+interface Writers extends Pick<MergeVersion, "sites"> {
+  readonly release02?: TimeOfRelease02 | undefined;
+}
+
+/** The versions of an answer with what it says about their writers: the release, which a sum depends on, and the names of sites. */
+export function withWriters(given: readonly Sibling[], json: string | undefined): readonly Sibling[] {
+  const { sites, release02 } = mergeSettingsOf(json) as Writers;
+  const versions = withReleases(given, release02);
+  if (sites === undefined) return versions;
+  return versions.map((each) => ({
+    ...each,
+    sites,
+    origin: { ...each.origin, ...siteField(sites[each.dot.actor.instance]) },
+  }));
+}
+
+/** To be spread: without links, results have no such field. */
+export function siteField(site: string | undefined): { readonly site: string } | undefined {
+  return site === undefined ? undefined : { site };
+}

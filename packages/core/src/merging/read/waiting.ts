@@ -1,0 +1,36 @@
+/** Tells the keys that wait for a decision from those whose versions merge by themselves. */
+import type { TextCodec } from "../../base/bytes.js";
+import { weightOfVersions } from "../../base/computation.js";
+import { ok } from "../../base/failure.js";
+import { stampMs } from "../../base/hlc.js";
+import type { Computation } from "../../base/primitives.js";
+import { mergeVersions } from "./merge.js";
+import { carriesAny } from "../record/carried.js";
+import { Cursor } from "../record/cursor.js";
+import type { MergeRules } from "../values/rules.js";
+import type { MergeVersion } from "../types.js";
+import { recordOf } from "../record/contents.js";
+
+interface Input {
+  /** At least one has a value. */
+  readonly versions: readonly MergeVersion[];
+  readonly rules: MergeRules;
+}
+
+/** When the oldest question got its second candidate, in milliseconds since the epoch. Null without a question. */
+export const WAITING_SINCE: Computation<Input, number | null> = {
+  name: "search for questions",
+  weightOf: ({ versions }) => weightOfVersions(versions),
+  run({ versions, rules }, { text, keyedHash, mergeText }) {
+    const { open } = mergeVersions(versions, rules, { text, keyedHash, mergeText });
+    const times = open.flatMap(({ candidates: [first, second = first] }) => (second ? stampMs(second.stamp) : []));
+    return ok(times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b)));
+  },
+};
+
+/** Whether a later write has carried candidates into these versions. Their times and writers are then not the candidates'. */
+export function areCarried(versions: readonly MergeVersion[], text: TextCodec): boolean {
+  return versions.some(
+    (each) => each.changes !== undefined && carriesAny(Cursor.root(undefined, recordOf(each, text))),
+  );
+}

@@ -1,0 +1,69 @@
+/** Reads the bytes of versions as JSON or as text, with their records. */
+import { isUtf8, type TextCodec } from "../../base/bytes.js";
+import { sharedLimits } from "../../base/limits.js";
+import { isStartOfCopy } from "../../versions/actor.js";
+import { kindOfValue } from "../../versions/reading/conflict.js";
+import { vectorBytes } from "../../versions/vector-codec.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+import { parseJson, type Json } from "../values/json.js";
+import { assignedTally } from "./assignments.js";
+import { decodeRecord } from "./codec.js";
+import { boundOf, creationOf, leafOf, type ChangeNode, type Entry } from "./record.js";
+import { isBlindPut } from "./release-0.2.js";
+import type { MergeVersion } from "../types.js";
+
+/** `reason` continues a sentence that begins with the value's name. */
+export type Content =
+  | { readonly kind: "json" | "text"; readonly value: Json; readonly source: string }
+  | { readonly kind: "bytes"; readonly reason: string };
+
+export function contentOf(version: Pick<MergeVersion, "value" | "contentType">, text: TextCodec): Content {
+  const { value, contentType } = version;
+  const kind = contentType === "application/json" ? "json" : kindOfValue(version, text);
+  if (kind !== "json" && kind !== "text") return { kind: "bytes", reason: "is neither JSON nor text" };
+  const source = text.decode(value, 0, value.length);
+  if (source.includes("\ufffd") && !isUtf8(text, value)) return { kind: "bytes", reason: "is not UTF-8" };
+  const parsed = kind === "json" ? parseJson(source) : undefined;
+  if (parsed?.ok === true) return { kind, value: parsed.value, source };
+  // A text may begin and end with brackets without being JSON.
+  if (parsed === undefined || /^text\/(?!json)/i.test(contentType)) return { kind: "text", value: source, source };
+  return { kind: "bytes", reason: parsed.reason };
+}
+
+/** A version without a record may have changed anything. If its writer had seen nothing, it has created everything. */
+export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
+  const stored = decodeRecord(version, text);
+  if (stored !== undefined) return stored;
+  const { dot, stamp } = version;
+  const own = [dot];
+  // If it is not known whether its counters were set or added to, they count for no sum, and a merge asks.
+  const isCreation = isFirst(version) && version.release02 !== "possibly";
+  const root = isCreation ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
+  if (isBlindPut(version)) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
+  return root;
+}
+
+export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
+  return dot.n === 1 && origin?.context !== true && clock.before(dot).isEmpty;
+}
+
+export function isCopyOfFirst(version: MergeVersion, text: TextCodec): boolean {
+  const { entry, children } = recordOf(version, text);
+  const last = entry?.earlier[0]?.since.at(-1);
+  return children === undefined && entry?.isExact === true && last !== undefined && isStartOfCopy(last.actor);
+}
+
+/** Whether the clock may have lost events, because it had grown too large. */
+export function mayBeShortened(clock: VersionVector): boolean {
+  return vectorBytes(clock) > sharedLimits.vectorBytesMax / 2;
+}
+
+/** Each with its line end. */
+export function linesOf(text: string): string[] {
+  return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
+}
+
+export function bytesOfText(source: string, text: TextCodec): Uint8Array {
+  const room = new Uint8Array(source.length * 3);
+  return room.slice(0, text.encodeInto(source, room, 0));
+}

@@ -1,0 +1,47 @@
+/** Remembers which client has made each entry of a record, by the entry's stamp, so that a candidate can name its writer (I908). */
+import type { TextCodec } from "../../base/bytes.js";
+import { writersIn, type WriterSpan } from "./annex.js";
+import { carriedBy } from "./carried.js";
+import { annexIn } from "./codec.js";
+import { OWN_STAMP } from "./marks.js";
+import { eachEntry, type ChangeNode } from "./record.js";
+import type { MergeVersion } from "../types.js";
+import { recordOf } from "./contents.js";
+
+/** Of older entries, only carried candidates keep their writers. */
+const STAMPS_MAX = 256;
+
+/** For the stamp of one of the version's entries. */
+export function writersOf(version: MergeVersion, text: TextCodec): (stamp: number) => string | undefined {
+  const spans = writersIn(annexIn(version.changes), text);
+  return (stamp) =>
+    spans.find((span) => stamp <= span.stamp)?.writer ?? (stamp === version.stamp ? version.origin?.writer : undefined);
+}
+
+/** For a record whose entries come from the versions `read`. */
+export function writerSpans(root: ChangeNode, read: readonly MergeVersion[], text: TextCodec): WriterSpan[] {
+  const named = read.filter(({ origin, changes }) => origin?.writer !== undefined || annexIn(changes).length > 0);
+  if (named.length === 0) return [];
+  const writerAt = read.length === 1 ? writersOf(read[0] as MergeVersion, text) : writersOfAll(named, text);
+  const [stamps, carried] = [[] as number[], new Set<number>()];
+  eachEntry(root, (entry) => {
+    if (entry.stamp !== OWN_STAMP && entry.stamp !== stamps.at(-1)) stamps.push(entry.stamp);
+    if (carriedBy(entry) !== undefined) carried.add(entry.stamp);
+  });
+  const spans: WriterSpan[] = [];
+  for (const [at, stamp] of stamps.sort((a, b) => a - b).entries()) {
+    const writer = stamps.length - at <= STAMPS_MAX || carried.has(stamp) ? writerAt(stamp) : undefined;
+    if (spans.length > 0 && (spans.at(-1)?.writer === writer || spans.at(-1)?.stamp === stamp)) spans.pop();
+    spans.push({ stamp, writer });
+  }
+  return spans.some(({ writer }) => writer !== undefined) ? spans : [];
+}
+
+function writersOfAll(versions: readonly MergeVersion[], text: TextCodec): (stamp: number) => string | undefined {
+  const all = new Map<number, string | undefined>();
+  for (const version of versions) {
+    const writerAt = writersOf(version, text);
+    eachEntry(recordOf(version, text), ({ stamp }) => all.set(stamp, all.get(stamp) ?? writerAt(stamp)));
+  }
+  return (stamp) => all.get(stamp);
+}

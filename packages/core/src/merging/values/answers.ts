@@ -1,0 +1,57 @@
+/** Puts a person's answers into the draft of a merge. It needs neither clocks nor records, so the console can do it. */
+import { canonicalJson, isJsonList, isJsonObject, memberOf, sameJson, type Json } from "./json.js";
+import type { Step } from "./paths.js";
+import type { Held, Place } from "../types.js";
+
+/** The value that shall stand at a place; undefined removes what is there. */
+export type Answer = Pick<Place, "steps" | "order"> & Held;
+
+/** `draft` with the answers in it. An answer for a place whose parent is gone has no effect. */
+export function applyAnswers(draft: Json | undefined, answers: readonly Answer[]): Json | undefined {
+  return answers.reduce(
+    (result, { steps, order, value }) =>
+      changedAt(result, steps, (old) => (order === undefined ? value : reordered(old, order.by, value))),
+    draft,
+  );
+}
+
+/** What stands at `steps`; undefined if nothing does. */
+export function valueAt(value: Json | undefined, steps: readonly Step[]): Json | undefined {
+  return steps.reduce((parent, step) => {
+    if (typeof step === "string") return isJsonObject(parent) ? memberOf(parent, step) : undefined;
+    return isJsonList(parent) ? parent.find((element) => sameJson(identityOf(element, step.by), step.id)) : undefined;
+  }, value);
+}
+
+function changedAt(
+  value: Json | undefined,
+  [step, ...rest]: readonly Step[],
+  change: (old: Json | undefined) => Json | undefined,
+): Json | undefined {
+  if (step === undefined) return change(value);
+  const old = valueAt(value, [step]);
+  const part = changedAt(old, rest, change);
+  if (typeof step === "string") {
+    if (!isJsonObject(value)) return value;
+    const { [step]: _, ...others } = value;
+    return part === undefined ? others : { ...value, [step]: part };
+  }
+  if (!isJsonList(value)) return value;
+  return value.toSpliced(
+    old === undefined ? value.length : value.indexOf(old),
+    1,
+    ...(part === undefined ? [] : [part]),
+  );
+}
+
+export function identityOf(element: Json, by: string | undefined): Json | undefined {
+  if (by === undefined) return element;
+  return isJsonObject(element) ? memberOf(element, by) : undefined;
+}
+
+function reordered(list: Json | undefined, by: string, ids: Json | undefined): Json | undefined {
+  if (!isJsonList(list) || !isJsonList(ids)) return list;
+  const places = new Map(ids.map((id, at) => [canonicalJson(id), at]));
+  const placed = list.map((element) => ({ element, at: places.get(canonicalJson(identityOf(element, by) ?? null)) }));
+  return placed.sort((a, b) => (a.at ?? ids.length) - (b.at ?? ids.length)).map(({ element }) => element);
+}

@@ -1,0 +1,142 @@
+/** JSON values whose numbers keep their digits: reading, comparing and writing them. */
+import { STRING_OR_NUMBER, nestingProblem } from "../../base/json-text.js";
+import { sharedLimits } from "../../base/limits.js";
+import { JsonNumber, canonicalNumber, numberOf } from "./decimal.js";
+
+/** What `JSON.parse` returns, but with a {@link JsonNumber} for each number that JavaScript would write differently. */
+export type Json = null | boolean | number | string | JsonNumber | readonly Json[] | JsonObject;
+export interface JsonObject {
+  readonly [name: string]: Json;
+}
+
+/** `reason` continues a sentence that begins with the value's name. */
+export type ParsedJson = { readonly ok: true; readonly value: Json } | { readonly ok: false; readonly reason: string };
+
+/** Finds every number that `String(Number(text))` would change, and a few others. */
+const ODD_NUMBER = /(?:^|[:,[\s])(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
+
+/** A short name or identity. Putting it in quotes is faster than calling `JSON.stringify`. */
+const NO_ESCAPES = /^[\w .:@/-]{0,64}$/;
+
+/** Refuses what is not JSON, and what is nested too deeply. */
+export function parseJson(text: string): ParsedJson {
+  const json = text.startsWith("\ufeff") ? text.slice(1) : text;
+  const tooDeep = nestingProblem(json);
+  if (tooDeep !== undefined) return { ok: false, reason: tooDeep };
+  let value: Json;
+  try {
+    value = JSON.parse(json) as Json;
+  } catch {
+    return { ok: false, reason: "is not JSON" };
+  }
+  return { ok: true, value: ODD_NUMBER.test(json) ? withDigits(json) : value };
+}
+
+/** `JSON.parse` hides the digits of numbers. So it gets the place of each number in a list, instead of the number. */
+export function withDigits(json: string): Json {
+  const numbers: Json[] = [];
+  const places = json.replace(STRING_OR_NUMBER, (token) =>
+    token.startsWith('"') ? token : String(numbers.push(numberOf(token)) - 1),
+  );
+  return mapLeaves(JSON.parse(places) as Json, (leaf) => (typeof leaf === "number" ? numbers[leaf] : leaf)) as Json;
+}
+
+/** The value as `JSON.parse` would return it, which may round its numbers. */
+export function plainJson(value: Json): unknown {
+  return mapLeaves(value, (leaf) => (leaf instanceof JsonNumber ? Number(leaf.text) : leaf));
+}
+
+function mapLeaves(value: Json, change: (leaf: Json) => unknown): unknown {
+  if (isJsonList(value)) return value.map((element) => mapLeaves(element, change));
+  if (!isJsonObject(value)) return change(value);
+  // `fromEntries` defines members instead of assigning them, so that one may be called __proto__.
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, mapLeaves(member, change)]));
+}
+
+export function isJsonList(value: Json | undefined): value is readonly Json[] {
+  return Array.isArray(value);
+}
+
+export function isJsonObject(value: Json | undefined): value is JsonObject {
+  return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof JsonNumber);
+}
+
+export function isJsonNumber(value: Json | undefined): value is number | JsonNumber {
+  return typeof value === "number" || value instanceof JsonNumber;
+}
+
+export function memberOf(object: JsonObject, name: string): Json | undefined {
+  return Object.hasOwn(object, name) ? object[name] : undefined;
+}
+
+/**
+ * The order of members and the spelling of numbers make no difference. `unequal` remembers pairs for a caller that asks
+ * again at each level on its way down, whose time would otherwise grow with depth times size.
+ */
+export function sameJson(a: Json | undefined, b: Json | undefined, unequal?: Map<Json, Json>): boolean {
+  if (a === b) return true;
+  if (a === undefined || b === undefined || (typeof a !== "object" && typeof b !== "object")) return false;
+  if (isJsonNumber(a)) return isJsonNumber(b) && canonicalNumber(a) === canonicalNumber(b);
+  if (unequal?.get(a) === b) return false;
+  const isSame = hasSameParts(a, b, unequal);
+  if (!isSame) unequal?.set(a, b);
+  return isSame;
+}
+
+function hasSameParts(a: Json, b: Json, unequal: Map<Json, Json> | undefined): boolean {
+  if (isJsonList(a))
+    return isJsonList(b) && a.length === b.length && a.every((each, at) => sameJson(each, b[at], unequal));
+  if (!isJsonObject(a) || !isJsonObject(b)) return false;
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => sameJson(a[name], memberOf(b, name), unequal));
+}
+
+/** JSON text that is equal exactly for values that are {@link sameJson}. */
+export function canonicalJson(value: Json): string {
+  if (typeof value === "string") return NO_ESCAPES.test(value) ? `"${value}"` : JSON.stringify(value);
+  if (isJsonNumber(value)) return canonicalNumber(value);
+  if (isJsonList(value)) return `[${value.map(canonicalJson).join(",")}]`;
+  if (!isJsonObject(value)) return JSON.stringify(value);
+  const names = Object.keys(value).sort();
+  return `{${names.map((name) => `${JSON.stringify(name)}:${canonicalJson(value[name] as Json)}`).join(",")}}`;
+}
+
+/**
+ * As `JSON.stringify`, with the byte order mark, the indentation and the line ends of the text `like`. Indentation can
+ * make a deep value thousands of times larger. Then it is left out.
+ */
+export function printJson(value: Json, like = ""): string {
+  if (typeof value !== "object" && like === "") return JSON.stringify(value);
+  const laidOut = like === "" ? undefined : printJsonWithin(sharedLimits.valueBytesMax + 4 * like.length, value, like);
+  return laidOut ?? (printJsonWithin(Infinity, value) as string);
+}
+
+/** Always with the layout of `like`. Gives up as soon as the text is longer than `charsMax`. */
+export function printJsonWithin(charsMax: number, value: Json, like = ""): string | undefined {
+  const [, lineEnd = "", indent = ""] = /^\s*[{[](\r?\n)([ \t]+)/.exec(like) ?? [];
+  const colon = indent === "" ? ":" : ": ";
+  const pieces: string[] = [];
+  let chars = 0;
+  const add = (piece: string): boolean => (pieces.push(piece), (chars += piece.length) <= charsMax);
+  const print = (part: Json, margin: string): boolean => {
+    if (part instanceof JsonNumber) return add(part.text);
+    if (typeof part !== "object" || part === null) return add(JSON.stringify(part));
+    const inner = margin + indent;
+    const next = `,${inner}`;
+    if (isJsonList(part)) {
+      if (indent === "" && part.every((element) => typeof element === "number")) return add(JSON.stringify(part));
+      const fits = part.every((element, at) => add(at === 0 ? `[${inner}` : next) && print(element, inner));
+      return fits && add(part.length === 0 ? "[]" : `${margin}]`);
+    }
+    const names = Object.keys(part);
+    const fits = names.every(
+      (name, at) =>
+        add((at === 0 ? `{${inner}` : next) + JSON.stringify(name) + colon) && print(part[name] as Json, inner),
+    );
+    return fits && add(names.length === 0 ? "{}" : `${margin}}`);
+  };
+  const end = like.endsWith("\r\n") ? "\r\n" : like.endsWith("\n") ? "\n" : "";
+  return add(like.startsWith("\ufeff") ? "\ufeff" : "") && print(value, lineEnd) && add(end)
+    ? pieces.join("")
+    : undefined;
+}

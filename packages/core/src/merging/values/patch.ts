@@ -1,0 +1,256 @@
+/** Patches: JSON Merge Patch (RFC 7396), and Kvorum's own for counters and sets. */
+import { sharedLimits } from "../../base/limits.js";
+import { setMember } from "../../base/members.js";
+import { bucketCommand } from "../../base/names.js";
+import { quoted } from "../../base/shell.js";
+import { addDecimals, isAddable, type Decimal } from "./decimal.js";
+import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
+import { ListIndex } from "./list-index.js";
+import { namesOfPointer, pointerOf } from "./paths.js";
+import { isWholeRule, RulesAt, type MergeRules } from "./rules.js";
+
+export const MERGE_PATCH_TYPE = "application/merge-patch+json";
+export const KVORUM_PATCH_TYPE = "application/vnd.kvorum.patch+json";
+export const patchTypes = [MERGE_PATCH_TYPE, KVORUM_PATCH_TYPE] as const;
+export type PatchType = (typeof patchTypes)[number];
+
+type Operation = { readonly path: string; readonly names: readonly string[] } & (
+  | { readonly verb: "set"; readonly value: Json }
+  | { readonly verb: "increment"; readonly by: Decimal }
+  | { readonly verb: "add" | "remove"; readonly elements: readonly Json[] }
+);
+
+/** A patch that was checked. */
+export type Patch =
+  | { readonly type: typeof MERGE_PATCH_TYPE; readonly value: Json }
+  | { readonly type: typeof KVORUM_PATCH_TYPE; readonly operations: readonly Operation[] };
+
+/** `reason` is a sentence for the user. */
+type Refused = { readonly ok: false; readonly reason: string };
+
+class Refusal extends Error {}
+
+/** Reads and checks the body of a patch. */
+export function parsePatch(type: PatchType, text: string): { readonly ok: true; readonly patch: Patch } | Refused {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return { ok: false, reason: `the patch ${parsed.reason}` };
+  const { value } = parsed;
+  return refusing(() => ({
+    ok: true,
+    patch: type === MERGE_PATCH_TYPE ? { type, value } : { type, operations: operationsOf(value) },
+  }));
+}
+
+/**
+ * For a patch that comes without a type: Kvorum's own if one of its verbs names an object, and else a merge patch. `set`
+ * is also an ordinary name of a field, so alone it counts only if it names paths.
+ */
+export function patchTypeFor(text: string): PatchType {
+  const parsed = parseJson(text);
+  const patch = parsed.ok && isJsonObject(parsed.value) ? parsed.value : {};
+  const isOperation = (verb: Operation["verb"]): boolean => {
+    const paths = memberOf(patch, verb);
+    return isJsonObject(paths) && (verb !== "set" || Object.keys(paths)[0]?.startsWith("/") === true);
+  };
+  return VERBS.some(isOperation) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
+}
+
+/** Whether a merge patch is no object. By RFC 7396 it then replaces the whole value. */
+export function replacesWhole(text: string): boolean {
+  const parsed = /^\s*\{/.test(text) ? undefined : parseJson(text);
+  return parsed?.ok === true && !isJsonObject(parsed.value);
+}
+
+/**
+ * For a patch without a type that {@link replacesWhole}: why its sender cannot have meant that, as a sentence; undefined
+ * if it may have. `old`: the value as JSON, if the key has one.
+ */
+export function replacementProblem(text: string, old: string | undefined): string | undefined {
+  const parsed = parseJson(text);
+  const patch = parsed.ok ? parsed.value : null;
+  const isStep = (each: Json): boolean => isJsonObject(each) && "op" in each && "path" in each;
+  const advice = 'name the fields to change, as in {"title":"b"}';
+  if (isJsonList(patch) && patch.length > 0 && patch.every(isStep))
+    return `the patch is a JSON Patch (RFC 6902), which Kvorum does not apply, and would become the whole value: ${advice}`;
+  if (old === undefined || !/^\s*\{/.test(old)) return undefined;
+  return `the patch is ${kindOf(patch)}, and would replace the whole object: ${advice}, or use put`;
+}
+
+/** Which rule the patch needs and the bucket lacks, as a sentence; undefined if it has all. */
+export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: string): string | undefined {
+  for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
+    if (verb === "set") continue;
+    const needed = verb === "increment" ? "sum" : "set";
+    const { rule } = names.reduce((at, name) => (isWholeRule(at.rule) ? at : at.below(name)), RulesAt.root(rules));
+    if (rule === needed) continue;
+    if (isWholeRule(rule))
+      return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, but the rule "whole" covers that path: set the value instead, or remove that rule`;
+    // The rules are one setting: one with only this rule would replace the others.
+    const command = bucketCommand(bucket, `--merge ${quoted(`${path}=${needed}`)}`);
+    const advice = `add ${JSON.stringify({ [path]: needed })} to the rules in the bucket's setting "merge", as ${command} does`;
+    return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: ${advice}`;
+  }
+  return undefined;
+}
+
+/**
+ * The patched value. A missing value counts as `{}`, a missing number as 0, and a missing set as empty. An element of a
+ * list is named as in open paths: `/lines/sku=pen/qty`, or by its index. Refuses if the value has another type at a path.
+ */
+export function applyPatch(
+  value: Json | undefined,
+  patch: Patch,
+): { readonly ok: true; readonly value: Json } | Refused {
+  if (patch.type === MERGE_PATCH_TYPE) return { ok: true, value: mergePatched(value, patch.value) };
+  return refusing(() => {
+    const draft = new Draft();
+    const patched = patch.operations.reduce((result, operation) => draft.operated(result, operation, 0), value);
+    return { ok: true, value: patched === undefined ? {} : patched };
+  });
+}
+
+function refusing<T>(attempt: () => T): T | Refused {
+  try {
+    return attempt();
+  } catch (error) {
+    if (error instanceof Refusal) return { ok: false, reason: error.message };
+    throw error;
+  }
+}
+
+function mergePatched(target: Json | undefined, patch: Json): Json {
+  if (!isJsonObject(patch)) return patch;
+  const members = new Map(isJsonObject(target) ? Object.entries(target) : []);
+  for (const [name, part] of Object.entries(patch)) {
+    if (part === null) members.delete(name);
+    else members.set(name, mergePatched(members.get(name), part));
+  }
+  return Object.fromEntries(members);
+}
+
+/** Removals come first, so that an element which a patch both removes and adds is in the set, as after a merge. */
+const VERBS = ["set", "increment", "remove", "add"] as const;
+
+function operationsOf(patch: Json): Operation[] {
+  const example = '{"increment":{"/stock":-3},"add":{"/tags":["a"]},"remove":{"/tags":["b"]}}';
+  if (!isJsonObject(patch)) throw new Refusal(`the patch must be an object such as ${example}`);
+  const unknown = Object.keys(patch).find((name) => !VERBS.some((verb) => verb === name));
+  if (unknown !== undefined) {
+    throw new Refusal(
+      `the patch has ${JSON.stringify(unknown)}, but only "increment", "add", "remove" and "set" are known`,
+    );
+  }
+  return VERBS.flatMap((verb) => {
+    const { [verb]: paths = {} } = patch;
+    if (!isJsonObject(paths)) throw new Refusal(`"${verb}" must be an object with paths, as in ${example}`);
+    return Object.entries(paths).map(([path, argument]) => operationOf(verb, path, argument));
+  });
+}
+
+function operationOf(verb: Operation["verb"], path: string, argument: Json): Operation {
+  const names = namesOfPointer(path);
+  const where = `"${verb}" at ${JSON.stringify(path)}`;
+  if (names === undefined) throw new Refusal(`${where}: a path is a JSON Pointer, such as "/stock"`);
+  if (names.includes("*")) throw new Refusal(`${where}: a patch names one path, and "*" matches many`);
+  if (names.length + depthOf(argument) > sharedLimits.jsonDepthMax) {
+    throw new Refusal(`${where} would nest the value more than ${sharedLimits.jsonDepthMax} levels deep`);
+  }
+  if (verb === "set") return { verb, path, names, value: argument };
+  if (verb !== "increment") {
+    if (!isJsonList(argument)) throw new Refusal(`${where} needs a list of elements, such as ["a"]`);
+    return { verb, path, names, elements: argument };
+  }
+  if (!isJsonNumber(argument)) throw new Refusal(`${where} needs a number, not ${kindOf(argument)}`);
+  if (!isAddable(argument)) throw new Refusal(`${where}: the number has too many digits`);
+  return { verb, path, names, by: argument };
+}
+
+function depthOf(value: Json): number {
+  if (!isJsonList(value) && !isJsonObject(value)) return 0;
+  return 1 + Object.values(value).reduce((most: number, part) => Math.max(most, depthOf(part)), 0);
+}
+
+/** Only a patch that has many names for one place reads it more often. Its time would grow with the square of its size. */
+const READS_MAX = 16;
+
+/** The value while a patch's operations change it. */
+class Draft {
+  /** The copies that earlier operations made. They are changed in place, so that a long patch copies each part once. */
+  readonly #owned = new Set<Json>();
+  readonly #indexes = new Map<Json, ListIndex>();
+  /** How often each set, and each identity that is a list or an object, was read as a whole. */
+  readonly #reads = new Map<Json | undefined, number>();
+
+  operated(value: Json | undefined, operation: Operation, depth: number): Json | undefined {
+    const name = operation.names[depth];
+    if (name === undefined) {
+      const result = operatedHere(value, operation);
+      this.#noteRead(value, result);
+      return result;
+    }
+    if (isJsonList(value))
+      return this.#operatedIn(this.#owned.has(value) ? (value as Json[]) : [...value], operation, depth);
+    if (value !== undefined && !isJsonObject(value))
+      throw mismatch(operation, depth, `${kindOf(value)}, not an object`);
+    const member = this.operated(value && memberOf(value, name), operation, depth + 1);
+    if (member === undefined) return value;
+    const copy = value !== undefined && this.#owned.has(value) ? value : { ...value };
+    this.#owned.add(copy);
+    setMember(copy, name, member);
+    return copy;
+  }
+
+  #operatedIn(list: Json[], operation: Operation, depth: number): Json {
+    this.#owned.add(list);
+    const [name = "", member] = operation.names.slice(depth, depth + 2);
+    const at = /^(?:0|[1-9]\d*)$/.test(name) ? Number(name) : this.#indexOf(list).find(name);
+    const element = list[at];
+    if (element === undefined) throw mismatch(operation, depth, `a list without the element ${JSON.stringify(name)}`);
+    list[at] = this.operated(element, operation, depth + 1) as Json;
+    if (member === undefined && operation.verb === "set") this.#indexes.delete(list);
+    if (member !== undefined && isJsonObject(element)) this.#indexes.get(list)?.changed(at, member);
+    return list;
+  }
+
+  #indexOf(list: readonly Json[]): ListIndex {
+    const index = this.#indexes.get(list) ?? new ListIndex(list, (id) => this.#noteRead(id, id));
+    this.#indexes.set(list, index);
+    return index;
+  }
+
+  /** `next` takes the place of `part`. */
+  #noteRead(part: Json | undefined, next: Json | undefined): void {
+    if (!isJsonList(next) && !isJsonObject(next)) return;
+    const reads = (this.#reads.get(part) ?? 0) + 1;
+    if (reads > READS_MAX)
+      throw new Refusal(`the patch changes one set or identity more than ${READS_MAX} times; use one path for it`);
+    this.#reads.set(next, reads);
+  }
+}
+
+function operatedHere(value: Json | undefined, operation: Operation): Json | undefined {
+  const depth = operation.names.length;
+  if (operation.verb === "set") return operation.value;
+  if (operation.verb === "increment") {
+    if (value === undefined) return addDecimals(0, operation.by);
+    if (!isJsonNumber(value)) throw mismatch(operation, depth, `${kindOf(value)}, not a number`);
+    if (!isAddable(value)) throw mismatch(operation, depth, "a number with too many digits");
+    return addDecimals(value, operation.by);
+  }
+  if (value !== undefined && !isJsonList(value)) throw mismatch(operation, depth, `${kindOf(value)}, not a list`);
+  const named = new Map(operation.elements.map((element) => [canonicalJson(element), element]));
+  if (operation.verb === "remove") return value?.filter((element) => !named.has(canonicalJson(element)));
+  for (const element of value ?? []) named.delete(canonicalJson(element));
+  return [...(value ?? []), ...named.values()];
+}
+
+function mismatch({ verb, path, names }: Operation, depth: number, found: string): Refusal {
+  const place = depth === 0 ? "the value" : JSON.stringify(pointerOf(names.slice(0, depth)));
+  return new Refusal(`"${verb}" at ${JSON.stringify(path)} is not possible: ${place} is ${found}`);
+}
+
+function kindOf(value: Json): string {
+  if (value === null) return "null";
+  if (isJsonNumber(value)) return "a number";
+  return isJsonList(value) ? "a list" : isJsonObject(value) ? "an object" : `a ${typeof value}`;
+}

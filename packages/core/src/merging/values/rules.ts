@@ -1,0 +1,145 @@
+/** A bucket's settings for merging: the rules by path, and what its versions keep of earlier values. */
+import { sharedLimits } from "../../base/limits.js";
+import { namesOfPointer, type Step } from "./paths.js";
+
+export const mergeRuleNames = [
+  "ask",
+  "newest",
+  "max",
+  "min",
+  "union",
+  "set",
+  "sum",
+  "text",
+  "whole",
+  "attributes",
+] as const;
+
+/**
+ * What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list.
+ * `whole` makes an object or a list one value, in which no other rule applies; `{ whole: "newest" }` also decides it.
+ */
+export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string } | { readonly whole: "newest" };
+
+/** As the command line takes it: `sum`, `by:sku` or `whole:newest`. */
+export function mergeRuleText(rule: PathRule): string {
+  return typeof rule === "string" ? rule : Object.entries(rule).flat().join(":");
+}
+
+export function isWholeRule(rule: PathRule | undefined): boolean {
+  return typeof rule === "object" ? "whole" in rule : rule === "whole";
+}
+
+export function takesNewest(rule: PathRule | undefined): boolean {
+  return typeof rule === "object" ? "whole" in rule : rule === "newest";
+}
+
+/**
+ * Rules by JSON Pointer. `*` stands for every element of a list or member of an object; a name goes before `*`. `newest`,
+ * `max` and `min` also hold for the paths below theirs that have no rule.
+ */
+export type MergeRules = Readonly<Record<string, MergeRule>>;
+
+/**
+ * What a version keeps of the values that it replaced (decision 62).
+ *
+ * - `digests`, the default: small numbers and short words as they are, and everything else in a form that can be read
+ *   only together with a concurrent version that had read the same value.
+ * - `values`: all of them as they are.
+ * - `paths`: only which paths changed.
+ * - `off`: versions have no record.
+ */
+export const changesSettings = ["digests", "values", "paths", "off"] as const;
+export type ChangesSetting = (typeof changesSettings)[number];
+
+/** What is wrong with these rules, as a sentence; undefined if they are {@link MergeRules}. */
+export function mergeRulesProblem(rules: unknown): string | undefined {
+  if (typeof rules !== "object" || rules === null || Array.isArray(rules)) {
+    return 'merge rules are an object that maps paths to rules, such as {"/stock":"sum"}';
+  }
+  for (const [path, rule] of Object.entries(rules)) {
+    if (namesOfPointer(path) === undefined) {
+      return `${JSON.stringify(path)} is not a JSON Pointer: a path begins with "/", as in "/stock", and has "~0" for "~" and "~1" for "/" in a name`;
+    }
+    if (!isRule(rule)) {
+      return `the merge rule for ${JSON.stringify(path)} must be one of ${mergeRuleNames.join(", ")}, {"whole":"newest"}, or {"by":"FIELD"} for a list${typeof rule === "string" ? `, not ${JSON.stringify(rule)}` : ""}`;
+    }
+  }
+  const size = encodeURIComponent(JSON.stringify(rules)).replace(/%../g, "x").length;
+  if (size <= sharedLimits.mergeRulesBytesMax) return undefined;
+  return `the merge rules take ${size} bytes as JSON, and the limit is ${sharedLimits.mergeRulesBytesMax}`;
+}
+
+function isRule(rule: unknown): boolean {
+  if (typeof rule !== "object" || rule === null) return mergeRuleNames.some((name) => name === rule);
+  if (Object.keys(rule).length !== 1) return false;
+  return "whole" in rule ? rule.whole === "newest" : "by" in rule && typeof rule.by === "string" && rule.by !== "";
+}
+
+/**
+ * The rule `attributes` is for a table's item in DynamoDB's JSON, and leads to two more below it:
+ * - `typed`: an object whose one member names its type. It is taken apart only while that stays the same.
+ * - `count`: a number as text. Concurrent increments are summed, and concurrent assignments are a conflict.
+ */
+export type PathRule = MergeRule | "typed" | "count";
+
+const BELOW_TYPE: Readonly<Record<string, PathRule>> = { M: "attributes", N: "count", SS: "set", NS: "set", BS: "set" };
+
+function inheritedFrom(rule: PathRule | undefined, step: Step): PathRule | undefined {
+  if (rule === "attributes") return "typed";
+  if (rule === "typed")
+    return typeof step === "string" && Object.hasOwn(BELOW_TYPE, step) ? BELOW_TYPE[step] : undefined;
+  return rule === "newest" || rule === "max" || rule === "min" ? rule : undefined;
+}
+
+interface Pattern {
+  readonly names: readonly string[];
+  readonly rule: MergeRule;
+}
+
+/** The rules at and below one path. */
+export class RulesAt {
+  static readonly #known = new WeakMap<MergeRules, RulesAt>();
+
+  /** Undefined if the path has none. */
+  readonly rule: PathRule | undefined;
+
+  private constructor(
+    private readonly patterns: readonly Pattern[],
+    private readonly depth: number,
+    inherited: PathRule | undefined,
+  ) {
+    this.rule = patterns.find(({ names }) => names.length === depth)?.rule ?? inherited;
+    if (isWholeRule(this.rule)) this.patterns = [];
+  }
+
+  static root(rules: MergeRules): RulesAt {
+    let root = RulesAt.#known.get(rules);
+    if (root === undefined) {
+      const stars = ({ names }: Pattern): string => names.map((name) => (name === "*" ? "1" : "0")).join("");
+      const patterns = Object.entries(rules)
+        .flatMap(([path, rule]) => [namesOfPointer(path)].flatMap((names) => (names ? [{ names, rule }] : [])))
+        .sort((a, b) => Number(stars(a) > stars(b)) - Number(stars(a) < stars(b)));
+      RulesAt.#known.set(rules, (root = new RulesAt(patterns, 0, undefined)));
+    }
+    return root;
+  }
+
+  /** Whether this rule is declared for this path or for one below it. */
+  has(rule: MergeRule): boolean {
+    return this.patterns.some((pattern) => pattern.rule === rule);
+  }
+
+  /** Whether concurrent changes of this path, or of one below it, may have to be added up. */
+  get maySum(): boolean {
+    const { rule } = this;
+    return rule === "attributes" || rule === "typed" || rule === "count" || this.has("sum") || this.has("attributes");
+  }
+
+  below(step: Step): RulesAt {
+    const inherited = inheritedFrom(this.rule, step);
+    if (this.patterns.length === 0 && inherited === this.rule) return this;
+    const matching = this.patterns.filter(({ names }) => names[this.depth] === "*" || names[this.depth] === step);
+    return new RulesAt(matching, this.depth + 1, inherited);
+  }
+}

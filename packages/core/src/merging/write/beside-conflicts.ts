@@ -1,0 +1,151 @@
+/**
+ * Writes a JSON value while its questions stay open (I603, decision 84). The write makes one version for each candidate,
+ * and each replaces all that was read. So the space depends on the candidates, and not on the number of writes.
+ */
+import { applyAnswers } from "../values/answers.js";
+import { printJson, type Json } from "../values/json.js";
+import { mergeForWrite } from "../read/merge.js";
+import { keysOf } from "../read/orders.js";
+import { afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
+import { rebased } from "./rebasing.js";
+import { Cursor } from "../record/cursor.js";
+import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "../record/record.js";
+import { ORDER, Trail } from "../record/trail.js";
+import { Recorder, type Carrying } from "./recorder.js";
+import { encodedRecord, recordChanges } from "./recording.js";
+import { movedFromRelease03 } from "./release-0.3.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
+import { inSameOrder, interleaved, partsIn, putTogether, stepTo } from "../values/shapes.js";
+import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
+import { bytesOfText, contentOf } from "../record/contents.js";
+
+type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
+type Choice = (question: Question) => MarkedCandidate | undefined;
+
+export interface BesideOptions extends RecordOptions, Meaning {
+  /** The bytes of the other versions. */
+  readonly encode?: (value: Json) => Uint8Array;
+  /** The writer was shown the merge of release 0.3, so its value is compared with that. */
+  readonly isOfRelease03?: boolean | undefined;
+}
+
+/** The versions that replace `read`, with their records. The last is `written`; the others lack its changes. */
+export function besideConflicts(
+  read: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: BesideOptions,
+): (Written & { readonly writer?: string | undefined })[] {
+  const { text, encode = (value) => bytesOfText(printJson(value), text) } = options;
+  const versions = read.filter(({ deleted }) => deleted !== true);
+  const merge =
+    versions.length > 1 ? mergeForWrite(versions, "json", rules, { ...options, isOfRelease03: false }) : undefined;
+  const { draft, node } = merge ?? {};
+  const after = node && contentOf(written, text);
+  if (node === undefined || after?.kind !== "json") {
+    const { value, contentType } = written;
+    return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
+  }
+  if (options.isOfRelease03 === true) {
+    const { value, decided } = movedFromRelease03(versions, after.value, rules, options);
+    const bytes = value === after.value ? written.value : bytesOfText(printJson(value, after.source), text);
+    const decides = (question: OpenPath): boolean => decided.has(question.path) || options.decides?.(question) === true;
+    return besideConflicts(read, { ...written, value: bytes }, rules, { ...options, decides, isOfRelease03: false });
+  }
+
+  const trail = Trail.root(RulesAt.root(rules), options);
+  const isRecorded = options.changes !== "off";
+  const recorded = (version: Written, value: Json, carrying: Carrying, how: RecordOptions): Written => {
+    const root = new Recorder(version, how, false, carrying).changed(trail, Cursor.root(draft, copyOf(node)), value);
+    return { ...version, changes: root && isRecorded ? encodedRecord(root, versions, version, rules, how) : undefined };
+  };
+
+  /** Each question that stays, with the candidates that it has after the write. */
+  const waiting = new Map<Question, Question>();
+  const unlessDecided: Carrying = (here, question, next, drafted) => {
+    const newest = question.candidates.at(-1) as MarkedCandidate;
+    // The order that was shown also has the elements that only other versions have.
+    const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
+    const rule = question.order ? "whole" : here.rules.rule;
+    const intent = intentAt(question, options);
+    const { carried, provenance } = afterWrite(here, rule, question, value, intent);
+    if (carried.length === 0) return { provenance };
+    waiting.set(question, { ...question, candidates: isRecorded ? carried : withEditInAll(here, carried, intent) });
+    return carried.at(-1) as MarkedCandidate;
+  };
+  const own = recorded(written, after.value, unlessDecided, options);
+
+  const losers = choicesFor(waiting).map((pick) => {
+    const picks = [...waiting.keys()].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
+    // Without records, every difference between versions is a question.
+    const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
+    const version = { value: encode(value), contentType: written.contentType };
+    const [writer, ...more] = new Set(
+      picks.flatMap((each) => each.writer ?? each.versions.map((at) => versions[at]?.origin?.writer)),
+    );
+    return {
+      ...recorded(version, value, (_, question) => pick(question) ?? "left", { ...options, isSettled: undefined }),
+      writer: more.length === 0 ? writer : undefined,
+    };
+  });
+  return [...losers, own];
+}
+
+/** For a bucket without records, where no merge brings the edit of the last candidate to those that lack it. */
+function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { isCounted }: Intent): MarkedCandidate[] {
+  const own = candidates.at(-1) as MarkedCandidate;
+  return candidates.map((each) => {
+    const lacksEdit = each !== own && each.value !== undefined && each.edited?.from === each.value;
+    return lacksEdit ? { ...each, value: rebased(trail, [own.edited?.from, own.value], each.value, isCounted) } : each;
+  });
+}
+
+/** For each version but the last, which candidates it carries. */
+function choicesFor(waiting: ReadonlyMap<Question, Question>): Choice[] {
+  const questions = [...waiting.values()];
+  const orders = questions.filter(({ order }) => order !== undefined);
+  const lists = new Set(orders.map(({ path }) => path));
+  const mayLeaveList = ({ path, candidates }: Question): boolean =>
+    lists.has(path.slice(0, path.lastIndexOf("/"))) && candidates.some(({ value }) => value === undefined);
+  // A version without an element cannot tell its place in an order. Then the orders get versions that have all elements.
+  const groups = questions.some(mayLeaveList) ? [questions.filter(({ order }) => !order), orders] : [questions];
+  return groups.flatMap((group) => {
+    const members = new Set(group);
+    const length = group.reduce((most, { candidates }) => Math.max(most, candidates.length - 1, 1), 0);
+    return Array.from({ length }, (_, place): Choice => (asked) => {
+      const question = waiting.get(asked);
+      if (question === undefined) return undefined;
+      const { candidates } = question;
+      // Only the last version may have the write's edit.
+      const before = candidates.at(-1)?.edited
+        ? [asked.candidates.at(-1) as MarkedCandidate, ...candidates.slice(0, -1)]
+        : candidates;
+      if (!members.has(question)) return before.findLast(({ value }) => value !== undefined);
+      return candidates[place < candidates.length - 1 ? place : 0];
+    });
+  });
+}
+
+/** The draft of a merge with other candidates, in one pass however many they are. */
+function withCandidates(
+  trail: Trail,
+  draft: Json | undefined,
+  node: ChangeNode | undefined,
+  pick: Choice,
+): Json | undefined {
+  if (node?.question !== undefined) return (pick(node.question) ?? { value: draft }).value;
+  if (node?.open === undefined || node.shape === undefined) return draft;
+  const { shape, children } = node;
+  const parts = [...(partsIn(draft, shape) ?? [])].flatMap(([key, part]) => {
+    const below = trail.below(stepTo(shape, key, part));
+    const value = withCandidates(below, part, children?.get(below.token), pick);
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  const order = children?.get(ORDER)?.question;
+  const picked = order && pick(order);
+  if (picked === undefined) return putTogether(shape, parts);
+  // Elements that the candidate lacks stay behind their predecessors.
+  const byKey = new Map(parts);
+  const keys = interleaved([keysOf(picked.value), [...byKey.keys()]]).filter((key) => byKey.has(key));
+  return keys.map((key) => byKey.get(key) as Json);
+}

@@ -1,0 +1,14 @@
+/** The work on values that a worker process must know. */
+import type { Computation } from "../../base/primitives.js";
+import { FIND_DISCARDS } from "./discards.js";
+import { EDIT_DOCUMENT } from "./document-edits.js";
+import { CHECK_PATCH, PATCH_VALUE, PATCH_VERSIONS, RECORD_CHANGES } from "./patching.js";
+
+export const patchComputations: readonly Computation<unknown, unknown>[] = [
+  CHECK_PATCH,
+  PATCH_VALUE,
+  PATCH_VERSIONS,
+  RECORD_CHANGES,
+  EDIT_DOCUMENT,
+  FIND_DISCARDS,
+];

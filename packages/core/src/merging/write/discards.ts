@@ -1,0 +1,218 @@
+/** Finds the candidates that a write has discarded, and puts one of them back into a document (I924, I925, decision 56). */
+import { weightOfVersions } from "../../base/computation.js";
+import { fail, ok } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import type { Computation } from "../../base/primitives.js";
+import { applyAnswers, identityOf, valueAt } from "../values/answers.js";
+import { encodeDiscards, type Discard } from "./discard-codec.js";
+import { showDocument, type ShownDocument } from "../read/document.js";
+import { canonicalJson, isJsonList, isJsonObject, parseJson, printJson, sameJson, type Json } from "../values/json.js";
+import { pointerOf, type Step } from "../values/paths.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
+import { contentsOf, keysOfItems } from "../sequences/sequence.js";
+import { takeApart } from "../values/shapes.js";
+import type { Candidate, MergeVersion, OpenPath, Place } from "../types.js";
+import { bytesOfText } from "../record/contents.js";
+
+/** The versions of a key around one write. */
+export interface Replacing {
+  readonly before: readonly MergeVersion[];
+  readonly after: readonly MergeVersion[];
+  /** What the writer had read, as far as that is known. */
+  readonly read: readonly MergeVersion[];
+  /** The value has raced a delete, and the write ends that in favour of the delete. Then the whole value is a candidate. */
+  readonly losesWhole: boolean;
+  readonly rules: MergeRules;
+}
+
+/** Gives them encoded; undefined if there are none. What the writer was shown, or has written, is not among them. */
+export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
+  name: "search for discarded candidates",
+  weightOf: ({ before, after }) => weightOfVersions(before) + weightOfVersions(after),
+  run(input, primitives) {
+    const show = (versions: readonly MergeVersion[]): ShownDocument | undefined =>
+      showDocument(versions, input.rules, primitives);
+    const before = show(input.before);
+    if (before === undefined) return ok(undefined);
+    const questions = amongValues(before.questions);
+    if (input.losesWhole && !questions.some(isOfWhole)) questions.unshift(wholeOf(before.value, input.before));
+    if (questions.length === 0) return ok(undefined);
+    const after = show(input.after);
+    const open = new Map(amongValues(after?.questions ?? []).map((question) => [question.path, question]));
+    // Another candidate may have taken the place of the lost one, and a text may have lost one of its disputes.
+    const shrunk = questions.filter(({ path, candidates }) => {
+      const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
+      return candidates.some(({ stamp, value }) => !stamps.has(stamp) || hasItems(value));
+    });
+    if (shrunk.length === 0) return ok(undefined);
+    const read = input.read === input.before ? before : show(input.read);
+
+    const { text } = primitives;
+    const bytesOf = (value: Json): Uint8Array => bytesOfText(printJson(value), text);
+    const finder = new Finder();
+    const arounds = new Map<Json, Uint8Array>();
+    const discards: Discard[] = [];
+    // Each candidate repeats its path, so the list could be far larger than the versions.
+    let room = input.before.reduce((bytes, { value }) => bytes + value.length, limits.overwrittenKeyBytesMax);
+    for (const question of shrunk) {
+      const { path, steps, order } = question;
+      const left = open.get(path)?.candidates.map(({ value }) => value);
+      const lost = question.candidates.filter((candidate) =>
+        left !== undefined && order === undefined && hasItems(candidate.value)
+          ? !areKept(candidate.value, [...left, finder.at(read?.value, steps)])
+          : !finder.has(after?.value, question, candidate) &&
+            !(read !== undefined && finder.has(read.value, question, candidate)) &&
+            !isStillAsked(finder, open, question, candidate),
+      );
+      if (lost.length === 0) continue;
+      const depth = finder.depthLacking(after?.value, question);
+      const removed = depth === undefined ? undefined : finder.at(before.value, steps.slice(0, depth));
+      if (removed !== undefined && !arounds.has(removed)) arounds.set(removed, bytesOf(removed));
+      const around = removed === undefined ? undefined : arounds.get(removed);
+      const place = printJson({ steps, ...(order && { order }), ...(around && { depth }) } as Json);
+      for (const { value, stamp, versions, writer } of lost.toReversed()) {
+        const bytes = value === undefined ? undefined : bytesOf(value);
+        room -= (bytes?.length ?? 0) + path.length + place.length;
+        // A version that is newer than its candidate may have been written by another client.
+        const holder = versions.map((at) => input.before[at]).find((version) => version?.stamp === stamp);
+        discards.push({ path, place, value: bytes, around, stamp, writer: writer ?? holder?.origin?.writer });
+      }
+      if (room < 0) break;
+    }
+    return ok(discards.length === 0 ? undefined : encodeDiscards(discards, text));
+  },
+};
+
+function isOfWhole({ path, order }: Place): boolean {
+  return path === "" && order === undefined;
+}
+
+/** A delete of the document is no candidate that could be lost. */
+function amongValues(questions: readonly OpenPath[]): OpenPath[] {
+  return questions.flatMap((question) => {
+    if (!isOfWhole(question)) return [question];
+    const candidates = question.candidates.filter(({ value }) => value !== undefined);
+    return candidates.length < 2 ? [] : [{ ...question, candidates }];
+  });
+}
+
+function wholeOf(value: Json, versions: readonly MergeVersion[]): OpenPath {
+  const newest = versions.filter(({ deleted }) => deleted !== true).reduce((a, b) => (b.stamp > a.stamp ? b : a));
+  const candidates = [{ value, stamp: newest.stamp, versions: [versions.indexOf(newest)] }];
+  return { path: "", steps: [], kind: "conflict", ancestor: undefined, candidates };
+}
+
+/** Whether the value has several lines, or is a list without ids. */
+function hasItems(value: Json | undefined): boolean {
+  return isJsonList(value)
+    ? takeApart([value], undefined) === undefined
+    : typeof value === "string" && value.includes("\n");
+}
+
+/** Whether each line or element stands in one of the other values. */
+function areKept(value: Json | undefined, others: readonly (Json | undefined)[]): boolean {
+  const kept = new Set(others.flatMap((each) => keysOfItems(contentsOf(each))));
+  return keysOfItems(contentsOf(value)).every((key) => kept.has(key));
+}
+
+/** An edit changes a carried candidate, but not its stamp. A removal that races the question moves it up to what was removed. */
+function isStillAsked(finder: Finder, open: Map<string, OpenPath>, place: Place, candidate: Candidate): boolean {
+  if (open.size === 0) return false;
+  const isSame = ({ stamp, value }: Candidate): boolean =>
+    stamp === candidate.stamp || sameJson(value, candidate.value);
+  if (open.get(place.path)?.candidates.some(isSame) === true) return true;
+  return place.steps.some((_, depth) => {
+    const below = { ...place, steps: place.steps.slice(depth) };
+    const above = open.get(pointerOf(place.steps.slice(0, depth)));
+    return above?.candidates.some(({ value }) => finder.has(value, below, candidate)) === true;
+  });
+}
+
+/** Looks into values. A list may have a question in each of its elements, so it is searched only once. */
+class Finder {
+  readonly #elements = new Map<readonly Json[], Map<string | undefined, Map<string, Json>>>();
+
+  at(value: Json | undefined, steps: readonly Step[]): Json | undefined {
+    return steps.reduce((parent, step) => {
+      if (typeof step === "string" || !isJsonList(parent)) return valueAt(parent, [step]);
+      const known = this.#elements.get(parent) ?? new Map<string | undefined, Map<string, Json>>();
+      const byId =
+        known.get(step.by) ?? new Map(parent.map((each) => [canonicalJson(identityOf(each, step.by) ?? null), each]));
+      this.#elements.set(parent, known.set(step.by, byId));
+      return byId.get(canonicalJson(step.id));
+    }, value);
+  }
+
+  has(document: Json | undefined, { steps, order }: Place, { value }: Candidate): boolean {
+    const found = this.at(document, steps);
+    if (order === undefined) return sameJson(found, value);
+    return isJsonList(found) && sameJson(found, applyAnswers(found, [{ steps: [], order, value }]));
+  }
+
+  /** After how many steps the document lacks an object or a list that the place needs. */
+  depthLacking(document: Json | undefined, { steps, order }: Place): number | undefined {
+    const way = order === undefined ? steps : [...steps, { id: null }];
+    const depth = way.findIndex((step, at) => !canTake(this.at(document, steps.slice(0, at)), step));
+    return depth < 0 ? undefined : depth;
+  }
+}
+
+function canTake(value: Json | undefined, step: Step): boolean {
+  return typeof step === "string" ? isJsonObject(value) : isJsonList(value);
+}
+
+export interface Restoring {
+  readonly versions: readonly MergeVersion[];
+  readonly rules: MergeRules;
+  readonly discard: Discard;
+}
+
+export interface Restored extends Pick<ShownDocument, "bytes" | "contentType"> {
+  /** The paths of the document's questions, apart from those at the candidate's place. */
+  readonly otherQuestions: readonly string[];
+}
+
+/** The document of now with the candidate. What the write had removed around it returns too, unless something else stands there. */
+export const RESTORE_DISCARD: Computation<Restoring, Restored> = {
+  name: "return of a candidate",
+  weightOf: ({ versions, discard }) =>
+    weightOfVersions(versions) + (discard.value?.length ?? 0) + (discard.around?.length ?? 0),
+  run({ versions, rules, discard }, primitives) {
+    const { text } = primitives;
+    const shown = showDocument(versions, rules, primitives);
+    if (shown === undefined && versions.some(({ deleted }) => deleted !== true))
+      return fail(
+        "unpatchable",
+        "a discarded value can be restored only into a document, and this key now has another kind of value",
+      );
+    const sourceOf = (bytes: Uint8Array): string => text.decode(bytes, 0, bytes.length);
+    const jsonOf = (source: string | undefined): Json | undefined => {
+      const parsed = source === undefined ? undefined : parseJson(source);
+      return parsed?.ok === true ? parsed.value : undefined;
+    };
+    const { steps, order, depth } = jsonOf(discard.place) as unknown as Place & { readonly depth?: number };
+    const [value, around] = [discard.value, discard.around].map((bytes) => jsonOf(bytes && sourceOf(bytes)));
+
+    const into = (found: Json | undefined, at: number, rulesAt: RulesAt): Json | undefined => {
+      const step = steps[at] ?? (order && { id: null });
+      if (step === undefined) return value;
+      const old = at === depth && !canTake(found, step) ? around : found;
+      if (order && at === steps.length) return applyAnswers(old ?? [], [{ steps: [], order, value }]);
+      const child = valueAt(old, [step]);
+      if (child === undefined && value === undefined) return old;
+      // An attribute of a table's item has one type.
+      const isKept = canTake(old, step) && (child !== undefined || rulesAt.rule !== "typed");
+      const parent = isKept ? old : typeof step === "string" ? {} : [];
+      const part = into(child, at + 1, rulesAt.below(step));
+      const id = typeof step !== "string" && step.by !== undefined && isJsonObject(part) && { [step.by]: step.id };
+      return applyAnswers(parent, [{ steps: [step], value: id === false ? part : { ...id, ...(part as object) } }]);
+    };
+    const document = into(shown?.value, 0, RulesAt.root(rules));
+    if (document === undefined) return fail("not-found", "the key has no document from which to remove this path");
+    return ok({
+      bytes: bytesOfText(printJson(document, shown && sourceOf(shown.bytes)), text),
+      contentType: shown?.contentType ?? "application/json",
+      otherQuestions: (shown?.questions ?? []).map(({ path }) => path).filter((path) => path !== discard.path),
+    });
+  },
+};

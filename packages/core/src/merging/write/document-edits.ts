@@ -1,0 +1,363 @@
+/** The writes of a document, as one function on its versions (decision 84). */
+import type { TextCodec } from "../../base/bytes.js";
+import { weightOfVersions } from "../../base/computation.js";
+import type { DocumentAction } from "../../base/document-action.js";
+import { editBytesMax } from "../../base/document-size.js";
+import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
+import type { Computation, Primitives } from "../../base/primitives.js";
+import { parseDot } from "../../versions/actor.js";
+import type { CausalContext } from "../../versions/context.js";
+import { newestStamp } from "../../versions/key-state.js";
+import type { Operation } from "../../versions/operation.js";
+import { racedAmong } from "../../versions/reading/conflict.js";
+import { compareAge, type Sibling } from "../../versions/sibling.js";
+import { VersionVector } from "../../versions/version-vector.js";
+import { applyAnswers, type Answer } from "../values/answers.js";
+import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
+import { showValues, type ShownDocument } from "../read/document.js";
+import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../values/json.js";
+import { keptExpiry } from "./kept-expiry.js";
+import { mergeForWrite, mergeVersions } from "../read/merge.js";
+import type { PatchType } from "../values/patch.js";
+import { patched, relativeIn } from "./patching.js";
+import { coversAll } from "../record/marks.js";
+import { RulesAt } from "../values/rules.js";
+import type { OpenPath } from "../types.js";
+import { bytesOfText, contentOf } from "../record/contents.js";
+import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
+import { areCarried } from "../read/waiting.js";
+
+export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
+  readonly action: DocumentAction;
+  readonly value: Uint8Array;
+  readonly contentType: string;
+  readonly ifAbsent: boolean;
+  /** See `DocumentWrite` for these three. */
+  readonly only?: string | undefined;
+  readonly initial?: Uint8Array | undefined;
+  readonly isOfRelease03?: boolean | undefined;
+  readonly operation: Operation | undefined;
+}
+
+type Input = FunctionInput<DocumentEdit>;
+type Versions = Outcome<NewVersion[]>;
+type Written = Pick<Sibling, "value" | "contentType">;
+
+/** The versions on which a write builds, and what it replaces: by default all that is known. */
+interface Base {
+  readonly versions: readonly Sibling[];
+  readonly replaces?: CausalContext | undefined;
+  /** Otherwise a delete that has raced these versions stays beside the write, and with it its question (I920). */
+  readonly endsDeletes?: boolean;
+}
+
+/** A write that adds siblings merges the others first, if they are so many or so large. */
+const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
+
+export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
+const NO_DOCUMENT = fail("unpatchable", "a document is JSON, and this key has another kind of value");
+
+export const EDIT_DOCUMENT: Computation<Input, Made> = {
+  name: "write of a document",
+  weightOf(input) {
+    const { argument, versions, seen, attempt } = input;
+    if (attempt === "done" || hasLost(input)) return 0;
+    const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
+    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + (argument.initial?.length ?? 0);
+    return own + weightOfVersions([...versions, ...read]);
+  },
+  run(input, primitives) {
+    if (input.attempt === "done") return ok({ versions: [] });
+    if (hasLost(input)) return UPDATE_LOST;
+    const made = new Editor(input, primitives)[input.argument.action]();
+    const mayDiscard = input.argument.action !== "decide" && input.argument.action !== "touch";
+    return made.ok ? ok({ versions: made.value, mayDiscard }) : made;
+  },
+};
+
+/**
+ * Its client will run the change again. So a retry never loses, even if no owner knows an earlier attempt: that may still
+ * wait at a slow owner, or be at a fallback (I621).
+ */
+function hasLost({ argument, versions, seen, attempt }: Input): boolean {
+  return (
+    argument.action === "update" && attempt === "first" && versions.some(({ dot }) => !seen?.context.vector.covers(dot))
+  );
+}
+
+class Editor {
+  readonly #options: BesideOptions;
+
+  constructor(
+    private readonly input: Input,
+    { text, keyedHash, mergeText }: Primitives,
+  ) {
+    // A decision names the questions of its writer's merge.
+    const isOfRelease03 = input.argument.action === "decide" && input.argument.isOfRelease03;
+    this.#options = { text, keyedHash, mergeText, changes: input.changes, isOfRelease03 };
+  }
+
+  update(): Versions {
+    return this.put();
+  }
+
+  put(): Versions {
+    const { argument, versions, seen, rules } = this.input;
+    const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = argument;
+    const content = contentOf(argument, this.#options.text);
+    if (content.kind !== "json") {
+      const why = "reason" in content ? content.reason : "is text";
+      const where = why === "is not JSON" ? syntaxErrorIn(value, this.#options.text) : "";
+      return fail("bad-parameter", `a document is JSON, and this value ${why}${where}`);
+    }
+    if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
+    const tooLarge = this.#sizeRefusal(value);
+    if (tooLarge !== undefined) return tooLarge;
+
+    const written = { value, contentType };
+    const expiry = seen === undefined ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
+    if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, { isBlind: true }));
+    const base = this.#seenBase();
+    const initial = this.#initialFor(base);
+    if (!initial.ok) return initial;
+    const { isOfRelease03 } = argument;
+    const made = base
+      ? this.#write(base, written, expiry, {
+          initial: initial.value?.value,
+          isOfRelease03,
+          isUpdate: argument.action === "update",
+        })
+      : [{ ...written, ...expiry, writer: argument.writer, replaces: withoutRaced(seen.context, versions) }];
+    // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
+    const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
+    return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
+  }
+
+  patch(): Versions {
+    const { argument, versions } = this.input;
+    const base = this.#baseOf(versions);
+    const initial = this.#initialFor(base);
+    if (!initial.ok) return initial;
+    const old = initial.value ?? this.#show(base.versions);
+    if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
+    const patch = { type: argument.contentType as PatchType, bytes: argument.value };
+    const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
+    const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
+    if (!result.ok) return result;
+    const isRelative = old && base.versions.length > 1 ? relativeIn(patch, old.value, this.#options.text) : undefined;
+    return ok(this.#rewrite(base, result.value, { initial: initial.value?.value, isRelative }));
+  }
+
+  touch(): Versions {
+    const { versions, argument } = this.input;
+    const values = valuesOf(versions);
+    const bases =
+      argument.only === undefined ? [this.#baseOf(versions)] : values.sort(compareAge).map((each) => exactly([each]));
+    const made = bases.flatMap((base) => {
+      const shown = this.#show(base.versions);
+      return shown === undefined ? [] : this.#rewrite(base, shown);
+    });
+    return made.length === 0 && values.length > 0 ? NO_DOCUMENT : ok(made.map((each) => ({ ...each, isTouch: true })));
+  }
+
+  /** A decision closes only the candidates that its writer has seen. Beside others, it becomes one more. */
+  decide(): Versions {
+    const { text } = this.#options;
+    const asked = answersIn(this.input.argument, text);
+    if (asked === undefined)
+      return fail(
+        "bad-parameter",
+        'a resolution must be JSON such as {"/title":"Milk"}, or [["/note"]] to remove a path',
+      );
+    const current = this.#baseOf(this.input.versions);
+    // An answer about the whole value must not undo what was written after its read.
+    const isOfRead = this.input.seen !== undefined && asked.has("") && racedAmong(current.versions).length > 0;
+    const base = !isOfRead && this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
+    if (base === undefined) return fail("condition-failed", "the conflicts have changed since that read; read again");
+    const shown = this.#show(base.versions);
+    if (shown === undefined) return fail("not-found", "the key has no document");
+    const questions = new Map(shown.questions.map((question) => [question.path, question]));
+    const answers: Answer[] = [];
+    const endsDeletes = asked.has("") && racedAmong(base.versions).length > 0;
+    const whole = asked.get("");
+    if (endsDeletes && whole === undefined)
+      return ok([{ value: undefined, writer: this.input.argument.writer, replaces: base.replaces }]);
+    const isRewritten = endsDeletes && !sameJson(whole, shown.value);
+    if (isRewritten) answers.push({ steps: [], value: whole });
+    for (const [path, value] of asked) {
+      if (endsDeletes && path === "") continue;
+      const question = questions.get(path);
+      const name = JSON.stringify(abridged(path, 200));
+      if (question === undefined) return fail("bad-parameter", `the document has no conflict at ${name}`);
+      if (question.order !== undefined && !isJsonList(value))
+        return fail(
+          "bad-parameter",
+          `the conflict at ${name} is about the order of a list: resolve it with a list like its conflicting values`,
+        );
+      answers.push({ ...question, value });
+    }
+    // The draft still has the elements that are shown as removed, so one that is kept stays in its place.
+    const removed = isRewritten
+      ? []
+      : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
+    const draft =
+      removed.length === 0 ? shown.value : mergeVersions(base.versions, this.input.rules, this.#options).draft;
+    for (const question of removed) if (!asked.has(question.path)) answers.push({ ...question, value: undefined });
+    const value = applyAnswers(draft, answers);
+    if (value === undefined) return fail("bad-parameter", "a resolution cannot remove the whole document: delete it");
+    const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
+    const decides = ({ path, order }: OpenPath): boolean => asked.has(path) && !(endsDeletes && path === "" && order);
+    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides }));
+  }
+
+  /** A document that has merged to more than the limit may keep its size (I922). */
+  #sizeRefusal({ length }: Uint8Array): Outcome<never> | undefined {
+    const { versions, seen, valueBytesMax } = this.input;
+    if (length <= valueBytesMax) return undefined;
+    const sizes = [...new Set([versions, seen?.versions ?? []])].map((each) => this.#show(each)?.bytes.length ?? 0);
+    const most = editBytesMax(valueBytesMax, Math.max(...sizes));
+    return length <= most ? undefined : fail("too-large", `the value is ${length} bytes, and the limit is ${most}`);
+  }
+
+  #hasSeenCandidates({ versions }: Base, paths: readonly string[]): boolean {
+    const { seen, vector, rules } = this.input;
+    if (seen === undefined) return true;
+    if (valuesOf(versions).length < 2 || !vector.dominates(seen.context.vector)) return false;
+    const known = mergeForWrite(versions, "json", rules, this.#options)?.questions.filter(({ candidates }) =>
+      candidates.every(({ marks }) => coversAll(seen.context.vector, marks)),
+    );
+    const names = new Set(known?.map(({ path }) => path));
+    return paths.every((path) => names.has(path));
+  }
+
+  /**
+   * The merge of the standing versions, for a write that has not seen them all. If its read is not known, it cannot
+   * carry the candidates that it replaces, so they move out of its way (I622).
+   */
+  #mergedBefore(read: Base | undefined): NewVersion[] {
+    const { versions, seen, argument } = this.input;
+    if (argument.only !== undefined) return [];
+    const values = valuesOf(versions);
+    const replaced = values.filter(({ dot }) => seen?.context.vector.covers(dot)).length;
+    const bytes = values.reduce((sum, { value, changes }) => sum + value.length + (changes?.length ?? 0), 0);
+    const isCrowded = replaced < values.length && (values.length >= CROWDED.count || bytes >= CROWDED.bytes);
+    const isInTheWay = read === undefined && replaced > 0;
+    const shown = values.length > 1 && (isCrowded || isInTheWay) ? this.#show(versions) : undefined;
+    if (shown === undefined) return [];
+    // Each candidate keeps a version, so a merge may save nothing.
+    const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
+    if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
+    const written = { value: shown.bytes, contentType: shown.contentType };
+    return this.#write(this.#baseOf(versions), written, keptExpiry(this.input), { isSettled: undefined });
+  }
+
+  /** What stands in for the value that `base` lacks (I926). */
+  #initialFor(base: Base | undefined): Outcome<Pick<ShownDocument, "value" | "bytes" | "contentType"> | undefined> {
+    const { initial: bytes } = this.input.argument;
+    if (bytes === undefined || base === undefined || valuesOf(base.versions).length > 0) return ok(undefined);
+    const contentType = "application/json";
+    const content = contentOf({ value: bytes, contentType }, this.#options.text);
+    return content.kind === "json"
+      ? ok({ value: content.value, bytes, contentType })
+      : fail("bad-parameter", "a document is JSON, and this initial value is not");
+  }
+
+  #seenBase(): Base | undefined {
+    const { seen, versions } = this.input;
+    const { text } = this.#options;
+    // The context of a repeated write covers only its own candidate. An edit of that alone would pass for a decision.
+    const read = valuesOf(seen?.versions ?? []);
+    const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
+    if (areCarried(others, text) && areCarried(read, text)) return undefined;
+    return seen?.versions && this.#baseOf(seen.versions, seen.context);
+  }
+
+  /** Siblings that are not JSON, or do not stem from `only`, were not shown. So they are not replaced. */
+  #baseOf(all: readonly Sibling[], replaces?: CausalContext): Base {
+    const isJson = (each: Sibling): boolean => each.deleted || contentOf(each, this.#options.text).kind === "json";
+    const only = parseDot(this.input.argument.only ?? "");
+    const versions = all.length === 1 ? all : all.filter((each) => (!only || each.clock.covers(only)) && isJson(each));
+    if (versions.length === all.length || valuesOf(versions).length === 0) return { versions: all, replaces };
+    return exactly(versions);
+  }
+
+  #show(versions: readonly Sibling[]): ShownDocument | undefined {
+    return showValues(versions, this.input.rules, this.#options);
+  }
+
+  /** Unless the call says otherwise, the document keeps its expiry. */
+  #rewrite(
+    base: Base,
+    { bytes: value, contentType }: Pick<ShownDocument, "bytes" | "contentType">,
+    options?: Partial<BesideOptions>,
+  ): NewVersion[] {
+    return this.#write(base, { value, contentType }, keptExpiry(this.input, this.input.argument), options);
+  }
+
+  #write(
+    base: Base,
+    written: Written,
+    { ttlSeconds, expiresAtMs }: Pick<NewVersion, "ttlSeconds" | "expiresAtMs">,
+    options?: Partial<BesideOptions>,
+  ): NewVersion[] {
+    const { rules, argument, seen, versions: standing } = this.input;
+    const { receipt, isSettled } = countingOf(this.input);
+    const { versions } = base;
+    const isRaced = base.endsDeletes !== true && racedAmong(versions).length > 0;
+    const { replaces } = isRaced ? exactly(valuesOf(versions)) : base;
+    // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
+    const isLatest = seen === undefined || versions === standing;
+    // Field by field: a spread that adds fields gives each object a layout of its own, for which V8 has no fast code.
+    const { text, keyedHash, mergeText, changes, isOfRelease03 } = this.#options;
+    const how = {
+      text,
+      keyedHash,
+      mergeText,
+      changes,
+      isOfRelease03,
+      receipt,
+      isSettled: isLatest ? isSettled : undefined,
+    };
+    return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({
+      value: each.value,
+      contentType: each.contentType,
+      changes: each.changes,
+      writer: "writer" in each ? each.writer : argument.writer,
+      ttlSeconds,
+      expiresAtMs,
+      replaces,
+      operation: undefined,
+    }));
+  }
+}
+
+function exactly(versions: readonly Sibling[]): Base {
+  const vector = versions.reduce((sum, { clock }) => sum.union(clock), VersionVector.EMPTY);
+  return { versions, replaces: { vector, stamp: newestStamp({ siblings: versions, vector }) } };
+}
+
+function withoutRaced({ vector, stamp }: CausalContext, versions: readonly Sibling[]): CausalContext {
+  return { vector: racedAmong(versions).reduce((rest, { dot }) => rest.before(dot), vector), stamp };
+}
+
+function valuesOf(versions: readonly Sibling[]): Sibling[] {
+  return versions.filter(({ deleted }) => !deleted);
+}
+
+/** The parser's words, which tell a person where a file is wrong. */
+function syntaxErrorIn(value: Uint8Array, text: TextCodec): string {
+  try {
+    JSON.parse(text.decode(value, 0, value.length).replace(/^\ufeff/, " "));
+    return "";
+  } catch (error) {
+    return `: ${(error as Error).message}`;
+  }
+}
+
+function answersIn(written: Written, text: TextCodec): Map<string, Json | undefined> | undefined {
+  const content = contentOf(written, text);
+  const value = content.kind === "json" ? content.value : undefined;
+  const list = isJsonObject(value) ? Object.entries(value) : isJsonList(value) ? value : [];
+  const isAnswer = (each: Json): each is [string, Json] => isJsonList(each) && typeof each[0] === "string";
+  return list.length > 0 && list.every(isAnswer) ? new Map(list) : undefined;
+}

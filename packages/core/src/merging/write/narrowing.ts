@@ -1,0 +1,183 @@
+/**
+ * Most updates change a few values and leave all names in place. For those, one pass over the bytes finds what differs,
+ * and only that is parsed. Recording the narrowed values gives the same entries as recording the whole ones.
+ */
+import type { TextCodec } from "../../base/bytes.js";
+import { isJsonObject, parseJson, type Json } from "../values/json.js";
+import { isWholeRule, type RulesAt } from "../values/rules.js";
+import { isKeyed, partsIn, possibleShapes, takeApart, type Parts, type Shape } from "../values/shapes.js";
+
+/** The old value and the new one. */
+type Pair = readonly [Json, Json];
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const ZERO = 0x30;
+const COLON = 0x3a;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
+/** Deeper values are parsed as wholes, and so are elements, whose identities are needed. */
+const DEPTH_MAX = 8;
+
+/** Two JSON objects without the members and elements that are equal. Undefined if one was added, removed or moved. */
+export function narrowed(old: Uint8Array, next: Uint8Array, rules: RulesAt, text: TextCodec): Pair | undefined {
+  if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT || isWholeRule(rules.rule)) return undefined;
+  const scan = new Scan(old, next, text);
+  const pair = scan.parts(rules, 0);
+  return pair && scan.isRestSame && scan.isFaithful(pair[0], pair[1], rules) ? pair : undefined;
+}
+
+class Scan {
+  /** The place in the old bytes, and how far the same place in the new ones is ahead. */
+  #at = 0;
+  #shift = 0;
+  /** Where the two next differ, with that shift. */
+  #sameEnd = 0;
+  /** Where the last part began that was passed inside a member or an element. */
+  #innerPart = 0;
+  /** The lists of which only some elements were taken. */
+  readonly #thinned: Json[] = [];
+  readonly #oldWords: DataView;
+  readonly #nextWords: DataView;
+
+  constructor(
+    private readonly old: Uint8Array,
+    private readonly next: Uint8Array,
+    private readonly text: TextCodec,
+  ) {
+    this.#oldWords = new DataView(old.buffer, old.byteOffset, old.length);
+    this.#nextWords = new DataView(next.buffer, next.byteOffset, next.length);
+    this.#goOnAt(0, 0);
+  }
+
+  get isRestSame(): boolean {
+    return this.#sameEnd === this.old.length && this.#sameEnd + this.#shift === this.next.length;
+  }
+
+  /**
+   * Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that
+   * differ. The parts before `equalUpTo` are known to be equal.
+   */
+  parts(rules: RulesAt, depth: number, equalUpTo = 0): Pair | undefined {
+    const { old } = this;
+    const isList = old[this.#at] === OPEN_LIST;
+    this.#at = Math.max(this.#at + 1, equalUpTo);
+    const olds = (isList ? [] : {}) as Record<string, Json>;
+    const nexts = (isList ? [] : {}) as Record<string, Json>;
+    let count = 0;
+    for (let isLast = false; !isLast && !this.isRestSame; isLast = old[this.#at++] !== COMMA) {
+      const start = this.#at;
+      this.#innerPart = 0;
+      this.#at = this.#endOfPart(old, start, this.#sameEnd);
+      if (this.#at < this.#sameEnd) continue;
+      this.#at = isList ? start : this.#endOfPart(old, start, this.#sameEnd, COLON) + 1;
+      if (this.#at > this.#sameEnd) return undefined;
+      const name = isList ? count++ : this.#parsed(old, start, this.#at - 1);
+      const pair =
+        typeof name === "string" ? this.#differing(rules.below(name), depth) : this.#differing(rules, DEPTH_MAX);
+      const isName = isList || (typeof name === "string" && name !== "__proto__");
+      if (!isName || pair === undefined) return undefined;
+      this.#at = this.#endOfPart(old, this.#at, this.isRestSame ? this.#at : this.#sameEnd);
+      if (this.#at >= this.#sameEnd && !this.isRestSame) return undefined;
+      [olds[name as string], nexts[name as string]] = pair;
+    }
+    if (isList) this.#thinned.push(olds);
+    return [olds, nexts];
+  }
+
+  /** Moves past the values that begin here. */
+  #differing(rules: RulesAt, depth: number): Pair | undefined {
+    const { old, next } = this;
+    while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
+    const [from, shift] = [this.#at, this.#shift];
+    const first = old[from];
+    const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
+    if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd && !isWholeRule(rules.rule)) {
+      const pair = this.parts(rules, depth + 1, this.#innerPart);
+      if (pair !== undefined) return pair;
+    }
+    const [end, nextEnd] = [this.#endOfPart(old, from, old.length), this.#endOfPart(next, from + shift, next.length)];
+    const [was, is] = [this.#parsed(old, from, end), this.#parsed(next, from + shift, nextEnd)];
+    this.#goOnAt(end, nextEnd - end);
+    return was === undefined || is === undefined ? undefined : [was, is];
+  }
+
+  /** Whether the thinned lists have identities, and the same ones on both sides. Other lists are compared as wholes. */
+  isFaithful(old: Json, next: Json, rules: RulesAt): boolean {
+    if (this.#thinned.length === 0) return true;
+    if (isJsonObject(old) && isJsonObject(next)) {
+      return Object.keys(old).every((name) =>
+        this.isFaithful(old[name] as Json, next[name] ?? null, rules.below(name)),
+      );
+    }
+    if (!this.#thinned.includes(old)) return true;
+    const apart = takeApart([old, next], rules.rule);
+    if (apart === undefined || !isKeyed(apart.shape)) return false;
+    // A `sku` or a `key` may repeat among the elements that were left out. The list is then matched by another field.
+    const isRival = (shape: Shape): boolean => shape !== apart.shape && partsIn(old, shape) !== undefined;
+    if (apart.shape !== "=id" && possibleShapes([old], rules.rule).some(isRival)) return false;
+    const [before, after] = (apart.parts as Parts[]).map((parts) => [...parts.keys()]) as [string[], string[]];
+    return before.every((key, at) => key === after[at]);
+  }
+
+  /** The place of the comma or the bracket that ends the member or the element, or of `stop`. `length` if none comes before that. */
+  #endOfPart(bytes: Uint8Array, start: number, length: number, stop = COMMA): number {
+    let depth = 0;
+    for (let at = start; at < length; at++) {
+      const byte = bytes[at];
+      if (byte === QUOTE) {
+        for (at++; at < length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++;
+      } else if (byte === OPEN_OBJECT || byte === OPEN_LIST) depth++;
+      else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST ? depth-- === 0 : byte === stop && depth === 0) return at;
+      else if (byte === COMMA && depth === 1) this.#innerPart = at + 1;
+    }
+    return length;
+  }
+
+  #goOnAt(from: number, shift: number): void {
+    const { old, next } = this;
+    const end = Math.min(old.length, next.length - shift);
+    let at = from;
+    while (at + 4 <= end && this.#oldWords.getInt32(at, true) === this.#nextWords.getInt32(at + shift, true)) at += 4;
+    while (at < end && old[at] === next[at + shift]) at++;
+    this.#at = from;
+    this.#shift = shift;
+    this.#sameEnd = at;
+  }
+
+  #parsed(bytes: Uint8Array, from: number, end: number): Json | undefined {
+    const plain = plainIn(bytes, from, end, this.text);
+    if (plain !== undefined) return plain;
+    const source = this.text.decode(bytes, from, end);
+    const parsed = source.includes("\ufffd") ? undefined : parseJson(source);
+    return parsed?.ok === true ? parsed.value : undefined;
+  }
+}
+
+/** Reads a small whole number, or ASCII without escapes, which most names and changed values are. That saves calling the parser. */
+function plainIn(bytes: Uint8Array, from: number, end: number, text: TextCodec): string | number | undefined {
+  const isText = bytes[from] === QUOTE && bytes[end - 1] === QUOTE && end - from > 1;
+  let number = 0;
+  for (let at = from + Number(isText); at < end - Number(isText); at++) {
+    const byte = bytes[at] as number;
+    if (isText ? byte < 0x20 || byte >= 0x80 || byte === QUOTE || byte === BACKSLASH : byte < ZERO || byte > ZERO + 9) {
+      return undefined;
+    }
+    number = isText ? 0 : number * 10 + byte - ZERO;
+  }
+  if (isText) return text.decode(bytes, from + 1, end - 1);
+  return end - from === 1 || (end > from && end - from <= 15 && bytes[from] !== ZERO) ? number : undefined;
+}
+
+function isSpace(byte: number | undefined): boolean {
+  return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+}
+
+function firstAfterSpace(bytes: Uint8Array, from: number): number | undefined {
+  let at = from;
+  while (isSpace(bytes[at])) at++;
+  return bytes[at];
+}

@@ -1,0 +1,175 @@
+/** A patch from bytes to bytes: the part of a PATCH whose time grows with the patch and the value. */
+import { isUtf8, type TextCodec } from "../../base/bytes.js";
+import { weightOfVersions } from "../../base/computation.js";
+import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
+import type { Computation } from "../../base/primitives.js";
+import type { Sibling } from "../../versions/sibling.js";
+import { valueAt } from "../values/answers.js";
+import { parseJson, printJson, printJsonWithin, sameJson, type Json } from "../values/json.js";
+import { keptExpiry } from "./kept-expiry.js";
+import { mergeVersions } from "../read/merge.js";
+import {
+  applyPatch,
+  MERGE_PATCH_TYPE,
+  parsePatch,
+  patchRulesProblem,
+  type Patch,
+  type PatchType,
+} from "../values/patch.js";
+import type { Step } from "../values/paths.js";
+import { recordChanges } from "./recording.js";
+import type { MergeRules } from "../values/rules.js";
+import type { Merge } from "../types.js";
+import { bytesOfText } from "../record/contents.js";
+import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
+
+/** A patch waits in this form: parsed, it may take thirty times the memory. */
+export interface SentPatch {
+  readonly type: PatchType;
+  readonly bytes: Uint8Array;
+}
+
+interface Typed {
+  readonly bytes: Uint8Array;
+  readonly contentType: string;
+}
+
+const PATHS_NAMED_MAX = 5;
+const REASON_CHARS_MAX = 1_000;
+
+/** A few bytes of a patch can make many levels, or a number of a thousand digits. */
+function weightOfPatch({ bytes }: SentPatch): number {
+  return 4 * bytes.length;
+}
+
+/** `bucket`: if its rules must fit the patch. */
+export const CHECK_PATCH: Computation<
+  { readonly patch: SentPatch; readonly bucket?: { readonly name: string; readonly rules: MergeRules } },
+  undefined
+> = {
+  name: "patch's check",
+  weightOf: ({ patch }) => patch.bytes.length,
+  run({ patch, bucket }, { text }) {
+    const read = parsed(patch, text);
+    if (!read.ok) return read;
+    const problem = bucket && patchRulesProblem(read.value, bucket.rules, bucket.name);
+    return problem === undefined ? ok(undefined) : fail("bad-parameter", abridged(problem, REASON_CHARS_MAX));
+  },
+};
+
+export interface ValuePatching {
+  readonly patch: SentPatch;
+  readonly old: Typed | undefined;
+  readonly valueBytesMax: number;
+}
+
+/** Of a register. */
+export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
+  name: "patch",
+  weightOf: ({ patch, old }) => weightOfPatch(patch) + (old?.bytes.length ?? 0),
+  run(input, { text }) {
+    const { old } = input;
+    if (old === undefined) return patched(input, undefined, text);
+    const value = isUtf8(text, old.bytes) ? parseJson(text.decode(old.bytes, 0, old.bytes.length)) : undefined;
+    return value?.ok === true ? patched(input, value.value, text) : notJson(old);
+  },
+};
+
+/** Without a TTL or an expiry, the value ends when the last of its versions would have. */
+export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
+  readonly patch: SentPatch;
+}
+
+/** Of an available key: merges its versions, patches the result, and records the changes. The result is the new value. */
+export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
+  name: "merge and patch",
+  weightOf: ({ argument, attempt, versions }) =>
+    (attempt === "done" ? 0 : weightOfPatch(argument.patch)) + weightOfVersions(versions),
+  run(input, { text, keyedHash, mergeText }) {
+    const { argument, rules, valueBytesMax } = input;
+    const versions = input.versions.filter(({ deleted }) => !deleted);
+    const { receipt, isSettled } = countingOf(input);
+    const options = { text, keyedHash, mergeText, changes: input.changes, receipt, isSettled };
+    const merge = versions.length === 0 ? undefined : mergeVersions(versions, rules, options);
+    const json = merge?.kind === "json" ? merge : undefined;
+    const old = json?.bytes && { bytes: json.bytes, contentType: json.contentType };
+    if (input.attempt === "done") {
+      const result = old?.bytes ?? bytesOfText(printJson(json?.draft ?? {}), text);
+      return ok({ versions: [], result, isDraft: old === undefined && merge !== undefined });
+    }
+    if (merge !== undefined && merge.open.length > 0) return fail("siblings", openText(merge));
+    if (merge !== undefined && json === undefined) return notJson(merge);
+    const result = patched({ patch: argument.patch, old, valueBytesMax }, merge?.value, text);
+    if (!result.ok) return result;
+    const { bytes: value, contentType } = result.value;
+    const changes = recordChanges(versions, { value, contentType }, rules, options);
+    const { ttlSeconds, expiresAtMs } = keptExpiry(input, argument);
+    return ok({
+      versions: [{ value, contentType, changes, ttlSeconds, expiresAtMs, writer: argument.writer }],
+      result: value,
+    });
+  },
+};
+
+export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes"> {
+  readonly written: Pick<Sibling, "value" | "contentType">;
+}
+
+/** The last step alone, for a write of a whole value. */
+export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
+  name: "change record",
+  weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
+  run: ({ versions, written, rules, changes }, { text, keyedHash, mergeText }) =>
+    ok(recordChanges(versions, written, rules, { text, keyedHash, mergeText, changes })),
+};
+
+function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
+  if (!isUtf8(text, bytes)) return fail("bad-parameter", "the patch is not UTF-8");
+  const read = parsePatch(type, text.decode(bytes, 0, bytes.length));
+  return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
+}
+
+/** Tells the places of `value` to which a valid patch has assigned nothing. If it changes them, it increments, adds or removes. */
+export function relativeIn(patch: SentPatch, value: Json, text: TextCodec): (steps: readonly Step[]) => boolean {
+  const read = parsed(patch, text);
+  if (!read.ok || read.value.type === MERGE_PATCH_TYPE) return () => false;
+  const operations = read.value.operations.filter(({ verb }) => verb === "set");
+  const assigned = operations.length === 0 ? undefined : applyPatch(value, { ...read.value, operations });
+  return (steps) => assigned?.ok !== true || sameJson(valueAt(assigned.value, steps), valueAt(value, steps));
+}
+
+/** Laid out like the value that it replaces. */
+export function patched(
+  { patch, old, valueBytesMax }: ValuePatching,
+  value: Json | undefined,
+  text: TextCodec,
+): Outcome<Typed> {
+  const read = parsed(patch, text);
+  if (!read.ok) return read;
+  const result = applyPatch(value, read.value);
+  if (!result.ok) return fail("unpatchable", abridged(result.reason, REASON_CHARS_MAX));
+  const json = printJsonWithin(valueBytesMax, result.value, old && text.decode(old.bytes, 0, old.bytes.length));
+  const bytes = json === undefined ? undefined : bytesOfText(json, text);
+  if (bytes === undefined || bytes.length > valueBytesMax)
+    return fail(
+      "too-large",
+      `the patched value, indented like the old one, would be above the limit of ${valueBytesMax} bytes`,
+    );
+  // JSON that was stored as text or bytes gets the type of JSON: a patch can leave a number, which would not be taken for JSON.
+  return ok({
+    bytes,
+    contentType: old !== undefined && /json/i.test(old.contentType) ? old.contentType : "application/json",
+  });
+}
+
+function notJson({ contentType }: Pick<Typed, "contentType">): Outcome<never> {
+  return fail("unpatchable", `only JSON can be patched, and this value is none; its type is ${contentType}`);
+}
+
+function openText({ open }: Merge): string {
+  const named = open
+    .slice(0, PATHS_NAMED_MAX)
+    .map(({ path, kind }) => `${path === "" ? "the whole value" : JSON.stringify(path.slice(0, 200))} (${kind})`);
+  const more = open.length > named.length ? ` and ${open.length - named.length} more` : "";
+  return `the key has siblings that cannot be merged at ${named.join(", ")}${more}; resolve them first`;
+}

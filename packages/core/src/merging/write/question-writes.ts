@@ -1,0 +1,168 @@
+/**
+ * What a write does to a question: it decides only if it replaces the disputed part itself. Any other edit is applied to each
+ * candidate that it fits (I622, I906, decision 84).
+ */
+import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
+import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
+import type { Step } from "../values/paths.js";
+import { emptyLike, isOfKind, rebased } from "./rebasing.js";
+import { amountIn } from "../record/cursor.js";
+import type { Provenance } from "../record/provenance.js";
+import type { MarkedCandidate, Question } from "../record/record.js";
+import type { Trail } from "../record/trail.js";
+import { isWholeRule, type PathRule } from "../values/rules.js";
+import { afterDispute } from "../sequences/disputes.js";
+import { isTupleChange } from "../sequences/following.js";
+import { matched } from "../sequences/matching.js";
+import { contentsOf, keysOfItems, sequenceKind } from "../sequences/sequence.js";
+import { takeApart } from "../values/shapes.js";
+import type { OpenPath, RecordOptions } from "../types.js";
+
+/** What a write means, beyond the difference between its value and the one that was shown. */
+export interface Meaning extends Pick<RecordOptions, "isIncremented"> {
+  /** A write decides the questions whose disputed parts it replaces, and these. */
+  readonly decides?: ((question: OpenPath) => boolean) | undefined;
+  /** Whether the write has only said what to add or remove at these steps. */
+  readonly isRelative?: ((steps: readonly Step[]) => boolean) | undefined;
+  /** The value is the result of a function, so its change of a sum is an increment. Other writers assign the number. */
+  readonly isUpdate?: boolean | undefined;
+}
+
+/** The same for one question. */
+export interface Intent {
+  /** The write has named the question. */
+  readonly decides: boolean;
+  /** It has not seen the value, but has said what to add or remove. So it is no choice if the result equals a candidate. */
+  readonly isRelative: boolean;
+  /** Whether it has added to a number at or below the question, instead of assigning it. */
+  readonly isCounted: (trail: Trail) => boolean;
+}
+
+export interface AfterWrite {
+  /** What the write's versions carry, its own value last. None if it has decided. */
+  readonly carried: readonly MarkedCandidate[];
+  /** Of a decided value. */
+  readonly provenance?: Provenance | undefined;
+}
+
+export const DECIDING: Intent = { decides: true, isRelative: false, isCounted: () => false };
+
+export function intentAt(question: OpenPath, { decides, isRelative, isUpdate, isIncremented }: Meaning): Intent {
+  const isAdded = (steps: readonly Step[]): boolean => isRelative?.(steps) === true || isIncremented?.(steps) === true;
+  return {
+    decides: decides?.(question) === true,
+    isRelative: isAdded(question.steps),
+    isCounted: ({ steps }) => isUpdate === true || isAdded(steps),
+  };
+}
+
+/** `rule`: that of the question's path. `next`: what the write has there. */
+export function afterWrite(
+  trail: Trail,
+  rule: PathRule | undefined,
+  question: Question,
+  next: Json | undefined,
+  intent: Intent,
+): AfterWrite {
+  const { candidates } = question;
+  const shown = candidates.at(-1) as MarkedCandidate;
+  const isEdited = !sameJson(shown.value, next);
+  const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
+  const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
+  // Equal numbers that may hide a change are one candidate, and a second version must keep that doubt.
+  const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
+  const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
+
+  let left = afterSequences([...rivals, own], shown, rule, { ...intent, decides });
+  if (left === undefined) {
+    const isPartEdited = isEdited && !decides && typeof next === "object";
+    const bare = rivals.map((rival) => ({ ...rival, provenance: undefined }));
+    left = [...(isPartEdited ? bare.flatMap((rival) => edited(trail, question, rival, next, intent)) : bare), own];
+  }
+  if (decides || left.length === 1) {
+    const isTuple = isJsonList(next) && isTupleChange(contentsOf(shown.value), contentsOf(next));
+    return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
+  }
+  // Otherwise release 0.3 would take the edited candidate for one that has replaced the others.
+  return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
+}
+
+/**
+ * The candidates that stay, with the identities of their items. The write's own is the last. Undefined unless it is a list without ids
+ * or a text, or the write leaves such rivals as they are.
+ */
+function afterSequences(
+  candidates: readonly MarkedCandidate[],
+  shown: MarkedCandidate,
+  rule: PathRule | undefined,
+  { decides, isRelative }: Intent,
+): MarkedCandidate[] | undefined {
+  const sequences = sequencesAmong(candidates, rule);
+  const [own, last] = [candidates.at(-1), sequences.at(-1)];
+  const kind = sequenceKind(last?.value, rule);
+  if (last?.value === undefined || kind === undefined || (last !== own && (decides || own !== shown))) return undefined;
+  const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
+  const after = afterDispute(start, sequences.slice(0, -1), last.value, kind, { decides, mayClose: !isRelative });
+  // A candidate is known by its list of versions, which its copies share.
+  const stayed = new Map(
+    [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
+  );
+  return candidates.flatMap((each) => (sequences.includes(each) ? (stayed.get(each.versions) ?? []) : each));
+}
+
+/** Whether `next`, which differs from the shown candidate, is an answer to the question. */
+function replaces(trail: Trail, rule: PathRule | undefined, question: Question, next: Json, intent: Intent): boolean {
+  const { candidates, order } = question;
+  const shown = candidates.at(-1)?.value;
+  if (order !== undefined || isWholeRule(rule)) return true;
+  const isChosen = !intent.isRelative && candidates.some(({ value }) => sameJson(value, next));
+  if (isChosen && !(sequenceKind(next, rule) && onlyRemoves(shown, next))) return true;
+  const amount = amountIn(next, rule);
+  if (amount !== undefined) {
+    if (!intent.isCounted(trail) || (shown !== undefined && amountIn(shown, rule) === undefined)) return true;
+    const all = intent.isRelative ? undefined : withAllChanges(question, rule);
+    return all !== undefined && compareDecimals(all, amount) === 0;
+  }
+  if (typeof next === "string" && rule === "text") return shown !== undefined && typeof shown !== "string";
+  const old = shown ?? emptyLike(next);
+  if (shown === null || !isOfKind(old, next)) return true;
+  return isJsonObject(next)
+    ? takeApart([old, next], rule) === undefined
+    : rule !== "set" && isTupleChange(contentsOf(old), contentsOf(next));
+}
+
+/** Such an edit often leaves what an older candidate has, and says nothing about a third. */
+function onlyRemoves(shown: Json | undefined, next: Json): boolean {
+  return !matched(keysOfItems(contentsOf(shown)), keysOfItems(contentsOf(next))).includes(-1);
+}
+
+function withAllChanges({ ancestor, candidates }: Question, rule: PathRule | undefined): Decimal | undefined {
+  const start = ancestor && amountIn(ancestor.value ?? 0, rule);
+  const amounts = candidates.map(({ value }) => amountIn(value, rule));
+  if (start === undefined || amounts.includes(undefined)) return undefined;
+  return (amounts as Decimal[]).reduce((sum, amount) => addDecimals(sum, addDecimals(amount, start, -1)), start);
+}
+
+/** The texts, or the lists unless all of them have ids. */
+function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule | undefined): MarkedCandidate[] {
+  const sequences = candidates.filter(({ value }) => sequenceKind(value, rule) !== undefined);
+  const values = sequences.flatMap(({ value, edited: was }) => (isJsonList(was?.from) ? [value, was.from] : [value]));
+  const haveIds =
+    values.some((value) => isJsonList(value) && value.length > 0) && takeApart(values, rule) !== undefined;
+  return haveIds ? [] : sequences;
+}
+
+/** The rival with the write's edit; none if the written value has all its changes. */
+function edited(
+  trail: Trail,
+  { ancestor, candidates }: Question,
+  rival: MarkedCandidate,
+  next: Json,
+  intent: Intent,
+): MarkedCandidate[] {
+  if (!isOfKind(rival.value, next)) return [rival];
+  const value = rebased(trail, [candidates.at(-1)?.value, next], rival.value, intent.isCounted);
+  const withRival =
+    ancestor && !intent.isRelative ? rebased(trail, [ancestor.value, rival.value], next, () => true) : undefined;
+  return sameJson(value, next) || sameJson(withRival, next) ? [] : [{ ...rival, value, edited: { from: rival.value } }];
+}

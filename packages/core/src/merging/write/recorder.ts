@@ -1,0 +1,262 @@
+/** Compares a value with the one that it replaces, and gives each path that differs an entry. */
+import { addDecimals } from "../values/decimal.js";
+import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "../values/json.js";
+import { afterWrite, DECIDING, type AfterWrite } from "./question-writes.js";
+import { emptyLike } from "./rebasing.js";
+import { assignedTally } from "../record/assignments.js";
+import { birthKeeper } from "../record/births.js";
+import { carriedEntry, leftEntry } from "../record/carried.js";
+import { checksumOf } from "../record/checksum.js";
+import { amountIn, Cursor, isCountable } from "../record/cursor.js";
+import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
+import { ABSENT, NO_EARLIER, boundOf, copyOf, leafOf } from "../record/record.js";
+import type {
+  ChangeNode,
+  Copy,
+  Earlier,
+  Entry,
+  Kept,
+  KeptValue,
+  MarkedCandidate,
+  Question,
+  Tally,
+} from "../record/record.js";
+import { withName } from "../record/provenance.js";
+import { recordBytesMax } from "../record/room.js";
+import { seal } from "../record/sealing.js";
+import { bounded } from "../record/tally.js";
+import { ORDER, Trail } from "../record/trail.js";
+import { provenanceAfter, provenanceOfAppended } from "../sequences/following.js";
+import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "../values/shapes.js";
+import { identitiesIn } from "../read/merge-path.js";
+import type { MergeVersion, RecordOptions } from "../types.js";
+import { linesOf } from "../record/contents.js";
+
+type Written = Pick<MergeVersion, "value" | "contentType">;
+type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
+type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind">;
+
+/**
+ * What a version does at a question: it carries a candidate, has decided, or has `left` the decision to another version of its write.
+ * `draft`: the value with the newest candidates.
+ */
+export type Carrying = (
+  trail: Trail,
+  question: Question,
+  next: Json | undefined,
+  draft: Json | undefined,
+) => MarkedCandidate | Decided | "left";
+
+export class Recorder {
+  #point: number | undefined;
+  readonly #unequal = new Map<Json, Json>();
+
+  constructor(
+    private readonly written: Written,
+    private readonly options: RecordOptions,
+    private readonly isText: boolean,
+    private readonly carrying?: Carrying,
+  ) {}
+
+  /** The node for a path at which `next` follows `old`. `index`: the place that `old` has among the parts of its parent. */
+  changed(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode | undefined {
+    const open = old.node?.open;
+    const apart = open === "here" || old.isWhole ? undefined : takeApart([old.value, next], trail.rules.rule);
+    if (apart !== undefined && (open === undefined || old.node?.shape === apart.shape)) {
+      return this.#changedParts(trail, old.shaped(apart.shape), apart.shape, apart.parts as [Parts, Parts]);
+    }
+    return open === undefined && sameJson(old.value, next) ? old.node : this.#replaced(trail, old, next, index);
+  }
+
+  #changedParts(trail: Trail, old: Cursor, shape: Shape, [before, after]: [Parts, Parts]): ChangeNode | undefined {
+    const children = old.node?.children ?? new Map<string, ChangeNode>();
+    const above = old.forParts;
+    const hasOpen = old.node?.open !== undefined;
+    const withBirth = birthKeeper(old.node);
+    const compare = (key: string, was: Json | undefined, is: Json | undefined, index?: number): void => {
+      if (!hasOpen && sameJson(was, is, this.#unequal)) return;
+      const below = trail.below(stepTo(shape, key, was === undefined ? (is as Json) : was));
+      const child = this.changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
+      if (child !== undefined) children.set(below.token, withBirth(child, children.get(below.token)));
+    };
+    let index = 0;
+    for (const [key, was] of before) compare(key, was, after.get(key), index++);
+    for (const [key, is] of after) if (!before.has(key)) compare(key, undefined, is);
+
+    const order = children.get(ORDER);
+    if (isKeyed(shape) && (order?.open !== undefined || !inSameOrder([...before.keys()], [...after.keys()]))) {
+      const was = new Cursor(identitiesIn(before, shape), order, above, true);
+      children.set(ORDER, this.#replaced(trail.belowToken(ORDER), was, identitiesIn(after, shape)));
+    }
+    return children.size === 0 ? old.node : { entry: old.node?.entry, shape, children };
+  }
+
+  #replaced(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode {
+    const question = old.node?.question;
+    const rule = trail.rules.rule ?? (this.isText ? "text" : undefined);
+    const carried: ReturnType<Carrying> | undefined =
+      question &&
+      (this.carrying?.(trail, question, next, old.value) ?? afterWrite(trail, rule, question, next, DECIDING));
+    if (carried === "left") return leafOf(leftEntry(old.entry, question as Question));
+    if (carried?.marks !== undefined) return this.#carried(trail, question as Question, carried, next);
+    const isAbsent = next === undefined;
+    const isOpen = old.node?.open !== undefined;
+    const own = old.node?.entry;
+    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next);
+    const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
+    // The value before that is known only if nothing changed below the path in between.
+    const [older] = own?.earlier ?? NO_EARLIER;
+    if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined) earlier.push(older);
+
+    const hadParts = typeof old.value === "object" && !old.isWhole;
+    // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
+    const isKeptWhole = question?.candidates.every(({ value }) => hasAllPaths(next, value)) === true;
+    const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
+    const tally =
+      (isAbsent ? undefined : assignedBy(trail, this.options)) ??
+      (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined) ??
+      // A decision says which increments it has seen, so that a merge can add the others.
+      (question?.totals.length && amountIn(next, rule) !== undefined
+        ? { base: OWN, totals: question.totals }
+        : undefined);
+    const isAssigned = old.isWhole || this.options.isIncremented?.(trail.steps) === false;
+    const provenance = isAssigned ? undefined : isOpen ? carried?.provenance : provenanceAfter(old, next, rule);
+    const node = leafOf({
+      marks: OWN,
+      removals,
+      isExact: true,
+      isAbsent,
+      stamp: OWN_STAMP,
+      earlier,
+      tally,
+      provenance: withName(provenance, this.options.receipt),
+    });
+    return kept === ABSENT && tally === undefined ? created(trail, node, next, this.options) : node;
+  }
+
+  /** With the edits of the candidate since it was first carried: in a tally, or in the entries of its parts. */
+  #carried(trail: Trail, question: Question, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
+    const { kind, ancestor, totals } = question;
+    const { origin, edited, parts, stamp } = candidate;
+    const { rule } = trail.rules;
+    const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);
+    const entry = carriedEntry(
+      { ...candidate, provenance: withName(candidate.provenance, this.options.receipt) },
+      next,
+      kind,
+      kept,
+    );
+    const from = edited === undefined ? next : edited.from;
+    const [before, after] = [from === undefined ? 0 : amountIn(from, rule), amountIn(next, rule)];
+    if (before !== undefined && after !== undefined) {
+      const own = sameJson(from, next) ? undefined : addDecimals(after, before, -1);
+      const tally =
+        own === undefined ? { base: origin, totals } : { base: origin, totals, own, receipt: this.options.receipt };
+      return leafOf(own === undefined && totals.length === 0 ? entry : { ...entry, tally: bounded(tally) });
+    }
+    const hasParts =
+      (edited ?? parts) !== undefined && next !== undefined && entry.provenance === undefined && !question.order;
+    const apart = hasParts ? takeApart([from ?? emptyLike(next), next], rule) : undefined;
+    if (apart === undefined) return leafOf(entry);
+    const start = { ...(parts && copyOf(parts)), entry: boundOf(origin, origin, stamp) } as ChangeNode;
+    const old = Cursor.root(from ?? emptyLike(next as Json), start).shaped(apart.shape);
+    const { shape, children } = this.#changedParts(
+      trail,
+      old,
+      apart.shape,
+      apart.parts as [Parts, Parts],
+    ) as ChangeNode;
+    return { entry, shape, children };
+  }
+
+  #kept(trail: Trail, { value, marks }: Pick<Cursor, "value" | "marks">, next: Json | undefined): Kept | undefined {
+    if (value === undefined) return ABSENT;
+    if (this.options.changes === "paths") return undefined;
+    const { rule } = trail.rules;
+    const isReadable =
+      this.options.changes === "values" || (rule === "sum" && isCountable(value)) || trail.isOrdinary(value);
+    const isByLines = (this.isText || rule === "text") && typeof value === "string" && typeof next === "string";
+    const salt = isReadable ? "" : trail.salt(marks);
+    const keep = (part: Json): KeptValue =>
+      isReadable
+        ? { kind: "plain", json: printJson(part) }
+        : seal(part, salt, trail.hashing, () => this.#sharePoint(), recordBytesMax(this.written.value.length));
+    return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
+  }
+
+  /** Differs between writers that write different values. Those that write the same one need no ancestor. */
+  #sharePoint(): number {
+    const { value } = this.written;
+    return (this.#point ??= checksumOf(value, value.length, 0) || 1);
+  }
+}
+
+/**
+ * Every writer that reads a conflict must decide it. So a later merge concludes from `open` that a version without a
+ * record has changed the path. For an unknown path that would be wrong: another writer may have read more versions, and
+ * merged them without a question. A counter keeps `open` anyway, because `summed` needs it to recognise equal decisions.
+ */
+function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
+  return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };
+}
+
+/** One entry is enough for a new value with all its parts, unless counters among them need a place for their receipts. */
+export function created(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
+  const { receipt } = counting;
+  const entry = node.entry as Entry;
+  const tally = assignedBy(trail, counting);
+  if (tally !== undefined) return leafOf({ ...entry, tally });
+  if (isJsonList(value) && counting.isIncremented?.(trail.steps) === true)
+    return leafOf({ ...entry, provenance: provenanceOfAppended(value, (entry.earlier[0] as Earlier).since) });
+  if (receipt === undefined || !trail.rules.maySum) return node;
+  const own = isCounted(trail, counting) ? amountIn(value, trail.rules.rule) : undefined;
+  if (own !== undefined) {
+    const base = (entry.earlier[0] as Earlier).since;
+    return leafOf({ ...entry, earlier: entry.earlier.slice(0, 1), tally: { base, totals: [], own, receipt } });
+  }
+  const children = new Map<string, ChangeNode>();
+  for (const [name, member] of isJsonObject(value) ? Object.entries(value) : []) {
+    const below = trail.below(name);
+    const child = created(below, node, member, counting);
+    if (child !== node) children.set(below.token, child);
+  }
+  return children.size === 0 ? node : { entry, shape: "{}", children };
+}
+
+function assignedBy({ rules }: Trail, { isBlind }: Counting): Tally | undefined {
+  return isBlind === true && rules.has("sum") ? assignedTally(OWN, OWN_STAMP) : undefined;
+}
+
+function isCounted(trail: Trail, { isIncremented }: Counting): boolean {
+  const { rule } = trail.rules;
+  return rule === "sum" || (rule === "count" && isIncremented?.(trail.steps) === true);
+}
+
+function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receipt }: Counting): Tally | undefined {
+  const before = old.value === undefined ? 0 : amountIn(old.value, rules.rule);
+  const after = amountIn(next, rules.rule);
+  if (before === undefined || after === undefined) return undefined;
+  const { base, totals, assigned } = bounded(old.tally);
+  return { base, totals, assigned, own: addDecimals(after, before, -1), receipt };
+}
+
+/** The old text as runs of lines of the new one, and the lines that only the old one has. */
+function keptLines(old: string, next: string, keep: (line: string) => KeptValue): (KeptValue | Copy)[] {
+  const lines = linesOf(next);
+  const places = new Map(lines.map((line, at) => [line, at] as const).reverse());
+  const kept: (KeptValue | { kind: "copy"; from: number; count: number })[] = [];
+  for (const line of linesOf(old)) {
+    const last = kept.at(-1);
+    const from = places.get(line);
+    if (last?.kind === "copy" && lines[last.from + last.count] === line) last.count++;
+    else kept.push(from === undefined ? keep(line) : { kind: "copy", from, count: 1 });
+  }
+  return kept;
+}
+
+function hasAllPaths(value: Json | undefined, other: Json | undefined): boolean {
+  if (other === undefined) return true;
+  if (isJsonList(other)) return sameJson(value, other);
+  if (!isJsonObject(other)) return value !== undefined;
+  return isJsonObject(value) && Object.keys(other).every((name) => hasAllPaths(memberOf(value, name), other[name]));
+}

@@ -1,0 +1,105 @@
+/** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
+import { equalBytes } from "../../base/bytes.js";
+import { mergeForWrite } from "../read/merge.js";
+import { receiptsIn, withFront } from "../record/codec.js";
+import { narrowed } from "./narrowing.js";
+import { Cursor } from "../record/cursor.js";
+import { fitted } from "../record/fitting.js";
+import { forgetValues } from "../record/forgetting.js";
+import { addIdleCounters } from "../record/idle-counters.js";
+import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "../record/marks.js";
+import { boundOf, creationOf, leafOf } from "../record/record.js";
+import type { ChangeNode } from "../record/record.js";
+import { thinReceipts } from "../record/receipts.js";
+import { Trail } from "../record/trail.js";
+import { created, Recorder } from "./recorder.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
+import type { MergeVersion, RecordOptions } from "../types.js";
+import { contentOf, recordOf } from "../record/contents.js";
+import { writerSpans } from "../record/writers.js";
+
+type Written = Pick<MergeVersion, "value" | "contentType">;
+
+/**
+ * The record for a write of `written` with the context of a read that returned `read`: all its versions, with or without
+ * the tombstones. Undefined if the write gets none. The record is right only for a write with exactly that context.
+ */
+export function recordChanges(
+  read: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: RecordOptions,
+): Uint8Array | undefined {
+  // Without its record, the first update of a counter would pass for a put that sets it.
+  if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
+  const versions = read.filter(({ deleted }) => deleted !== true);
+  const root = changedRecord(read, versions, written, rules, options);
+  return root && encodedRecord(root, versions, written, rules, options);
+}
+
+/** The bytes of a record, within its limit. Changes `root`. */
+export function encodedRecord(
+  root: ChangeNode,
+  versions: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: RecordOptions,
+): Uint8Array | undefined {
+  const { text, changes } = options;
+  if (changes === "paths") forgetValues(root);
+  const newest = versions.reduce((stamp, version) => Math.max(stamp, version.stamp), 0);
+  const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
+  if (hasReceipts) thinReceipts(root, options.isSettled);
+  const rulesAt = RulesAt.root(rules);
+  // Only counters need to know that the value began with a put.
+  if (root.entry?.tally?.totals.length === 0 && !rulesAt.has("sum")) root.entry = { ...root.entry, tally: undefined };
+  const keepCounters = (): boolean => {
+    const content = contentOf(written, text);
+    return content.kind === "json" && addIdleCounters(Trail.root(rulesAt, options), Cursor.root(content.value, root));
+  };
+  const record = fitted(root, {
+    read: unionOf(versions.map(({ dot }) => [dot])),
+    newest,
+    valueBytes: written.value.length,
+    text,
+    beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
+  });
+  return withFront(root, record, writerSpans(root, versions, text), { valueBytes: written.value.length, text });
+}
+
+function changedRecord(
+  read: readonly MergeVersion[],
+  versions: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: RecordOptions,
+): ChangeNode | undefined {
+  const { text } = options;
+  const only = versions.length === 1 ? versions[0] : undefined;
+  const few =
+    only?.contentType === "application/json" && written.contentType === only.contentType
+      ? narrowed(only.value, written.value, RulesAt.root(rules), text)
+      : undefined;
+  if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
+    return recordOf(only, text);
+  const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
+  if (next.kind === "bytes") return undefined;
+  const trail = Trail.root(RulesAt.root(rules), options);
+  if (versions.length === 0 && options.initial === undefined)
+    return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
+
+  let base: Cursor | undefined;
+  if (versions.length === 0) {
+    // No write has made the initial value, so each concurrent creation has seen it too. After a delete, the delete has.
+    const since = unionOf(read.map(({ dot }) => [dot]));
+    base = Cursor.root(options.initial, leafOf(boundOf(since, since, OWN_STAMP)));
+  } else if (only === undefined) {
+    const merged = mergeForWrite(versions, next.kind, rules, options);
+    base = merged?.node && Cursor.root(merged.draft, merged.node);
+  } else {
+    const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
+    base = content.kind === next.kind ? Cursor.root(content.value, recordOf(only, text)) : undefined;
+  }
+  const recorder = new Recorder(written, options, next.kind === "text");
+  return base && recorder.changed(trail, base, next.value);
+}

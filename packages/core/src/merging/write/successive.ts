@@ -1,0 +1,111 @@
+/** Tells a form that was saved twice from two separate edits of one read (I629). */
+import { isJsonNumber, sameJson, type Json } from "../values/json.js";
+import { RulesAt, takesNewest, type MergeRules, type PathRule } from "../values/rules.js";
+import { isTupleChange } from "../sequences/following.js";
+import { contentsOf, sequenceKind, type Content } from "../sequences/sequence.js";
+import { inSameOrder, isKeyed, stepTo, takeApart } from "../values/shapes.js";
+
+/** What was read, the earlier save and the later one. */
+export type SavedValues = readonly [read: Json | undefined, earlier: Json | undefined, later: Json | undefined];
+
+/**
+ * How the saves differ from the read at one path. Only the later one does if it is `added`, and only the earlier one if it
+ * is `undone`. Where both do, they have `continued` a sum, a list or a text, `repeated` a value, `advanced` to a newer one, or are `rivals`.
+ */
+type Finding = "added" | "undone" | "continued" | "repeated" | "advanced" | "rivals";
+
+/** How many more of one element or line each save has than the read. */
+interface Change {
+  readonly key: string;
+  readonly first: number;
+  readonly second: number;
+}
+
+/** Of so many changed lines of each save, each pair is compared. */
+const LINES_MAX = 100;
+
+/**
+ * Whether the later save should replace the earlier. Saves that change different paths are separate edits, and rivals
+ * make a question. A doubtful pair is left to the merge: it may be from two users, and to replace one would lose a change.
+ */
+export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
+  const found = new Set<Finding>();
+  compare(values, RulesAt.root(rules), found, new Map());
+  if (found.has("undone")) return !found.has("added") && !found.has("rivals");
+  // With a repeated value they would merge well, but a third save could then replace only one of them.
+  return found.has("continued") || (found.has("repeated") && !found.has("rivals"));
+}
+
+function compare(values: SavedValues, rules: RulesAt, found: Set<Finding>, unequal: Map<Json, Json>): void {
+  const [read, earlier, later] = values;
+  const [isEarlierSame, isLaterSame] = [sameJson(read, earlier, unequal), sameJson(read, later, unequal)];
+  if (isEarlierSame && isLaterSame) return;
+  if (isEarlierSame || isLaterSame) return void found.add(isEarlierSame ? "added" : "undone");
+  const { rule } = rules;
+  const apart = takeApart(
+    read === undefined ? [earlier, later] : [earlier, later, read],
+    rule === "union" ? "set" : rule,
+  );
+  if (apart === undefined) return void found.add(ofBoth(values, rule));
+  const { shape, parts } = apart;
+  for (const [key, part] of new Map(parts.flatMap((each) => [...each]))) {
+    const [first, second, old] = parts.map((each) => each.get(key));
+    compare([old, first, second], rules.below(stepTo(shape, key, part)), found, unequal);
+  }
+  const [first = [], second = [], old = []] = isKeyed(shape) ? parts.map((each) => [...each.keys()]) : [];
+  if (!inSameOrder(first, second))
+    found.add(inSameOrder(old, first) ? "added" : inSameOrder(old, second) ? "undone" : "rivals");
+}
+
+function ofBoth([read, earlier, later]: SavedValues, rule: PathRule | undefined): Finding {
+  if (rule === "sum" && isJsonNumber(earlier) && isJsonNumber(later)) return "continued";
+  if (sameJson(earlier, later)) return "repeated";
+  const kind = sequenceKind(later, rule);
+  if (kind !== undefined && kind === sequenceKind(earlier, rule)) {
+    const [old, first, second] = [contentsOf(read), contentsOf(earlier), contentsOf(later)];
+    return !isTupleChange(first, second) && goesOn(old, first, second, kind === "text") ? "continued" : "rivals";
+  }
+  const isGreater =
+    typeof later !== "object" && typeof earlier === typeof later && (earlier as number) < (later as number);
+  return takesNewest(rule) || (isGreater && (rule === "max" || isTime(later))) ? "advanced" : "rivals";
+}
+
+/**
+ * Elements and lines are judged like paths: the saves share a change, and only one of them has more. The merge would keep both states
+ * of a line that is being typed, so a text also goes on if the saves share a new line, or if one has more letters in a line of the other.
+ */
+function goesOn(read: Content[], earlier: Content[], later: Content[], isText: boolean): boolean {
+  const counts = new Map<string, [number, number, number]>();
+  for (const [at, contents] of [read, earlier, later].entries()) {
+    for (const { key } of contents) {
+      if (!counts.has(key)) counts.set(key, [0, 0, 0]);
+      (counts.get(key) as number[])[at]!++;
+    }
+  }
+  const changes = [...counts].map(([key, [old, first, second]]) => ({ key, first: first - old, second: second - old }));
+  const shared = changes.filter(({ first, second }) => first * second > 0);
+  const undone = changes.filter(({ first, second }) => first * (first - second) > 0);
+  const added = changes.filter(({ first, second }) => second * (second - first) > 0);
+  const isNew = ({ first, second }: Change): boolean => first + second > 0;
+  // If only one has put something where both have removed, that is a replacement beside a removal.
+  const isShared = shared.some(isNew) || (shared.length > 0 && ![...undone, ...added].some(isNew));
+  if (isShared && (undone.length === 0) !== (added.length === 0)) return true;
+  if (!isText) return false;
+  const written = (all: Change[]): string[] =>
+    all.flatMap((each) => (isNew(each) && /\p{L}/u.test(each.key) ? each.key : [])).slice(0, LINES_MAX);
+  const lines = written(added);
+  return written(shared).length > 0 || written(undone).some((one) => lines.some((other) => isTypedOn(one, other)));
+}
+
+/** Whether the longer line is the shorter with an insertion at one place. */
+function isTypedOn(one: string, other: string): boolean {
+  const [short, long] = one.length < other.length ? [one, other] : [other, one];
+  let same = 0;
+  while (same < short.length && short[same] === long[same]) same++;
+  return same > 0 && long.endsWith(short.slice(same));
+}
+
+/** Such as `updatedAt`, which differs between any two saves. */
+function isTime(value: Json | undefined): boolean {
+  return typeof value === "number" ? value > 1e9 : /^\d{4}-\d\d-\d\d[T ]\d/.test(value as string);
+}

@@ -1,0 +1,97 @@
+/**
+ * A write of an available key as a pure function of its versions (decision 82). It travels to an owner by its name, and runs
+ * there while the key's record is locked. All versions that it makes are stored as one write, with one receipt.
+ */
+import type { Reader, Writer } from "../../base/bytes.js";
+import type { Computation } from "../../base/primitives.js";
+import type { CausalContext } from "../../versions/context.js";
+import type { Operation } from "../../versions/operation.js";
+import type { Sibling } from "../../versions/sibling.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+import type { ChangesSetting, MergeRules } from "../values/rules.js";
+import type { RecordOptions } from "../types.js";
+
+/** Plain data, because a worker process may get it. */
+export interface FunctionInput<Argument> {
+  readonly argument: Argument;
+  /** What a reader would see: with tombstones, without expired values. */
+  readonly versions: readonly Sibling[];
+  /** All writes of the key that are known. */
+  readonly vector: VersionVector;
+  /** Whether a majority of the owners was read. */
+  readonly isFromQuorum: boolean;
+  /** `done`: an earlier attempt has taken effect, so only the result is wanted. `retry`: one may still arrive. */
+  readonly attempt: "first" | "retry" | "done";
+  /** The context of a call that follows a read, and the versions of that read if they are still known. */
+  readonly seen?: { readonly context: CausalContext; readonly versions: readonly Sibling[] | undefined } | undefined;
+  /** Only in a bucket without a TTL, if the key has no value: the values of the read that the call has brought along. */
+  readonly gone?: readonly Sibling[] | undefined;
+  /** Whether the versions of this call's {@link Made.isPreparation} are written. */
+  readonly isPrepared: boolean;
+  /** For {@link NewVersion.operation}. Attempts share it only if they run on the same versions. */
+  readonly operation: Operation | undefined;
+  /** The name of this call's increments, and the writes whose names may be dropped; see {@link countingOf}. */
+  readonly receipt: Uint8Array | undefined;
+  readonly settled: VersionVector | undefined;
+  readonly nowMs: number;
+  /** The settings of the bucket and the node. */
+  readonly rules: MergeRules;
+  readonly changes: ChangesSetting | undefined;
+  readonly valueBytesMax: number;
+}
+
+export interface NewVersion {
+  /** Undefined makes a tombstone. */
+  readonly value: Uint8Array | undefined;
+  readonly contentType?: string | undefined;
+  /** By default all that is known of the key. New versions never replace each other. */
+  readonly replaces?: CausalContext | undefined;
+  /** As in a put: without either, the bucket's TTL applies. */
+  readonly expiresAtMs?: number | undefined;
+  readonly ttlSeconds?: number | undefined;
+  readonly changes?: Uint8Array | undefined;
+  /** The record is stored even if the bucket makes none: it says what the clock of the original did. */
+  readonly isCopy?: boolean | undefined;
+  readonly writer?: string | undefined;
+  /** It only repeats the versions that it replaces, and is no newer than they are. Equal touches of several owners are one version. */
+  readonly isTouch?: boolean | undefined;
+  /**
+   * Versions with the same operation are one write: readers see one, and replacing it removes the others (I13). A version
+   * with an increment must have none, because merges need the receipts of both attempts.
+   */
+  readonly operation?: Operation | undefined;
+}
+
+export interface Made {
+  /** The oldest first. */
+  readonly versions: readonly NewVersion[];
+  readonly result?: Uint8Array | undefined;
+  /** The function wants to run again when these versions have their dots. A call may ask that once. */
+  readonly isPreparation?: boolean;
+  /** The result does not show all versions, so a context that comes with it must replace none. */
+  readonly isDraft?: boolean;
+  /** The write may close questions without being a decision. The candidates that it discards go into the key's history. */
+  readonly mayDiscard?: boolean;
+}
+
+/**
+ * What a call cannot do without. Those that need less than a `quorum` still ask for one first. With `nothing`, a fallback
+ * that reaches no owner runs the function on what it has itself (I470).
+ */
+export type ReadNeed = "quorum" | "one-replica" | "nothing";
+
+/** Members know it by its name, so its meaning and its bytes never change. A failure of `run` refuses the call. */
+export interface VersionsFunction<Argument> extends Computation<FunctionInput<Argument>, Made> {
+  /** Default: `quorum`. */
+  needs?(argument: Argument): ReadNeed;
+  write(writer: Writer, argument: Argument): void;
+  /** @throws MalformedError */
+  read(reader: Reader): Argument;
+}
+
+export type Counting = Pick<RecordOptions, "receipt" | "isSettled">;
+
+/** With these options in its change record, an increment counts once even if both sides of a split run it. */
+export function countingOf({ receipt, settled }: FunctionInput<unknown>): Counting {
+  return { receipt, isSettled: settled && ((dot) => settled.covers(dot)) };
+}
