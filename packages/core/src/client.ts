@@ -30,6 +30,7 @@ export { mergeVersions } from "./merging/read/merge.js";
 export * from "./merging/values/patch.js";
 export { PATCH_VALUE } from "./merging/write/patching.js";
 export { continuesSave } from "./merging/write/successive.js";
+export { withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
 export { recordChanges } from "./merging/write/recording.js";
 export {

@@ -12,6 +12,7 @@ import {
   type Merge,
   type MergeOptions,
   type MergeRules,
+  type MergeVersion,
   type OpenPath,
 } from "@kvorum/core/client";
 import { aidsOf } from "../codecs/merge-aids.js";
@@ -34,7 +35,9 @@ export interface SiblingsMerge<T> {
   unmerged(): Unmerged;
 }
 
-export interface SiblingsOptions extends Pick<MergeOptions, "decide" | "isOfRelease03"> {
+export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
+  /** Makes the versions to merge of those that were read. */
+  readonly as?: (version: MergeVersion) => MergeVersion;
   /** They come before those of the bucket. */
   readonly rules?: MergeRules | undefined;
   /** Whether the stored JSON has the shape of the values. A codec may have packed them into another. */
@@ -44,7 +47,7 @@ export interface SiblingsOptions extends Pick<MergeOptions, "decide" | "isOfRele
 export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: SiblingsOptions): SiblingsMerge<T> {
   const read = Conflicted.of(siblings);
   const { versions, isAsRead } = read?.versionsOf(siblings) ?? {};
-  const merging = { ...MERGING, decide: options.decide, isOfRelease03: options.isOfRelease03 };
+  const merging = { ...MERGING, decide: options.decide };
   const trouble = { bucket: "", key: "", context: "", ...read?.trouble, siblings };
   const resultOf = (merge: Merge, partOf: (json: Json) => unknown, whole: () => T): SiblingsMerge<T> => {
     const merged = (): unknown => (merge.value === undefined ? undefined : partOf(merge.value));
@@ -61,7 +64,11 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
   };
 
   if (read !== undefined && versions !== undefined && isAsRead === true) {
-    const merge = mergeVersions(versions, joinedRules(read.rules, options.rules), merging);
+    const merge = mergeVersions(
+      options.as ? versions.map(options.as) : versions,
+      joinedRules(read.rules, options.rules),
+      merging,
+    );
     const { parse } = aidsOf(read.codec);
     if (merge.kind === "json" ? options.fits?.(merge) !== false : merge.kind === "text" && siblings.every(isText)) {
       const partOf = (json: Json): unknown => (parse === undefined ? plainJson(json) : parse(printJson(json)));

@@ -1,5 +1,5 @@
 /** Merges JSON objects as `threeWay` does, but answers what that leaves open: by a function for the field, or with the newest value. */
-import { isJsonObject, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
+import { isJsonObject, withoutAnnex, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import { aidsOf } from "../codecs/merge-aids.js";
 import { ConflictError } from "../errors.js";
@@ -65,10 +65,10 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     const opens = [...answered.values()];
     if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
     const merged = fieldsOf(merge.value());
-    // A field's rule also gets the plain lists and texts that would merge. The merge of release 0.3 leaves those open.
-    const unwoven = ruled.size === 0 ? [] : mergeSiblings(siblings, { fits, isOfRelease03: true }).open;
+    // A field's rule also gets the plain lists and texts that would merge by their items.
+    const sequences = ruled.size === 0 ? [] : mergeSiblings(siblings, { fits, as: withoutAnnex }).open;
     for (const [field, rule] of ruled) {
-      const within = [...opens, ...unwoven].filter((open) => fieldOf(open) === field);
+      const within = [...opens, ...sequences].filter((open) => fieldOf(open) === field);
       const values = rivalsOf(siblings, within).flatMap(({ value }) => {
         const fields = fieldsOf(value);
         return fields.has(field) ? [fields.get(field)] : [];

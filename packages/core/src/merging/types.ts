@@ -74,8 +74,6 @@ export type Hashing = Pick<Primitives, "text" | "keyedHash">;
 export interface MergeOptions extends Hashing {
   /** Without it, texts that several versions changed are conflicts. */
   readonly mergeText?: MergeText | undefined;
-  /** Merge as release 0.3 does, to learn what its client has shown. */
-  readonly isOfRelease03?: boolean | undefined;
   /** Is asked about each path that would stay open. Undefined leaves it open. */
   readonly decide?: ((open: OpenPath) => Held | undefined) | undefined;
 }

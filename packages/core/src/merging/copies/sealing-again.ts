@@ -8,7 +8,7 @@ import { eachEntry, type ChangeNode, type Earlier, type Entry, type Kept, type S
 import { digestOf, seal, unseal } from "../record/sealing.js";
 import { ORDER, Trail } from "../record/trail.js";
 import { RulesAt } from "../values/rules.js";
-import { Site } from "../read/merge-path.js";
+import { MergePath } from "../read/merge-path.js";
 import type { Hashing, MergeVersion } from "../types.js";
 import { contentOf, linesOf } from "../record/contents.js";
 
@@ -30,11 +30,11 @@ export function sealAgain(
     const value = content.kind === "bytes" ? undefined : content.value;
     return { version, index, at: Cursor.root(value, roots[index] as ChangeNode) };
   });
-  sealBelow(new Site(Trail.root(RulesAt.root({}), hashing), sides), roots, rename);
+  sealBelow(new MergePath(Trail.root(RulesAt.root({}), hashing), sides), roots, rename);
 }
 
-function sealBelow(site: Site, nodes: readonly ChangeNode[], rename: Rename): void {
-  const revealed = new Revealed(site, nodes);
+function sealBelow(path: MergePath, nodes: readonly ChangeNode[], rename: Rename): void {
+  const revealed = new Revealed(path, nodes);
   for (const node of nodes) {
     const { entry } = node;
     if (entry === undefined || saltedIn(entry).length === 0) continue;
@@ -45,7 +45,7 @@ function sealBelow(site: Site, nodes: readonly ChangeNode[], rename: Rename): vo
     for (const [token, child] of nodes.flatMap((node) => (node.shape === shape ? [...(node.children ?? [])] : [])))
       if (hasSealed(child) && byToken.get(token)?.push(child) === undefined) byToken.set(token, [child]);
     for (const [token, children] of byToken)
-      sealBelow(token === ORDER ? site.order(shape) : site.belowToken(shape, token), children, rename);
+      sealBelow(token === ORDER ? path.order(shape) : path.belowToken(shape, token), children, rename);
   }
 }
 
@@ -55,10 +55,10 @@ class Revealed {
   readonly #values = new Map<string, Json>();
 
   constructor(
-    private readonly site: Site,
+    private readonly path: MergePath,
     nodes: readonly ChangeNode[],
   ) {
-    const { trail, sides } = site;
+    const { trail, sides } = path;
     const compared = new Set<string>();
     const shares = new Map<string, Sealed>();
     for (const { since, kept } of nodes.flatMap(({ entry }) => (entry ? saltedIn(entry) : []))) {
@@ -80,7 +80,7 @@ class Revealed {
   }
 
   sealedSince(since: Marks, earlier: Earlier): Earlier {
-    const { trail } = this.site;
+    const { trail } = this.path;
     const salt = trail.salt(since);
     const again = ({ kind, digest, share }: Sealed): Sealed => {
       const value = this.#values.get(digest.join());

@@ -10,7 +10,7 @@ import { coversAll } from "../record/marks.js";
 import type { Earlier } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
 import { identityIn, partsIn, putTogether, type Parts, type Shape } from "../values/shapes.js";
-import { identitiesIn, type Side, type Site, type Way } from "./merge-path.js";
+import { identitiesIn, type Side, type MergePath, type Way } from "./merge-path.js";
 import type { Held, MergeVersion } from "../types.js";
 import { mayBeShortened } from "../record/contents.js";
 
@@ -20,18 +20,18 @@ export class Ancestors {
 
   constructor(private readonly versions: readonly MergeVersion[]) {}
 
-  /** What stood at the site when the events that both clocks have had happened. */
-  between(site: Site, a: VersionVector, b: VersionVector): Old {
-    return this.#cutOf(a, b).oldAt(site);
+  /** What stood at the path when the events that both clocks have had happened. */
+  between(path: MergePath, a: VersionVector, b: VersionVector): Old {
+    return this.#cutOf(a, b).oldAt(path);
   }
 
   /** The same for all pairs of these sides; undefined if one is not known, or if they differ. */
-  common(site: Site, sides: readonly Side[]): Held | undefined {
+  common(path: MergePath, sides: readonly Side[]): Held | undefined {
     let common: Held | undefined;
     for (const a of sides) {
       for (const b of sides) {
         if (b === a) break;
-        const old = this.between(site, a.version.clock, b.version.clock);
+        const old = this.between(path, a.version.clock, b.version.clock);
         if (typeof old !== "object" || !sameJson((common ??= old).value, old.value)) return undefined;
       }
     }
@@ -56,8 +56,8 @@ export class Ancestors {
 
 /** The value as it was after some events. */
 class Cut {
-  readonly #olds = new Map<Site, Old>();
-  readonly #replaced = new Map<Site, Old>();
+  readonly #olds = new Map<MergePath, Old>();
+  readonly #replaced = new Map<MergePath, Old>();
   readonly #parts = new Map<Held, Map<Shape, Parts | undefined>>();
 
   /** `isWitness`: for each version, whether it has seen the events. Undefined if some of the events may be missing. */
@@ -66,44 +66,44 @@ class Cut {
     private readonly isWitness: readonly boolean[] | undefined,
   ) {}
 
-  oldAt(site: Site): Old {
+  oldAt(path: MergePath): Old {
     if (this.isWitness === undefined) return undefined;
-    if (isBeforeAllWrites(this.events) && !hasInitialValue(site)) return { value: undefined };
-    if (this.#olds.has(site)) return this.#olds.get(site);
+    if (isBeforeAllWrites(this.events) && !hasInitialValue(path)) return { value: undefined };
+    if (this.#olds.has(path)) return this.#olds.get(path);
     // A list and its elements may ask for each other. The second question gets no answer.
-    this.#olds.set(site, undefined);
-    const old = this.#find(site);
-    this.#olds.set(site, old);
+    this.#olds.set(path, undefined);
+    const old = this.#find(path);
+    this.#olds.set(path, old);
     return old;
   }
 
-  #find(site: Site): Old {
-    const witnesses = this.#witnesses(site);
+  #find(path: MergePath): Old {
+    const witnesses = this.#witnesses(path);
     const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
     if (unchanged !== undefined) return { value: unchanged.at.value };
-    const replaced = this.#replacedAt(site);
+    const replaced = this.#replacedAt(path);
     if (typeof replaced === "object") return replaced;
     for (const side of witnesses) {
-      const undone = this.#undone(site, side);
+      const undone = this.#undone(path, side);
       if (undone !== undefined) return undone;
     }
-    const { way } = site;
+    const { way } = path;
     const isOtherShape = ({ at }: Side): boolean => at.node?.children !== undefined && at.node.shape !== way?.shape;
     return replaced ?? (way?.parent.sides.some(isOtherShape) ? this.#partOf(this.oldAt(way.parent), way) : undefined);
   }
 
-  #witnesses({ sides }: Site): Side[] {
+  #witnesses({ sides }: MergePath): Side[] {
     return sides.filter((_, place) => this.isWitness?.[place]);
   }
 
   /** From the earlier values of this path, or of one above it that was replaced as a whole. */
-  #replacedAt(site: Site): Old {
-    if (this.#replaced.has(site)) return this.#replaced.get(site);
-    let old: Old = site.way && this.#partOf(this.#replacedAt(site.way.parent), site.way);
-    for (const side of this.#witnesses(site)) {
-      if (typeof old !== "object") old = earlierAt(site, side, this.events) ?? old;
+  #replacedAt(path: MergePath): Old {
+    if (this.#replaced.has(path)) return this.#replaced.get(path);
+    let old: Old = path.way && this.#partOf(this.#replacedAt(path.way.parent), path.way);
+    for (const side of this.#witnesses(path)) {
+      if (typeof old !== "object") old = earlierAt(path, side, this.events) ?? old;
     }
-    this.#replaced.set(site, old);
+    this.#replaced.set(path, old);
     return old;
   }
 
@@ -118,18 +118,18 @@ class Cut {
   }
 
   /** The side's value, in which each part that changed outside the cut is as it was. */
-  #undone(site: Site, side: Side): Held | undefined {
+  #undone(path: MergePath, side: Side): Held | undefined {
     const { shape, children } = side.at.node ?? {};
     if (shape === undefined || children === undefined || !coversAll(this.events, side.at.ownMarks)) return undefined;
-    const place = site.sides.indexOf(side);
-    const parts = site.levels(shape)[place]?.parts;
+    const place = path.sides.indexOf(side);
+    const parts = path.levels(shape)[place]?.parts;
     if (parts === undefined) return undefined;
 
     const values = new Map(parts);
     const moves: Move[] = [];
     for (const [token, { entry }] of children) {
       if (token === ORDER) continue;
-      const child = site.belowToken(shape, token);
+      const child = path.belowToken(shape, token);
       const old = this.oldAt(child);
       if (typeof old !== "object") return undefined;
       const id = old.value === undefined || shape === "{}" ? undefined : identityIn(old.value, shape);
@@ -144,7 +144,7 @@ class Cut {
     }
     let keys = movedBack([...parts.keys()], moves);
     if (!coversAll(this.events, children.get(ORDER)?.entry?.marks ?? [])) {
-      const order = this.oldAt(site.order(shape));
+      const order = this.oldAt(path.order(shape));
       if (typeof order !== "object" || !isJsonList(order.value)) return undefined;
       keys = inOrderOf(keys, order.value.map(canonicalJson));
     }
@@ -158,7 +158,7 @@ class Cut {
 }
 
 /** Whether a version has started from an initial value, which no write has made. */
-function hasInitialValue({ way, sides }: Site): boolean {
+function hasInitialValue({ way, sides }: MergePath): boolean {
   if (way !== undefined) return hasInitialValue(way.parent);
   const isInitial = ({ since, kept }: Earlier): boolean => since.length === 0 && kept.kind !== "absent";
   return sides.some(({ at: { entry } }) => entry.marks.length === 0 || entry.earlier.some(isInitial));

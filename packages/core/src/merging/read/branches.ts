@@ -3,10 +3,10 @@ import { carriedBy, isEditedCandidate } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import { boundOf } from "../record/record.js";
-import { Site, type Side } from "./merge-path.js";
+import { MergePath, type Side } from "./merge-path.js";
 
 /** The sides that go on from one candidate, of which one has edited it beside its question. Each group has at least two. */
-export function branchesAmong(site: Site, sides: readonly Side[]): Side[][] {
+export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][] {
   const groups: { readonly origin: Marks; readonly sides: Side[] }[] = [];
   for (const side of sides.toSorted((a, b) => a.at.stamp - b.at.stamp)) {
     const { node } = side.at;
@@ -18,14 +18,14 @@ export function branchesAmong(site: Site, sides: readonly Side[]): Side[][] {
     const group = groups.findLast(({ origin }) =>
       carried ? sameMarks(origin, carried.origin) : coversAll(side.version.clock, origin),
     );
-    if (group && site.shapeOf([...group.sides, side]) !== undefined) group.sides.push(side);
+    if (group && path.shapeOf([...group.sides, side]) !== undefined) group.sides.push(side);
   }
   return groups.map((group) => group.sides).filter(({ length }) => length > 1);
 }
 
 /** The group as it would be if the candidate had never been carried: only the edits below it are changes. */
-export function withoutCarrying(site: Site, group: readonly Side[]): { site: Site; sides: Side[] } {
-  const all = site.sides.map((side) => {
+export function withoutCarrying(path: MergePath, group: readonly Side[]): { path: MergePath; sides: Side[] } {
+  const all = path.sides.map((side) => {
     const { value, node, above, stamp } = side.at;
     const origin = group.includes(side) ? carriedBy(node?.entry)?.origin : undefined;
     if (origin === undefined) return side;
@@ -33,7 +33,7 @@ export function withoutCarrying(site: Site, group: readonly Side[]): { site: Sit
     return { ...side, at: new Cursor(value, { entry, shape: node?.shape, children: node?.children }, above) };
   });
   return {
-    site: new Site(site.trail, all, site.way),
-    sides: group.map((side) => all[site.sides.indexOf(side)] as Side),
+    path: new MergePath(path.trail, all, path.way),
+    sides: group.map((side) => all[path.sides.indexOf(side)] as Side),
   };
 }

@@ -17,7 +17,7 @@ import {
   type Counter,
 } from "../record/tally.js";
 import { takesNewest, type PathRule } from "../values/rules.js";
-import type { Side, Site } from "./merge-path.js";
+import type { Side, MergePath } from "./merge-path.js";
 import type { Held, MergeText } from "../types.js";
 
 export interface Combining {
@@ -28,14 +28,14 @@ export interface Combining {
 /** The result of a rule for sides that are in conflict; undefined if it does not apply to their values. */
 export function combined(
   rule: PathRule | undefined,
-  site: Site,
+  path: MergePath,
   sides: readonly Side[],
   how: Combining,
 ): Held | undefined {
   const values = sides.map(({ at }) => at.value);
   if (takesNewest(rule)) return { value: sides.reduce((a, b) => (b.at.stamp >= a.at.stamp ? b : a)).at.value };
   if (rule === "max" || rule === "min") return extreme(values, rule === "max" ? 1 : -1);
-  if (rule === "text") return mergedText(site, sides, how);
+  if (rule === "text") return mergedText(path, sides, how);
   if (rule !== "union" || !values.every(isJsonList)) return undefined;
   return { value: [...new Map(values.flat().map((element) => [canonicalJson(element), element])).values()] };
 }
@@ -47,10 +47,10 @@ function extreme(values: readonly (Json | undefined)[], sign: number): Held | un
   return { value: values.toSorted().at(sign > 0 ? -1 : 0) };
 }
 
-function mergedText(site: Site, sides: readonly Side[], { ancestors, mergeText }: Combining): Held | undefined {
+function mergedText(path: MergePath, sides: readonly Side[], { ancestors, mergeText }: Combining): Held | undefined {
   const texts = sides.map(({ at: { value }, version: { clock } }) => ({ value, clock }));
   const merged = folded(texts, (a, b) => {
-    const old = ancestors.between(site, a.clock, b.clock);
+    const old = ancestors.between(path, a.clock, b.clock);
     const base = typeof old === "object" ? old.value : undefined;
     if (typeof a.value !== "string" || typeof b.value !== "string") return undefined;
     if (typeof base !== "string" && a.value !== b.value) return undefined;
@@ -61,8 +61,8 @@ function mergedText(site: Site, sides: readonly Side[], { ancestors, mergeText }
 }
 
 /** Every change of the sides once. Undefined if they are not all numbers, or if a side's changes are not known. */
-export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
-  const { rule } = site.trail.rules;
+export function summed(path: MergePath, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
+  const { rule } = path.trail.rules;
   if (!sides.every(({ at }) => amountIn(at.value, rule) !== undefined)) return undefined;
   const counters = sides.map(({ at, version }) => ({
     value: amountIn(at.value, rule) as Decimal,
@@ -73,7 +73,7 @@ export function summed(site: Site, sides: readonly Side[], ancestors: Ancestors)
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
     // Under this rule only increments count, so writers that set one value count as one, unless that was a reset.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
-    const old = ancestors.between(site, a.clock, b.clock);
+    const old = ancestors.between(path, a.clock, b.clock);
     // Equal decisions about one conflict are one decision.
     if (old === "open") return fromEqualStarts(a, b);
     // Both have created the key, and no record tells any more whether they added to 0. In release 0.2 all writes did.

@@ -45,12 +45,12 @@ export function showDocument(
 export function showValues(
   versions: readonly MergeVersion[],
   rules: MergeRules,
-  { text, keyedHash, mergeText, isOfRelease03 }: Options,
+  { text, keyedHash, mergeText }: Options,
 ): ShownDocument | undefined {
   if (versions.every(({ deleted }) => deleted === true)) return undefined;
   const questions: OpenPath[] = [];
   const decide = (open: OpenPath): Held | undefined => (questions.push(open), open.candidates.at(-1));
-  const options = { text, keyedHash, mergeText, isOfRelease03, decide };
+  const options = { text, keyedHash, mergeText, decide };
   const { kind, value, bytes, contentType } = mergeVersions(versions, rules, options);
   if (kind === "json") return { value: value as Json, bytes: bytes as Uint8Array, contentType, questions };
   // As tombstones they keep their places, by which candidates name their versions.

@@ -6,7 +6,7 @@ import type { Carried } from "../record/carried.js";
 import { coversAll, NO_MARKS } from "../record/marks.js";
 import type { Copy, Earlier, Kept, KeptValue, Sealed } from "../record/record.js";
 import { digestOf, unseal } from "../record/sealing.js";
-import type { Side, Site } from "./merge-path.js";
+import type { Side, MergePath } from "./merge-path.js";
 import type { Held } from "../types.js";
 import { linesOf } from "../record/contents.js";
 
@@ -20,38 +20,38 @@ export type Old = Held | "other" | "open" | undefined;
 const GROWTH_MAX = 16;
 
 /** What the side's entry says stood at the path when the events of `cut` had happened, and not yet its own. */
-export function earlierAt(site: Site, { at }: Side, cut: VersionVector): Old {
+export function earlierAt(path: MergePath, { at }: Side, cut: VersionVector): Old {
   const entry = at.node?.entry;
   if (entry === undefined || coversAll(cut, entry.marks)) return undefined;
   const found = entry.earlier.findIndex(({ since }) => coversAll(cut, since));
   const [first, second] = entry.earlier;
   if (found < 0) return undefined;
-  if (found === 0 || first?.kept.kind === "open") return read(site, first as Earlier, at.value);
-  const between = second?.kept.kind === "lines" ? read(site, first as Earlier, at.value) : undefined;
-  return read(site, second as Earlier, typeof between === "object" ? between.value : undefined);
+  if (found === 0 || first?.kept.kind === "open") return read(path, first as Earlier, at.value);
+  const between = second?.kept.kind === "lines" ? read(path, first as Earlier, at.value) : undefined;
+  return read(path, second as Earlier, typeof between === "object" ? between.value : undefined);
 }
 
 /** The ancestor that came with carried candidates. */
-export function carriedAncestor(site: Site, carried: readonly Carried[]): Held | undefined {
+export function carriedAncestor(path: MergePath, carried: readonly Carried[]): Held | undefined {
   for (const { ancestor: kept } of carried) {
-    const old = read(site, { kept, since: NO_MARKS, at: undefined }, undefined);
+    const old = read(path, { kept, since: NO_MARKS, at: undefined }, undefined);
     if (typeof old === "object") return old;
   }
   return undefined;
 }
 
 /** `next`: the value that replaced it. */
-function read(site: Site, { kept, since }: Earlier, next: Json | undefined): Old {
+function read(path: MergePath, { kept, since }: Earlier, next: Json | undefined): Old {
   if (kept.kind === "absent") return { value: undefined };
   if (kept.kind === "open") return "open";
   if (kept.kind === "plain") return plain(kept);
-  const salt = site.trail.salt(since);
-  if (kept.kind === "lines") return typeof next === "string" ? textOf(site, kept.lines, salt, next) : undefined;
-  const { hashing } = site.trail;
-  const held = site.sides.find(
+  const salt = path.trail.salt(since);
+  if (kept.kind === "lines") return typeof next === "string" ? textOf(path, kept.lines, salt, next) : undefined;
+  const { hashing } = path.trail;
+  const held = path.sides.find(
     ({ at: { value } }) => value !== undefined && equalBytes(digestOf(value, salt, hashing), kept.digest),
   );
-  const value = held === undefined ? shared(site, kept, sealedAt(site), salt) : held.at.value;
+  const value = held === undefined ? shared(path, kept, sealedAt(path), salt) : held.at.value;
   return value === undefined ? "other" : { value };
 }
 
@@ -60,14 +60,14 @@ function plain({ json }: KeptValue & { kind: "plain" }): Held | undefined {
   return parsed.ok ? { value: parsed.value } : undefined;
 }
 
-function sealedAt({ sides }: Site): Sealed[] {
+function sealedAt({ sides }: MergePath): Sealed[] {
   return sides
     .flatMap(({ at }) => at.node?.entry?.earlier ?? [])
     .flatMap(({ kept }): readonly (Kept | Copy)[] => (kept.kind === "lines" ? kept.lines : [kept]))
     .filter((kept) => kept.kind === "sealed");
 }
 
-function shared({ trail }: Site, sealed: Sealed, others: readonly Sealed[], salt: string): Json | undefined {
+function shared({ trail }: MergePath, sealed: Sealed, others: readonly Sealed[], salt: string): Json | undefined {
   for (const other of others) {
     const value = unseal(sealed, other, salt, trail.hashing);
     if (value !== undefined) return value;
@@ -75,16 +75,16 @@ function shared({ trail }: Site, sealed: Sealed, others: readonly Sealed[], salt
   return undefined;
 }
 
-function textOf(site: Site, kept: readonly (KeptValue | Copy)[], salt: string, next: string): Old {
+function textOf(path: MergePath, kept: readonly (KeptValue | Copy)[], salt: string, next: string): Old {
   const lines = linesOf(next);
   const own = new Set(lines);
-  const everywhere = new Set(site.sides.flatMap(({ at }) => (typeof at.value === "string" ? linesOf(at.value) : [])));
+  const everywhere = new Set(path.sides.flatMap(({ at }) => (typeof at.value === "string" ? linesOf(at.value) : [])));
   const held = new Map<string, string>();
-  for (const line of everywhere) if (!own.has(line)) held.set(digestOf(line, salt, site.trail.hashing).join(), line);
+  for (const line of everywhere) if (!own.has(line)) held.set(digestOf(line, salt, path.trail.hashing).join(), line);
   const shares = new Map<string, Sealed[]>();
-  for (const each of sealedAt(site)) {
+  for (const each of sealedAt(path)) {
     const same = shares.get(each.digest.join()) ?? [];
-    if (same.length < site.sides.length * 2) shares.set(each.digest.join(), [...same, each]);
+    if (same.length < path.sides.length * 2) shares.set(each.digest.join(), [...same, each]);
   }
   let text = "";
   let copies = GROWTH_MAX * (next.length + kept.length);
@@ -92,7 +92,7 @@ function textOf(site: Site, kept: readonly (KeptValue | Copy)[], salt: string, n
     let line: Json | undefined;
     if (part.kind === "copy") copies -= (line = lines.slice(part.from, part.from + part.count).join("")).length;
     else if (part.kind === "plain") line = plain(part)?.value;
-    else line = held.get(part.digest.join()) ?? shared(site, part, shares.get(part.digest.join()) ?? [], salt);
+    else line = held.get(part.digest.join()) ?? shared(path, part, shares.get(part.digest.join()) ?? [], salt);
     if (copies < 0) return undefined;
     if (typeof line !== "string") return part.kind === "sealed" ? "other" : undefined;
     text += line;

@@ -1,6 +1,6 @@
 /** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
 import type { VersionVector } from "../../versions/version-vector.js";
-import { provenanceOfEqual } from "../sequences/strands.js";
+import { provenanceOfEqual } from "../sequences/groups.js";
 import type { Shape } from "../values/shapes.js";
 import { commonBirth } from "../record/births.js";
 import { isDecision } from "../record/carried.js";

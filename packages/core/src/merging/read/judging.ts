@@ -5,7 +5,7 @@ import { unseenAssignment } from "../record/assignments.js";
 import { birthOf } from "../record/births.js";
 import { carriedBy, carriesAny, isDecision, isEditedCandidate, marksOfChanges } from "../record/carried.js";
 import { coversAll, type Marks } from "../record/marks.js";
-import { hasSeen, hasUnseenEntry, type Side, type Site } from "./merge-path.js";
+import { hasSeen, hasUnseenEntry, type Side, type MergePath } from "./merge-path.js";
 import { mayBeShortened } from "../record/contents.js";
 
 export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
@@ -88,7 +88,7 @@ export function withoutReplaced(sides: readonly Side[], groups: readonly (readon
 export class Judge {
   constructor(
     private readonly ancestors: Ancestors,
-    private readonly site: Site,
+    private readonly path: MergePath,
     private readonly same: Same,
   ) {}
 
@@ -119,16 +119,16 @@ export class Judge {
   #verdict(side: Side, other: Side): "changed" | "unchanged" | undefined {
     if (hasUnseenEntry(side, other.version.clock)) return "changed";
     // A put that sets a counter to its old number is a reset.
-    if (this.site.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
+    if (this.path.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
     // Only the other side's initial value has this path.
     if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
     // Both have seen the same changes and still differ, so they were merged with different rules.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
-    const old = this.ancestors.between(this.site, side.version.clock, other.version.clock);
+    const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
     // A list of identities differs already when an element is added.
-    return old === "open" || (old === "other" && this.site.way?.isOrder !== true) ? "changed" : undefined;
+    return old === "open" || (old === "other" && this.path.way?.isOrder !== true) ? "changed" : undefined;
   }
 }
 

@@ -27,15 +27,15 @@ export interface Level {
   readonly above: Above;
 }
 
-/** How a site is reached from its parent: by the key of a part, or, without one, as a part that no version has. */
+/** How a path is reached from its parent: by the key of a part, or, without one, as a part that no version has. */
 export interface Way {
-  readonly parent: Site;
+  readonly parent: MergePath;
   readonly shape: Shape;
   readonly key: string | undefined;
   readonly isOrder: boolean;
 }
 
-export class Site {
+export class MergePath {
   #levels: Map<Shape, readonly Level[]> | undefined;
   #keys: Map<Shape, ReadonlyMap<string, string>> | undefined;
 
@@ -62,14 +62,14 @@ export class Site {
   }
 
   /** The part with this key, which at least one version has. */
-  below(shape: Shape, key: string): Site {
+  below(shape: Shape, key: string): MergePath {
     const values = this.levels(shape).map(({ parts }) => parts?.get(key));
     const step = stepTo(shape, key, values.find((value) => value !== undefined) as Json);
     return this.#child(this.trail.below(step), values, { parent: this, shape, key, isOrder: false });
   }
 
   /** The part that a record names. */
-  belowToken(shape: Shape, token: string): Site {
+  belowToken(shape: Shape, token: string): MergePath {
     const key = this.#keysByToken(shape).get(token);
     if (key !== undefined) return this.below(shape, key);
     const name = shape === "{}" ? nameOfToken(token) : undefined;
@@ -78,12 +78,12 @@ export class Site {
   }
 
   /** The order of a keyed list, as one more part: a list of identities. */
-  order(shape: Shape): Site {
+  order(shape: Shape): MergePath {
     const values = this.levels(shape).map(({ parts }) => parts && identitiesIn(parts, shape));
     return this.#child(this.trail.belowToken(ORDER), values, { parent: this, shape, key: undefined, isOrder: true });
   }
 
-  #child(trail: Trail, values: readonly (Json | undefined)[], way: Way): Site {
+  #child(trail: Trail, values: readonly (Json | undefined)[], way: Way): MergePath {
     const levels = this.levels(way.shape);
     const isWhole = way.isOrder || way.shape === "[]";
     const sides = this.sides.map(({ version, index }, place) => {
@@ -91,7 +91,7 @@ export class Site {
       const node: ChangeNode | undefined = at.node?.children?.get(trail.token);
       return { version, index, at: new Cursor(values[place], node, above, isWhole) };
     });
-    return new Site(trail, sides, way);
+    return new MergePath(trail, sides, way);
   }
 
   #keysByToken(shape: Shape): ReadonlyMap<string, string> {

@@ -10,7 +10,7 @@ import { Trail } from "../record/trail.js";
 import { RulesAt, takesNewest, type MergeRules } from "../values/rules.js";
 import { mayBeRewritten } from "./setter.js";
 import { siteField } from "./settings.js";
-import { Site } from "./merge-path.js";
+import { MergePath } from "./merge-path.js";
 import type { Hashing, Merge, MergeOptions, MergeVersion } from "../types.js";
 import { bytesOfText, contentOf, isCopyOfFirst, isFirst, recordOf } from "../record/contents.js";
 import { Walk, type Outcome } from "./walk.js";
@@ -24,7 +24,7 @@ interface Placed {
 /** Versions of one kind, ready to be merged. */
 interface Prepared {
   readonly kind: "json" | "text";
-  readonly root: Site;
+  readonly root: MergePath;
   readonly ancestors: Ancestors;
   /** The newest version as text. */
   readonly like: string;
@@ -37,8 +37,8 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
   if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules, options);
 
   const { kind, root, ancestors, like } = prepared;
-  const { mergeText, decide, isOfRelease03 } = options;
-  const walk = new Walk({ ancestors, mergeText, decide, isOfRelease03, isText: kind === "text", isRecorded: false });
+  const { mergeText, decide } = options;
+  const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
   // A version that equals the merge is kept as it was written, so the draft has its order of members too.
@@ -67,8 +67,8 @@ export function mergeForWrite(
   const prepared = prepare(oldestFirst(versions), rules, options);
   if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
   const { root, ancestors } = prepared;
-  const { mergeText, isOfRelease03 } = options;
-  const walk = new Walk({ ancestors, mergeText, isOfRelease03, isText: kind === "text", isRecorded: true });
+  const { mergeText } = options;
+  const walk = new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true });
   return { ...walk.merge(root, root.sides), questions: walk.questions };
 }
 
@@ -96,7 +96,7 @@ function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing)
     sides.push({ version, index, at: Cursor.root(content.value, recordOf(version, text)) });
   }
   const { kind, source } = newest as NonNullable<typeof newest>;
-  const root = new Site(Trail.root(RulesAt.root(rules), hashing), sides);
+  const root = new MergePath(Trail.root(RulesAt.root(rules), hashing), sides);
   return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), like: source };
 }
 

@@ -6,8 +6,7 @@ import { carriedBy } from "../record/carried.js";
 import { annexIn } from "../record/codec.js";
 import { coversAll, sameMarks } from "../record/marks.js";
 import { inSameOrder, interleaved } from "../values/shapes.js";
-import { hasSeen, hasUnseenEntry, isCarrier, type Side, type Site } from "./merge-path.js";
-import type { MergeOptions } from "../types.js";
+import { hasSeen, hasUnseenEntry, isCarrier, type Side, type MergePath } from "./merge-path.js";
 
 /** The sides that are still in the running, and either their merged order, or the judge by which they differ. */
 export interface MergedOrder {
@@ -18,10 +17,10 @@ export interface MergedOrder {
 
 /** `element`: the sides of the element with this key. */
 export function mergedOrder(
-  site: Site,
+  path: MergePath,
   taking: readonly Side[],
   element: (key: string) => readonly Side[],
-  { ancestors, isOfRelease03 }: Pick<MergeOptions, "isOfRelease03"> & { readonly ancestors: Ancestors },
+  ancestors: Ancestors,
 ): MergedOrder {
   let sides = taking;
   const keys = new Map(taking.map(({ at }) => [at.value, keysOf(at.value)]));
@@ -34,10 +33,10 @@ export function mergedOrder(
     const settled = (ids: Json | undefined): string[] =>
       (keys.get(ids) ?? keysOf(ids)).filter((key) => !added.has(key));
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
-    const judge = new Judge(ancestors, site, same);
+    const judge = new Judge(ancestors, path, same);
     sides = judge.withoutUnchanged(sides);
     if (sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)))) return { sides, judge };
-    if (isOfRelease03 !== true) sides = moversFirst(sides);
+    sides = moversFirst(sides);
   }
   const ids = new Map(
     sides.flatMap(({ at }) => (at.value as Json[]).map((id, place) => [keys.get(at.value)?.[place], id])),

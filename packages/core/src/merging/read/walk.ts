@@ -1,4 +1,16 @@
-/** Merges a path and those below it (decision 62 has the steps). */
+/**
+ * Merges a path and those below it, in the steps of decision 62. For example, with the rule `sum` for `/sold`:
+ *
+ *     ancestor   { "name": "pen", "price": 2, "sold": 10, "tags": ["a"] }
+ *     Ada        { "name": "nib", "price": 3, "sold": 11, "tags": ["a", "b"] }
+ *     Bob        { "name": "pen", "price": 4, "sold": 12, "tags": ["a", "c"] }
+ *
+ *     ""         both are objects, so their members are merged (step 2)
+ *     /name      "nib": Ada has seen the write that set "pen", and has gone on from it (step 1)
+ *     /sold      13 (step 4)
+ *     /tags      ["a", "b", "c"] (step 6)
+ *     /price     a conflict between 3 and 4 (step 7)
+ */
 import type { Ancestors } from "./ancestors.js";
 import { branchesAmong, withoutCarrying } from "./branches.js";
 import { candidatesOf, markedCandidates } from "./candidates.js";
@@ -6,7 +18,7 @@ import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
 import { carriedAncestor } from "./earlier.js";
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
-import { Judge, withoutDecided, withoutReplaced, withoutSuperseded } from "./judging.js";
+import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
 import { keysOf, mergedOrder } from "./orders.js";
 import { carriedBy, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
@@ -14,9 +26,9 @@ import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
 import { leafOf, type ChangeNode, type Entry, type Question } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
 import type { PathRule } from "../values/rules.js";
-import { sequenceGroups, wovenSides } from "../sequences/strands.js";
+import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/groups.js";
 import { interleaved, isKeyed, putTogether, type Parts, type Shape } from "../values/shapes.js";
-import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type Site } from "./merge-path.js";
+import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type MergePath } from "./merge-path.js";
 import type { MergeOptions, OpenPath, Place } from "../types.js";
 
 export interface Outcome {
@@ -28,7 +40,7 @@ export interface Outcome {
   readonly node: ChangeNode | undefined;
 }
 
-export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide" | "isOfRelease03"> {
+export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> {
   readonly ancestors: Ancestors;
   /** Whether the whole value is a text. */
   readonly isText: boolean;
@@ -36,6 +48,17 @@ export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide" |
   readonly isRecorded: boolean;
   /** If set, each question gets the candidate with this place, counted from the newest, or else its oldest. */
   readonly choice?: number;
+}
+
+/** A path, and the sides that are still in the running there. The path's other sides only help to find ancestors. */
+interface Contest {
+  readonly path: MergePath;
+  /** At least two. */
+  readonly sides: readonly Side[];
+  /** Whether they have equal values. */
+  readonly isEqual: boolean;
+  /** Whether the conflicting values that a write has replaced are out already. That must be judged only once at a path. */
+  readonly isSifted: boolean;
 }
 
 export class Walk {
@@ -46,76 +69,114 @@ export class Walk {
 
   constructor(private readonly options: WalkOptions) {}
 
-  /**
-   * `taking`: the sides that are still in the running. The others only help to find ancestors. `isSifted`: the decided
-   * candidates are out already.
-   */
-  merge(site: Site, taking: readonly Side[], isSifted = false): Outcome {
-    const { rules } = site.trail;
-    const { isOfRelease03 = false } = this.options;
-    let sides = withoutSuperseded(taking);
-    if (rules.maySum && sides.length > 1 && !isSifted && !isOfRelease03) sides = withCarriedSums(sides, rules.rule);
+  /** The steps in their order. Each gives the outcome, or leaves the path to the next. One that drops sides starts again with the rest. */
+  merge(path: MergePath, taking: readonly Side[], isSifted = false): Outcome {
+    const sides = this.#dropSuperseded(path, taking, isSifted);
     const [first] = sides as [Side];
-    if (sides.length === 1) {
-      const others = taking.map(({ at }) => at);
-      return plain(
-        first.at.value,
-        this.options.isRecorded ? takenAmong(first.at, others, rules.has("sum")) : undefined,
-      );
-    }
+    if (sides.length === 1) return this.#takeOnly(path, first, taking);
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value, this.#unequal));
-    // Equal numbers may hide changes: 10 became 9 twice.
-    if (isEqual && !rules.maySum) return this.#equal(sides);
-
-    // A carrier's clock covers the other candidates, which its value lacks. So its parts, lines and increments cannot be
-    // merged with those of others. Only a rule that a list has got meanwhile takes its candidates apart, while all are there.
-    const isCarried = sides.some(isCarrier);
-    const mayPart = !isCarried || (!isSifted && (rules.rule === "set" || typeof rules.rule === "object"));
-    const shape = first.at.isWhole || !mayPart ? undefined : site.shapeOf(sides);
-    if (shape !== undefined) return this.#mergeParts(site, sides, shape);
-    const sequences = isOfRelease03 ? [] : sequenceGroups(sides, this.#ruleAt(site));
-    const branches = isOfRelease03 ? [] : branchesAmong(site, sides);
-    const groups = [...sequences.map((group) => [...group.keys()]), ...branches];
-    const undecided = isSifted ? sides : isOfRelease03 ? withoutDecided(sides) : withoutReplaced(sides, groups);
-    if (undecided.length < sides.length) return this.merge(site, undecided, true);
-    if (branches.length > 0) return this.#mergeBranches(site, sides, branches);
-    const isSum = rules.rule === "sum" && sides.every(({ at }) => isJsonNumber(at.value));
-    const isCount = rules.rule === "count" && sides.some(({ at }) => at.node?.entry?.tally !== undefined);
-    const sum = (isSum || isCount) && !isCarried ? summed(site, sides, this.options.ancestors) : undefined;
-    if (sum !== undefined) return this.#made(isCount ? String(sum.value) : sum.value, sides, { tally: sum.tally });
-    if (isEqual) {
-      return (isSum || isCount) && (carriesUnknown(sides) || this.#mayHideChanges(site, sides))
-        ? this.#ask(site, sides, "unknown")
-        : this.#equal(sides);
-    }
-    const judge = new Judge(this.options.ancestors, site, sameJson);
-    const changed = judge.withoutUnchanged(sides);
-    if (changed.length < sides.length) return this.merge(site, changed, true);
-    const woven = sequences.flatMap((group) => wovenSides(group) ?? []);
-    return this.#settle(site, sides, judge, withMerged(sides, woven));
+    // Under a sum, equal numbers may hide changes: 10 became 9 twice.
+    if (isEqual && !path.trail.rules.maySum) return this.#equal(sides);
+    const contest = { path, sides, isEqual, isSifted };
+    return this.#mergeByParts(contest) ?? this.#mergeAsOneValue(contest);
   }
 
-  #ruleAt({ trail }: Site): PathRule | undefined {
+  #mergeAsOneValue(contest: Contest): Outcome {
+    const { path, sides } = contest;
+    const sequences = sequenceGroups(sides, this.#ruleAt(path));
+    const judge = new Judge(this.options.ancestors, path, sameJson);
+    return (
+      this.#followOpenConflict(contest, sequences) ??
+      this.#addUp(contest) ??
+      this.#dropUnchanged(contest, judge) ??
+      this.#applyRuleOrAsk(path, sides, judge, this.#mergeSequences(contest, sequences))
+    );
+  }
+
+  /** Step 1. A side that has seen all changes of another, and has gone on from there, replaces it. */
+  #dropSuperseded({ trail: { rules } }: MergePath, taking: readonly Side[], isSifted: boolean): readonly Side[] {
+    const sides = withoutSuperseded(taking);
+    return rules.maySum && sides.length > 1 && !isSifted ? withCarriedSums(sides, rules.rule) : sides;
+  }
+
+  #takeOnly({ trail: { rules } }: MergePath, { at }: Side, all: readonly Side[]): Outcome {
+    const others = all.map((side) => side.at);
+    return plain(at.value, this.options.isRecorded ? takenAmong(at, others, rules.has("sum")) : undefined);
+  }
+
+  /**
+   * Step 2. Objects, sets and lists with ids are merged part by part.
+   *
+   * That does not work for a carried conflicting value: its clock covers the other values of its conflict, so their parts would
+   * count as removed. Only a rule that a list has got meanwhile takes such values apart, while all of them are there.
+   */
+  #mergeByParts({ path, sides, isSifted }: Contest): Outcome | undefined {
+    const { rule } = path.trail.rules;
+    const mayPart = !sides.some(isCarrier) || (!isSifted && (rule === "set" || typeof rule === "object"));
+    const shape = sides[0]?.at.isWhole === true || !mayPart ? undefined : path.shapeOf(sides);
+    return shape && this.#mergeParts(path, sides, shape);
+  }
+
+  /** Step 3. Where a conflict was open before, a resolution replaces the values that it has seen, and the edits of one value merge. */
+  #followOpenConflict(
+    { path, sides, isSifted }: Contest,
+    sequences: readonly SequenceGroup<Side>[],
+  ): Outcome | undefined {
+    const branches = branchesAmong(path, sides);
+    const groups = [...sequences.map((group) => [...group.keys()]), ...branches];
+    const left = isSifted ? sides : withoutReplaced(sides, groups);
+    if (left.length < sides.length) return this.merge(path, left, true);
+    return branches.length > 0 ? this.#mergeBranches(path, sides, branches) : undefined;
+  }
+
+  /** Step 4. A counter gets each side's increments once. Equal values that are no such counter are the result. */
+  #addUp({ path, sides, isEqual }: Contest): Outcome | undefined {
+    const { rule } = path.trail.rules;
+    const isCounter =
+      rule === "sum"
+        ? sides.every(({ at }) => isJsonNumber(at.value))
+        : rule === "count" && sides.some(({ at }) => at.node?.entry?.tally !== undefined);
+    const sum = isCounter && !sides.some(isCarrier) ? summed(path, sides, this.options.ancestors) : undefined;
+    if (sum !== undefined)
+      return this.#made(rule === "count" ? String(sum.value) : sum.value, sides, { tally: sum.tally });
+    if (!isEqual) return undefined;
+    const isInDoubt = isCounter && (carriesUnknown(sides) || this.#mayHideChanges(path, sides));
+    return isInDoubt ? this.#ask(path, sides, "unknown") : this.#equal(sides);
+  }
+
+  /** Step 5. A side that still has the ancestor's value has not changed the path, even if its record cannot tell. */
+  #dropUnchanged({ path, sides }: Contest, judge: Judge): Outcome | undefined {
+    const changed = judge.withoutUnchanged(sides);
+    return changed.length < sides.length ? this.merge(path, changed, true) : undefined;
+  }
+
+  /** Step 6. Lists without ids, and texts, are merged item by item. Each group leaves one side, or one for each conflicting value. */
+  #mergeSequences({ sides }: Contest, sequences: readonly SequenceGroup<Side>[]): readonly Side[] {
+    const merged = sequences.flatMap((group) => mergedSides(group) ?? []);
+    return withMerged(sides, merged);
+  }
+
+  #ruleAt({ trail }: MergePath): PathRule | undefined {
     return trail.rules.rule ?? (this.options.isText ? "text" : undefined);
   }
 
   /** Edits that are in conflict make further candidates. Those of the newest are enough, because the others have the same edits. */
-  #mergeBranches(site: Site, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
+  #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
     const merged: Side[] = [];
     for (const group of branches) {
-      const plainly = withoutCarrying(site, group);
-      const shape = plainly.site.shapeOf(plainly.sides) as Shape;
-      if (group.length === sides.length) return this.#mergeParts(plainly.site, plainly.sides, shape);
+      const plainly = withoutCarrying(path, group);
+      const shape = plainly.path.shapeOf(plainly.sides) as Shape;
+      if (group.length === sides.length) return this.#mergeParts(plainly.path, plainly.sides, shape);
       const holders = group.toSorted((a, b) => Number(isCarrier(a)) - Number(isCarrier(b))).reverse();
       for (const [choice, holder] of holders.entries()) {
         const walk = new Walk({ ...this.options, isRecorded: true, choice });
-        const { value, node } = walk.#mergeParts(plainly.site, plainly.sides, shape);
+        const { value, node } = walk.#mergeParts(plainly.path, plainly.sides, shape);
         const at = new Cursor(value, { entry: holder.at.entry, shape, children: node?.children }, holder.at.above);
         merged.unshift({ ...holder, at, group });
         if (group !== branches.at(-1) || walk.open.every(({ candidates }) => candidates.length <= choice + 1)) break;
       }
     }
-    return this.#ask(site, withMerged(sides, merged), carriesUnknown(sides) ? "unknown" : "conflict", sides);
+    return this.#ask(path, withMerged(sides, merged), carriesUnknown(sides) ? "unknown" : "conflict", sides);
   }
 
   #equal(sides: readonly Side[]): Outcome {
@@ -136,23 +197,23 @@ export class Walk {
   }
 
   /** Equal decisions about one conflict are one decision. */
-  #mayHideChanges(site: Site, [first, ...others]: readonly Side[]): boolean {
+  #mayHideChanges(path: MergePath, [first, ...others]: readonly Side[]): boolean {
     const { ancestors } = this.options;
     const one = first as Side;
     const isSettled = (other: Side): boolean =>
       (hasSeen(one, other) && hasSeen(other, one)) ||
-      ancestors.between(site, one.version.clock, other.version.clock) === "open";
+      ancestors.between(path, one.version.clock, other.version.clock) === "open";
     return !others.every(isSettled);
   }
 
-  /** The sides differ, and none of them is known to be unchanged. `left`: what remains of them once their sequences are merged. */
-  #settle(site: Site, sides: readonly Side[], judge: Judge, left = sides): Outcome {
+  /** Step 7. If each side is known to have changed the path, its rule decides. Otherwise it stays open. `left`: the sides after step 6. */
+  #applyRuleOrAsk(path: MergePath, sides: readonly Side[], judge: Judge, left = sides): Outcome {
     const { ancestors, mergeText } = this.options;
     const [{ at, group }] = left as [Side];
     if (left.length === 1) return this.#made(at.value, sides, { provenance: at.entry.provenance });
-    if (carriesUnknown(sides)) return this.#ask(site, left, "unknown", sides);
+    if (carriesUnknown(sides)) return this.#ask(path, left, "unknown", sides);
     const isConflict = group?.length === sides.length || judge.isConflict(sides);
-    if (site.way?.shape === "[]") {
+    if (path.way?.shape === "[]") {
       // An addition wins, so it does not matter whether the others have removed the element or never had it.
       const lacking = sides.filter(({ at }) => at.value === undefined);
       const isAdded = (side: Side): boolean =>
@@ -161,22 +222,22 @@ export class Walk {
       const added = sides.find(isAdded);
       if (added !== undefined) return this.#equal(sides.filter((side) => !lacking.includes(side)));
     }
-    const rule = this.#ruleAt(site);
+    const rule = this.#ruleAt(path);
     const isRuled = isConflict && !(rule === "text" && sides.some(isCarrier));
-    const result = isRuled ? combined(rule, site, sides, { ancestors, mergeText }) : undefined;
+    const result = isRuled ? combined(rule, path, sides, { ancestors, mergeText }) : undefined;
     if (result !== undefined) return this.#made(result.value, sides);
-    return this.#ask(site, left, isConflict ? "conflict" : "unknown", sides);
+    return this.#ask(path, left, isConflict ? "conflict" : "unknown", sides);
   }
 
   /** `all`: the sides of which those were made. */
-  #ask(site: Site, sides: readonly Side[], kind: OpenPath["kind"], all = sides): Outcome {
+  #ask(path: MergePath, sides: readonly Side[], kind: OpenPath["kind"], all = sides): Outcome {
     const { ancestors, decide, isRecorded, choice } = this.options;
-    const candidates = candidatesOf(sides, site.trail.hashing.text);
+    const candidates = candidatesOf(sides, path.trail.hashing.text);
     const draft = candidates.findLast(({ value }) => value !== undefined)?.value;
     if (candidates.length === 1 && sides !== all) return this.#made(draft, all);
     const carried = carriedAt(all);
-    const ancestor = carried.length > 0 ? carriedAncestor(site, carried) : ancestors.common(site, all);
-    const open = Object.assign(placeOf(site), { kind, ancestor, candidates });
+    const ancestor = carried.length > 0 ? carriedAncestor(path, carried) : ancestors.common(path, all);
+    const open = Object.assign(placeOf(path), { kind, ancestor, candidates });
     if (choice !== undefined) {
       this.open.push(open);
       return this.#made(candidates[Math.max(0, candidates.length - 1 - choice)]?.value, all);
@@ -194,22 +255,22 @@ export class Walk {
     return { value: undefined, draft, node: undefined };
   }
 
-  #mergeParts(site: Site, sides: readonly Side[], shape: Shape): Outcome {
-    const places = sides.map((side) => site.sides.indexOf(side));
-    const levels = places.map((place) => site.levels(shape)[place] as Level);
+  #mergeParts(path: MergePath, sides: readonly Side[], shape: Shape): Outcome {
+    const places = sides.map((side) => path.sides.indexOf(side));
+    const levels = places.map((place) => path.levels(shape)[place] as Level);
     const parts = levels.map((level) => level.parts as Parts);
-    const within = (child: Site): Side[] => places.map((place) => child.sides[place] as Side);
+    const within = (child: MergePath): Side[] => places.map((place) => child.sides[place] as Side);
     const { isRecorded } = this.options;
     const nodes = new Map<string, ChangeNode | undefined>();
 
     let orders = parts.map((each) => [...each.keys()]);
     if (isKeyed(shape)) {
-      const order = site.order(shape);
-      const { draft, node } = this.#mergeOrder(order, within(order), (key) => within(site.below(shape, key)));
+      const order = path.order(shape);
+      const { draft, node } = this.#mergeOrder(order, within(order), (key) => within(path.below(shape, key)));
       orders = [keysOf(draft), ...orders];
       nodes.set(ORDER, node);
     }
-    const maySum = site.trail.rules.maySum;
+    const maySum = path.trail.rules.maySum;
     const [values, drafts]: [[string, Json][], [string, Json][]] = [[], []];
     for (const key of interleaved(orders)) {
       const last = parts.at(-1)?.get(key);
@@ -217,7 +278,7 @@ export class Walk {
       if (maySum || !parts.every((each) => sameJson(each.get(key), last, this.#unequal))) {
         // An answer about the order may name an element that no version has.
         if (parts.every((each) => !each.has(key))) continue;
-        const child = site.below(shape, key);
+        const child = path.below(shape, key);
         outcome = this.merge(child, within(child));
         if (isRecorded) nodes.set(child.trail.token, outcome.node);
       }
@@ -231,9 +292,9 @@ export class Walk {
     return { value, draft: isComplete ? value : putTogether(shape, drafts), node };
   }
 
-  #mergeOrder(site: Site, taking: readonly Side[], element: (key: string) => readonly Side[]): Outcome {
-    const { sides, order, judge } = mergedOrder(site, taking, element, this.options);
-    return judge === undefined ? plain(order, this.#equal(sides).node) : this.#settle(site, sides, judge);
+  #mergeOrder(path: MergePath, taking: readonly Side[], element: (key: string) => readonly Side[]): Outcome {
+    const { sides, order, judge } = mergedOrder(path, taking, element, this.options.ancestors);
+    return judge === undefined ? plain(order, this.#equal(sides).node) : this.#applyRuleOrAsk(path, sides, judge);
   }
 }
 
@@ -256,6 +317,6 @@ function plain(value: Json | undefined, node: ChangeNode | undefined): Outcome {
   return { value, draft: value, node };
 }
 
-export function placeOf({ trail: { steps, pointer: path }, way }: Site): Place {
+export function placeOf({ trail: { steps, pointer: path }, way }: MergePath): Place {
   return way?.isOrder === true ? { path, steps, order: { by: way.shape.slice(1) } } : { path, steps };
 }

@@ -60,6 +60,10 @@ export function withFront(
     if (tally !== undefined) parts.push(...tally.totals.map(({ receipts }) => receipts), ownReceiptOf(tally));
   });
   parts.push(encodeAnnex(root, writers, annexBytesMax(valueBytes, record.length + RECEIPTS_AT), text));
+  return inFrontOf(record, parts);
+}
+
+function inFrontOf(record: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
   const size = parts.reduce((bytes, { length }) => bytes + length, 0);
   if (size === 0) return record;
   return joined([Uint8Array.of(WITH_RECEIPTS, size >>> 24, size >>> 16, size >>> 8, size), ...parts, record]);
@@ -79,6 +83,14 @@ export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
 export function annexIn(changes: Uint8Array | undefined): Uint8Array {
   const front = frontOf(changes);
   return front.length === 0 ? front : front.subarray(front.length - annexBytes(front));
+}
+
+/** The version as a release before 0.4 reads it: its lists and texts have no identities, so they can only be compared as wholes. */
+export function withoutAnnex<V extends MergeVersion>(version: V): V {
+  const { changes } = version;
+  const [receipts, { length }] = [receiptsIn(changes), annexIn(changes)];
+  if (changes === undefined || length === 0) return version;
+  return { ...version, changes: inFrontOf(changes.subarray(RECEIPTS_AT + receipts.length + length), [receipts]) };
 }
 
 /** Whether one of these versions contains the increment with this name. */

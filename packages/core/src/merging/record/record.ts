@@ -144,6 +144,12 @@ export function eachEntry(node: ChangeNode | undefined, visit: (entry: Entry) =>
   node?.children?.forEach((child) => eachEntry(child, visit));
 }
 
+/** A new record with other entries. */
+export function withEntries({ entry, shape, children }: ChangeNode, change: (entry: Entry) => Entry): ChangeNode {
+  const below = children && new Map(Array.from(children, ([token, child]) => [token, withEntries(child, change)]));
+  return { entry: entry && change(entry), shape, children: below };
+}
+
 /** For a record that is used twice: recording and fitting change the nodes. */
 export function copyOf(node: ChangeNode): ChangeNode {
   const copy = { ...node };

@@ -6,7 +6,7 @@ import type { Json } from "../values/json.js";
 import { NO_MARKS, OWN } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
-import { followed, undisputed, type Followed } from "./following.js";
+import { afterEdit, undisputed, type Edited } from "./edits.js";
 import { matched } from "./matching.js";
 import { contentsOf, firstSequence, itemOf, keysOfItems, provenanceOf, sequenceOf, valueOf } from "./sequence.js";
 import type { Item, Sequence, SequenceKind } from "./sequence.js";
@@ -30,9 +30,9 @@ export function afterDispute(
   kind: SequenceKind,
   { decides, mayClose }: { readonly decides: boolean; readonly mayClose: boolean },
 ): AfterDispute {
-  const rivals = all.some(({ group }) => group !== undefined) && !areWoven(shown, all) ? needed(shown, all) : all;
+  const rivals = all.some(({ group }) => group !== undefined) && !areOfOneMerge(shown, all) ? needed(shown, all) : all;
   const [base, ...others] = aligned(shown, rivals) as [Sequence, ...Sequence[]];
-  const edit = followed(base, contentsOf(next), kind);
+  const edit = afterEdit(base, contentsOf(next), kind);
   const [mine, ...theirs] = [base, ...others].map(disputesOf) as [Disputes, ...Disputes[]];
   const became = new Map(edit.items.map((item, at) => [base.items[edit.places[at] as number], item]));
   const left = (place: number): Item[] => (mine.get(place) ?? []).flatMap((item) => became.get(item) ?? []);
@@ -106,7 +106,7 @@ export function afterDispute(
   return { provenance: provenanceOf({ ...edit, items: own }), rivals: kept };
 }
 
-function areWoven({ group }: MarkedCandidate, rivals: readonly MarkedCandidate[]): boolean {
+function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandidate[]): boolean {
   return group !== undefined && rivals.every((rival) => rival.group === group);
 }
 
@@ -137,30 +137,32 @@ function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Se
   // A later write of a rival must not take the identities that it gets here for its own.
   const isKept =
     own !== undefined &&
-    others.every((other, at) => areWoven(shown, rivals.slice(at, at + 1)) || !other || !mayHaveOneStart(own, other));
+    others.every(
+      (other, at) => areOfOneMerge(shown, rivals.slice(at, at + 1)) || !other || !mayHaveOneStart(own, other),
+    );
   const base = isKept ? own : firstSequence(contentsOf(shown.value), shown.marks, true);
   const placeById = new Map(base.items.map((item, at) => [idOf(item), at]));
   const compared = rivals.map((rival, at) => {
-    const woven = isKept && areWoven(shown, [rival]) ? others[at]?.items : undefined;
-    const contents = woven ?? contentsOf(rival.value);
+    const merged = isKept && areOfOneMerge(shown, [rival]) ? others[at]?.items : undefined;
+    const contents = merged ?? contentsOf(rival.value);
     const places =
-      woven?.map((item) => (item.disputed.length > 0 ? -1 : (placeById.get(idOf(item)) ?? -1))) ??
+      merged?.map((item) => (item.disputed.length > 0 ? -1 : (placeById.get(idOf(item)) ?? -1))) ??
       matched(keysOfItems(base.items), keysOfItems(contents));
-    return { rival, woven, contents, places };
+    return { rival, merged, contents, places };
   });
   const sets = compared.map(({ places }) => new Set(places));
   const isShared = (place: number): boolean => place >= 0 && sets.every((set) => set.has(place));
-  const hasWoven = compared.some(({ woven }) => woven !== undefined);
-  const disputedBy = (item: Item, { marks }: MarkedCandidate, isWoven: boolean): Item =>
-    isWoven && item.disputed.length > 0 ? item : { ...item, disputed: marks.length > 0 ? marks : OWN };
+  const hasMerged = compared.some(({ merged }) => merged !== undefined);
+  const disputedBy = (item: Item, { marks }: MarkedCandidate, isMerged: boolean): Item =>
+    isMerged && item.disputed.length > 0 ? item : { ...item, disputed: marks.length > 0 ? marks : OWN };
 
-  const items = base.items.map((item, at) => (isShared(at) ? undisputed(item) : disputedBy(item, shown, hasWoven)));
-  const rest = compared.map(({ rival, woven, contents, places }) => {
+  const items = base.items.map((item, at) => (isShared(at) ? undisputed(item) : disputedBy(item, shown, hasMerged)));
+  const rest = compared.map(({ rival, merged, contents, places }) => {
     let index = 0;
     return contents.map((content, at) => {
       const place = places[at] as number;
-      const item = itemOf(content, woven?.[at] ?? items[place] ?? originOf(OWN, index++));
-      return isShared(place) ? item : disputedBy(item, rival, woven !== undefined);
+      const item = itemOf(content, merged?.[at] ?? items[place] ?? originOf(OWN, index++));
+      return isShared(place) ? item : disputedBy(item, rival, merged !== undefined);
     });
   });
   return [items, ...rest].map((each) => ({ ...base, items: each }));
@@ -181,6 +183,6 @@ function sharedBy(sequences: readonly Sequence[]): (item: Item) => boolean {
   return (item) => ids.every((each) => each.has(idOf(item)));
 }
 
-function insertedBy({ places }: Followed): number {
+function insertedBy({ places }: Edited): number {
   return places.reduce((count, place) => count + Number(place < 0), 0);
 }

@@ -6,7 +6,7 @@ import { interleaved } from "../values/shapes.js";
 import type { Item, Sequence } from "./sequence.js";
 
 /** One version's sequence. */
-export interface Strand extends Sequence {
+export interface VersionSequence extends Sequence {
   readonly clock: VersionVector;
   /** The last changes of the whole sequence. */
   readonly marks: Marks;
@@ -14,19 +14,19 @@ export interface Strand extends Sequence {
   readonly isCarried: boolean;
 }
 
-/** One identity in all strands. The numbers are places in the list of strands. */
+/** One identity in all versions. The numbers are places in the list of versions. */
 export interface Slot {
   readonly id: string;
   readonly items: readonly (Item | undefined)[];
   /** The result, unless it is disputed. Undefined if the item was removed. */
   item: Item | undefined;
-  /** The strands whose item, or whose removal of it, no other has replaced. */
+  /** The versions whose item, or whose removal of it, no other has replaced. */
   readonly standing: readonly number[];
   isDisputed: boolean;
 }
 
 /** Whether the identities of both mean the same, because they began with the same value. */
-export function haveOneStart(a: Strand, b: Strand): boolean {
+export function haveOneStart(a: VersionSequence, b: VersionSequence): boolean {
   if (!mayHaveOneStart(a, b)) return false;
   return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
 }
@@ -35,21 +35,21 @@ export function mayHaveOneStart(a: Sequence, b: Sequence): boolean {
   return a.items.at(-1)?.index === b.items.at(-1)?.index && (sameMarks(a.since, b.since) || !(a.isExact && b.isExact));
 }
 
-/** In the merged order. Undefined if the strands contradict each other. */
-export function slotsOf(strands: readonly Strand[]): Slot[] | undefined {
-  const byId = strands.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
-  if (byId.some(({ size }, at) => size !== strands[at]?.items.length)) return undefined;
+/** In the merged order. Undefined if the versions contradict each other. */
+export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefined {
+  const byId = versions.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
+  if (byId.some(({ size }, at) => size !== versions[at]?.items.length)) return undefined;
   const slots: Slot[] = [];
   for (const id of orderOf(
     byId,
-    strands.some(({ isCarried }) => isCarried),
+    versions.some(({ isCarried }) => isCarried),
   )) {
     const items = byId.map((each) => each.get(id));
     const original = items.find((item) => item?.changed.length === 0);
     if (items.some((item) => item?.changed.length === 0 && item.key !== original?.key)) return undefined;
-    slots.push(slotOf(id, items, strands));
+    slots.push(slotOf(id, items, versions));
   }
-  return slots.at(-1)?.items.every((item, at) => item === strands[at]?.items.at(-1)) === true ? slots : undefined;
+  return slots.at(-1)?.items.every((item, at) => item === versions[at]?.items.at(-1)) === true ? slots : undefined;
 }
 
 /** Rivals stay together, so that a later insertion stands before or behind all of them. */
@@ -60,7 +60,7 @@ function orderOf(byId: readonly ReadonlyMap<string, Item>[], hasRivals: boolean)
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
   // The candidate that is shown keeps the order in which it was written.
   const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
-  // Each strand's insertions are placed as if it had the rivals of its own disputed items.
+  // Each version's insertions are placed as if it had the rivals of its own disputed items.
   const withRivals = (ids: readonly string[], place: number): string[] => {
     const around = new Map<string, string[]>();
     let [before, last]: [string[], string[] | undefined] = [[], undefined];
@@ -84,39 +84,39 @@ export function marksOf({ born, changed }: Item, { since }: Sequence): Marks {
 }
 
 /** The same, but to carry an item counts as no change. */
-export function sinceOf(item: Item, strand: Strand): Marks {
-  return strand.isCarried && item.disputed.length > 0 ? item.disputed : marksOf(item, strand);
+export function sinceOf(item: Item, version: VersionSequence): Marks {
+  return version.isCarried && item.disputed.length > 0 ? item.disputed : marksOf(item, version);
 }
 
-/** Whether a strand has seen the item. If it lacks it, it has then removed it, or carries its rival. */
-export function knows({ clock }: Strand, item: Item, owner: Strand): boolean {
+/** Whether a version has seen the item. If it lacks it, it has then removed it, or carries its rival. */
+export function knows({ clock }: VersionSequence, item: Item, owner: VersionSequence): boolean {
   return coversAll(clock, item.born) || (item.disputed.length > 0 && coversAll(clock, sinceOf(item, owner)));
 }
 
-function slotOf(id: string, items: readonly (Item | undefined)[], strands: readonly Strand[]): Slot {
-  const all = strands.map((strand, place) => ({ strand, place, item: items[place] }));
-  type Held = { readonly strand: Strand; readonly place: number; readonly item: Item };
+function slotOf(id: string, items: readonly (Item | undefined)[], versions: readonly VersionSequence[]): Slot {
+  const all = versions.map((version, place) => ({ version, place, item: items[place] }));
+  type Held = { readonly version: VersionSequence; readonly place: number; readonly item: Item };
   const having = all.filter((each): each is Held => each.item !== undefined);
 
-  const replaces = (other: (typeof all)[number], { strand, item }: Held): boolean => {
-    const { clock, isCarried } = other.strand;
-    const [marks, since] = [marksOf(item, strand), sinceOf(item, strand)];
+  const replaces = (other: (typeof all)[number], { version, item }: Held): boolean => {
+    const { clock, isCarried } = other.version;
+    const [marks, since] = [marksOf(item, version), sinceOf(item, version)];
     if (other.item === undefined) return coversAll(clock, marks) || (!isCarried && coversAll(clock, since));
-    if (coversAll(clock, marks) && !coversAll(strand.clock, marksOf(other.item, other.strand))) return true;
-    const news = sinceOf(other.item, other.strand);
-    if (since === marks || !coversAll(clock, since) || coversAll(strand.clock, news)) return false;
+    if (coversAll(clock, marks) && !coversAll(version.clock, marksOf(other.item, other.version))) return true;
+    const news = sinceOf(other.item, other.version);
+    if (since === marks || !coversAll(clock, since) || coversAll(version.clock, news)) return false;
     // Another version of that write may carry this item too. It has then not replaced it, but is its rival.
     return !having.some(
-      (each) => each.strand.isCarried && sameMarks(each.item.disputed, since) && coversAll(each.strand.clock, news),
+      (each) => each.version.isCarried && sameMarks(each.item.disputed, since) && coversAll(each.version.clock, news),
     );
   };
   const left = having.filter((one) => !all.some((other) => other !== one && replaces(other, one)));
   const standing = left.length === 0 && having.length === all.length ? having : left;
   const lacking = all.filter(({ item }) => item === undefined);
-  const removing = lacking.filter(({ strand }) => standing.some((each) => knows(strand, each.item, each.strand)));
+  const removing = lacking.filter(({ version }) => standing.some((each) => knows(version, each.item, each.version)));
   const item = standing.at(-1)?.item;
   const isDisputed = removing.length > 0 || standing.some((each) => each.item.key !== item?.key);
-  const gap = having.find((each) => strands.some(({ clock }) => !coversAll(clock, each.item.gap)))?.item.gap;
+  const gap = having.find((each) => versions.some(({ clock }) => !coversAll(clock, each.item.gap)))?.item.gap;
   return {
     id,
     items,

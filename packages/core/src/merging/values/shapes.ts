@@ -74,14 +74,17 @@ export function putTogether(shape: Shape, parts: readonly (readonly [string, Jso
 
 /** All keys in the order of the first list that has them. A new key follows its predecessor, behind other new ones, unless that one was moved. */
 export function interleaved(lists: readonly (readonly string[])[]): readonly string[] {
-  return lists.reduce((all, list) => (all.length === 0 ? list : isStartOf(list, all) ? all : woven(all, list)), []);
+  return lists.reduce(
+    (all, list) => (all.length === 0 ? list : isStartOf(list, all) ? all : withNewKeys(all, list)),
+    [],
+  );
 }
 
 function isStartOf(start: readonly string[], list: readonly string[]): boolean {
   return start.every((key, at) => key === list[at]);
 }
 
-function woven(known: readonly string[], list: readonly string[]): string[] {
+function withNewKeys(known: readonly string[], list: readonly string[]): string[] {
   const [isKnown, isAnchor] = [new Set(known), new Set(unmoved(known, list))];
   /** The new keys behind each known one, and at the start. */
   const followers = new Map<string | undefined, string[]>();

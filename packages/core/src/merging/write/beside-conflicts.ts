@@ -13,7 +13,7 @@ import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "..
 import { ORDER, Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
-import { movedFromRelease03 } from "./release-0.3.js";
+import { movedFromOlderMerge } from "./older-clients.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { inSameOrder, interleaved, partsIn, putTogether, stepTo } from "../values/shapes.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
@@ -38,8 +38,7 @@ export function besideConflicts(
 ): (Written & { readonly writer?: string | undefined })[] {
   const { text, encode = (value) => bytesOfText(printJson(value), text) } = options;
   const versions = read.filter(({ deleted }) => deleted !== true);
-  const merge =
-    versions.length > 1 ? mergeForWrite(versions, "json", rules, { ...options, isOfRelease03: false }) : undefined;
+  const merge = versions.length > 1 ? mergeForWrite(versions, "json", rules, options) : undefined;
   const { draft, node } = merge ?? {};
   const after = node && contentOf(written, text);
   if (node === undefined || after?.kind !== "json") {
@@ -47,7 +46,7 @@ export function besideConflicts(
     return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
   }
   if (options.isOfRelease03 === true) {
-    const { value, decided } = movedFromRelease03(versions, after.value, rules, options);
+    const { value, decided } = movedFromOlderMerge(versions, after.value, rules, options);
     const bytes = value === after.value ? written.value : bytesOfText(printJson(value, after.source), text);
     const decides = (question: OpenPath): boolean => decided.has(question.path) || options.decides?.(question) === true;
     return besideConflicts(read, { ...written, value: bytes }, rules, { ...options, decides, isOfRelease03: false });

@@ -19,6 +19,7 @@ import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../val
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
 import type { PatchType } from "../values/patch.js";
+import { asReadBy } from "./older-clients.js";
 import { patched, relativeIn } from "./patching.js";
 import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
@@ -92,9 +93,7 @@ class Editor {
     private readonly input: Input,
     { text, keyedHash, mergeText }: Primitives,
   ) {
-    // A decision names the questions of its writer's merge.
-    const isOfRelease03 = input.argument.action === "decide" && input.argument.isOfRelease03;
-    this.#options = { text, keyedHash, mergeText, changes: input.changes, isOfRelease03 };
+    this.#options = { text, keyedHash, mergeText, changes: input.changes };
   }
 
   update(): Versions {
@@ -174,7 +173,8 @@ class Editor {
     const isOfRead = this.input.seen !== undefined && asked.has("") && racedAmong(current.versions).length > 0;
     const base = !isOfRead && this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
     if (base === undefined) return fail("condition-failed", "the conflicts have changed since that read; read again");
-    const shown = this.#show(base.versions);
+    const merged = this.#asWriterReads(base.versions);
+    const shown = this.#show(merged);
     if (shown === undefined) return fail("not-found", "the key has no document");
     const questions = new Map(shown.questions.map((question) => [question.path, question]));
     const answers: Answer[] = [];
@@ -200,14 +200,19 @@ class Editor {
     const removed = isRewritten
       ? []
       : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
-    const draft =
-      removed.length === 0 ? shown.value : mergeVersions(base.versions, this.input.rules, this.#options).draft;
+    const draft = removed.length === 0 ? shown.value : mergeVersions(merged, this.input.rules, this.#options).draft;
     for (const question of removed) if (!asked.has(question.path)) answers.push({ ...question, value: undefined });
     const value = applyAnswers(draft, answers);
     if (value === undefined) return fail("bad-parameter", "a resolution cannot remove the whole document: delete it");
     const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
+    const { isOfRelease03 } = this.input.argument;
     const decides = ({ path, order }: OpenPath): boolean => asked.has(path) && !(endsDeletes && path === "" && order);
-    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides }));
+    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides, isOfRelease03 }));
+  }
+
+  /** A resolution names the conflicts of its writer's merge. */
+  #asWriterReads(versions: readonly Sibling[]): readonly Sibling[] {
+    return this.input.argument.isOfRelease03 === true ? asReadBy(versions, this.#options) : versions;
   }
 
   /** A document that has merged to more than the limit may keep its size (I922). */
@@ -223,8 +228,8 @@ class Editor {
     const { seen, vector, rules } = this.input;
     if (seen === undefined) return true;
     if (valuesOf(versions).length < 2 || !vector.dominates(seen.context.vector)) return false;
-    const known = mergeForWrite(versions, "json", rules, this.#options)?.questions.filter(({ candidates }) =>
-      candidates.every(({ marks }) => coversAll(seen.context.vector, marks)),
+    const known = mergeForWrite(this.#asWriterReads(versions), "json", rules, this.#options)?.questions.filter(
+      ({ candidates }) => candidates.every(({ marks }) => coversAll(seen.context.vector, marks)),
     );
     const names = new Set(known?.map(({ path }) => path));
     return paths.every((path) => names.has(path));
@@ -308,13 +313,12 @@ class Editor {
     // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
     const isLatest = seen === undefined || versions === standing;
     // Field by field: a spread that adds fields gives each object a layout of its own, for which V8 has no fast code.
-    const { text, keyedHash, mergeText, changes, isOfRelease03 } = this.#options;
+    const { text, keyedHash, mergeText, changes } = this.#options;
     const how = {
       text,
       keyedHash,
       mergeText,
       changes,
-      isOfRelease03,
       receipt,
       isSettled: isLatest ? isSettled : undefined,
     };

@@ -12,7 +12,7 @@ import type { MarkedCandidate, Question } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isWholeRule, type PathRule } from "../values/rules.js";
 import { afterDispute } from "../sequences/disputes.js";
-import { isTupleChange } from "../sequences/following.js";
+import { isTupleChange } from "../sequences/edits.js";
 import { matched } from "../sequences/matching.js";
 import { contentsOf, keysOfItems, sequenceKind } from "../sequences/sequence.js";
 import { takeApart } from "../values/shapes.js";

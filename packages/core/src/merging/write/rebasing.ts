@@ -69,9 +69,9 @@ function rebasedSequence(before: Json, after: Json, onto: Json): Json {
     const [their, my] = [theirs.get(id), mine.get(id)];
     if (!id.startsWith("+")) return their && my ? [my] : [];
     if (my === undefined) return [their as Content];
-    const twins = inserted.get(my.key) ?? 0;
-    inserted.set(my.key, twins - 1);
-    return twins > 0 ? [] : [my];
+    const duplicates = inserted.get(my.key) ?? 0;
+    inserted.set(my.key, duplicates - 1);
+    return duplicates > 0 ? [] : [my];
   });
   return typeof after === "string" ? valueOf(items, "text", lineEndOf([...mine.values()])) : valueOf(items, "list");
 }

@@ -26,7 +26,7 @@ import { recordBytesMax } from "../record/room.js";
 import { seal } from "../record/sealing.js";
 import { bounded } from "../record/tally.js";
 import { ORDER, Trail } from "../record/trail.js";
-import { provenanceAfter, provenanceOfAppended } from "../sequences/following.js";
+import { provenanceAfter, provenanceOfAppended } from "../sequences/edits.js";
 import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "../values/shapes.js";
 import { identitiesIn } from "../read/merge-path.js";
 import type { MergeVersion, RecordOptions } from "../types.js";

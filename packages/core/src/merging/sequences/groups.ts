@@ -6,43 +6,51 @@ import { itemCount, type Provenance } from "../record/provenance.js";
 import { leafOf } from "../record/record.js";
 import type { PathRule } from "../values/rules.js";
 import { contentsOf, provenanceOf, sequenceKind, sequenceOf, type Content } from "./sequence.js";
-import { haveOneStart, type Strand } from "./slots.js";
-import { woven } from "./weaving.js";
+import { haveOneStart, type VersionSequence } from "./slots.js";
+import { mergeSequences } from "./merge-sequences.js";
 
 interface Sided {
   readonly version: { readonly clock: VersionVector };
   readonly at: Cursor;
 }
 
-function strandOf({ at, version: { clock } }: Sided, contents: () => readonly Content[]): Strand | undefined {
+function versionSequenceOf(
+  { at, version: { clock } }: Sided,
+  contents: () => readonly Content[],
+): VersionSequence | undefined {
   const entry = at.node?.children === undefined ? at.node?.entry : undefined;
   const sequence = entry?.provenance && sequenceOf(contents(), entry.provenance);
   return sequence && { ...sequence, clock, marks: at.marks, isCarried: carriedBy(entry) !== undefined };
 }
 
-/** The sides that can be merged with each other, with their strands. Each group has at least two, the oldest change first. */
-export function sequenceGroups<S extends Sided>(sides: readonly S[], rule: PathRule | undefined): Map<S, Strand>[] {
-  const groups: Map<S, Strand>[] = [];
+/** Sides that can be merged with each other, with their sequences: at least two, the oldest change first. */
+export type SequenceGroup<S> = ReadonlyMap<S, VersionSequence>;
+
+export function sequenceGroups<S extends Sided>(sides: readonly S[], rule: PathRule | undefined): SequenceGroup<S>[] {
+  const groups: Map<S, VersionSequence>[] = [];
   for (const side of sides.toSorted((a, b) => a.at.stamp - b.at.stamp)) {
     const { value, isWhole } = side.at;
-    const strand = isWhole || !sequenceKind(value, rule) ? undefined : strandOf(side, () => contentsOf(value));
-    if (strand === undefined) continue;
-    const group = groups.find((each) => [...each.values()].every((other) => haveOneStart(strand, other)));
-    if (group?.set(side, strand) === undefined) groups.push(new Map([[side, strand]]));
+    const version =
+      isWhole || !sequenceKind(value, rule) ? undefined : versionSequenceOf(side, () => contentsOf(value));
+    if (version === undefined) continue;
+    const group = groups.find((each) => [...each.values()].every((other) => haveOneStart(version, other)));
+    if (group?.set(side, version) === undefined) groups.push(new Map([[side, version]]));
   }
   return groups.filter(({ size }) => size > 1);
 }
 
 /** One side for each candidate, or only one if the merge is clean. Each keeps the entry of the side whose disputed items it has. */
-export function wovenSides<S extends Sided>(
-  group: ReadonlyMap<S, Strand>,
+export function mergedSides<S extends Sided>(
+  group: SequenceGroup<S>,
 ): (S & { readonly group: readonly S[] })[] | undefined {
   const sides = [...group.keys()];
-  return woven([...group.values()], typeof sides[0]?.at.value === "string" ? "text" : "list")?.map((variant) => {
-    const holder = sides[variant.holder] as S;
-    const node = leafOf({ ...holder.at.entry, provenance: provenanceOf(variant) });
-    return { ...holder, at: new Cursor(variant.value, node, holder.at.above), group: sides };
-  });
+  return mergeSequences([...group.values()], typeof sides[0]?.at.value === "string" ? "text" : "list")?.map(
+    (variant) => {
+      const holder = sides[variant.holder] as S;
+      const node = leafOf({ ...holder.at.entry, provenance: provenanceOf(variant) });
+      return { ...holder, at: new Cursor(variant.value, node, holder.at.above), group: sides };
+    },
+  );
 }
 
 /** For a value that all sides have. It is not needed, because equal items have equal places. */
@@ -50,9 +58,10 @@ export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefin
   const first = sides[0]?.at.node?.entry?.provenance;
   if (first === undefined || itemCount(first) > ITEMS_MAX) return undefined;
   const places = Array.from({ length: itemCount(first) }, (_, at) => ({ key: String(at), value: at }));
-  const strands = sides.map((side) => strandOf(side, () => places));
-  if (!strands.every((strand) => strand !== undefined && haveOneStart(strand, strands[0] as Strand))) return undefined;
-  const [only, other] = woven(strands as Strand[], "list") ?? [];
+  const versions = sides.map((side) => versionSequenceOf(side, () => places));
+  if (!versions.every((version) => version !== undefined && haveOneStart(version, versions[0] as VersionSequence)))
+    return undefined;
+  const [only, other] = mergeSequences(versions as VersionSequence[], "list") ?? [];
   if (only?.items.length !== places.length || other !== undefined) return undefined;
   return provenanceOf({
     ...only,

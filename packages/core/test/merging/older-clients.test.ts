@@ -2,13 +2,14 @@
 import { expect, it } from "vitest";
 import { besideConflicts } from "../../src/merging/write/beside-conflicts.js";
 import { showDocument } from "../../src/merging/read/document.js";
+import { asReadBy } from "../../src/merging/write/older-clients.js";
 import { meet, sites, type Site } from "./sites.js";
 import { bytesOf, hashing } from "./support.js";
 
 function updateAsRelease03(site: Site, change: (value: Site["value"]) => unknown): Site {
   const { versions, context } = site.read();
   const options = { ...hashing, isOfRelease03: true, isUpdate: true };
-  const value = structuredClone(showDocument(versions, site.rules, options)?.value);
+  const value = structuredClone(showDocument(asReadBy(versions, hashing), site.rules, hashing)?.value);
   change(value);
   const written = { value: bytesOf(JSON.stringify(value)), contentType: "application/json" };
   for (const version of besideConflicts(versions, written, site.rules, options)) site.store(version, context, 1);

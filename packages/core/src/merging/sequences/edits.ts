@@ -17,7 +17,7 @@ import {
 } from "./sequence.js";
 import type { Content, Item, Sequence, SequenceKind } from "./sequence.js";
 
-export interface Followed extends Sequence {
+export interface Edited extends Sequence {
   /** For each item, the place of the old one that it is or has replaced, or -1. */
   readonly places: Int32Array;
 }
@@ -36,18 +36,18 @@ export function provenanceAfter(
     node?.children === undefined
       ? (sequenceOf(contents, node?.entry?.provenance) ?? firstSequence(contents, entry.marks, entry.isExact))
       : firstSequence(contents, old.marks, false);
-  const after = followed(before, contentsOf(next), kind);
+  const after = afterEdit(before, contentsOf(next), kind);
   if (kind === "list" && isRearranged(before, after)) return undefined;
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
 }
 
 /** Of a list that a write has started by appending to none. `since`: the marks of its absence. */
 export function provenanceOfAppended(list: Json, since: Marks): Provenance {
-  return provenanceOf(followed(firstSequence(contentsOf([]), since, false), contentsOf(list), "list"));
+  return provenanceOf(afterEdit(firstSequence(contentsOf([]), since, false), contentsOf(list), "list"));
 }
 
 /** Where items are removed and others inserted, the first of those replace the first of these, and take over their identities. */
-export function followed(old: Sequence, next: readonly Content[], kind: SequenceKind): Followed {
+export function afterEdit(old: Sequence, next: readonly Content[], kind: SequenceKind): Edited {
   const places = matched(keysOfItems(old.items), keysOfItems(next));
   const items: Item[] = [];
   const gone = [...old.gone];
@@ -72,7 +72,7 @@ export function followed(old: Sequence, next: readonly Content[], kind: Sequence
 }
 
 /** Whether a write has done more to a list than to insert and remove. Its places may then have a meaning, as in the point `[3, 4]`. */
-function isRearranged(old: Sequence, { items, places }: Followed): boolean {
+function isRearranged(old: Sequence, { items, places }: Edited): boolean {
   const kept = new Set(places);
   const removed = new Set(keysOfItems(old.items.filter((_, at) => !kept.has(at))));
   const isReplacedOrMoved = ({ key }: Item, at: number): boolean =>

@@ -1,38 +1,38 @@
 /** The merge of lists without ids and of texts, after any number of writes on each side (I905). */
 import { coversAll, NO_MARKS, sameMarks } from "../record/marks.js";
 import { GONE_MAX, tagOf } from "../record/provenance.js";
-import { undisputed } from "./following.js";
+import { undisputed } from "./edits.js";
 import { keysOfItems, lineEndOf, valueOf, type Item, type Sequence, type SequenceKind } from "./sequence.js";
-import { knows, marksOf, sinceOf, slotsOf, type Slot, type Strand } from "./slots.js";
+import { knows, marksOf, sinceOf, slotsOf, type Slot, type VersionSequence } from "./slots.js";
 import type { Json } from "../values/json.js";
 
-/** The merged sequence with one strand's items in the disputed places. */
+/** The merged sequence with one version's items in the disputed places. */
 export interface Variant extends Sequence {
   readonly value: Json;
-  /** That strand's place. */
+  /** That version's place. */
   readonly holder: number;
 }
 
-/** What some strands have in a series of disputed slots. */
+/** What some versions have in a series of disputed slots. */
 interface Alternative {
   readonly holders: number[];
   readonly items: readonly Item[];
 }
 
 /**
- * One variant if the merge is clean, and otherwise the candidates of a question. The strands come from the oldest change to the newest,
- * and so do the variants. Undefined if the strands contradict each other.
+ * One variant if the merge is clean, and otherwise the candidates of a question. The versions come from the oldest change to the newest,
+ * and so do the variants. Undefined if the versions contradict each other.
  */
-export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[] | undefined {
-  const slots = slotsOf(strands);
+export function mergeSequences(versions: readonly VersionSequence[], kind: SequenceKind): Variant[] | undefined {
+  const slots = slotsOf(versions);
   if (slots === undefined) return undefined;
-  dropRepeats(slots, strands);
+  dropRepeats(slots, versions);
   const named = slots.filter((slot) => isInsertion(slot) && slot.item?.name !== 0);
-  dropTwins(named, strands, (item) => `${tagOf(item)} ${item.key}`);
-  const insertions = insertionsIn(slots, strands);
-  for (const near of insertions) dropTwins(near, strands, ({ key }) => key);
-  for (const near of insertions) if (areRivals(near, strands)) for (const slot of near) slot.isDisputed = true;
-  widenDisputes(slots, strands);
+  dropDuplicates(named, versions, (item) => `${tagOf(item)} ${item.key}`);
+  const insertions = insertionsIn(slots, versions);
+  for (const near of insertions) dropDuplicates(near, versions, ({ key }) => key);
+  for (const near of insertions) if (areRivals(near, versions)) for (const slot of near) slot.isDisputed = true;
+  widenDisputes(slots, versions);
 
   const parts: (Item | Alternative[])[] = [];
   for (let at = 0, end; at < slots.length; at = end) {
@@ -41,19 +41,19 @@ export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[]
     while (isDisputed && (slots[end]?.isDisputed === true || (end < slots.length && slots[end]?.item === undefined)))
       end++;
     const disputed = slots.slice(at, end).filter((slot) => slot.isDisputed);
-    const alternatives = isDisputed ? alternativesIn(disputed, strands) : [];
+    const alternatives = isDisputed ? alternativesIn(disputed, versions) : [];
     if (alternatives.length > 1) parts.push(alternatives);
     else parts.push(...(alternatives[0]?.items ?? (item === undefined ? [] : [item])).map(undisputed));
   }
 
-  const { since, isExact } = strands.at(-1) as Strand;
-  const ended = strands.filter(({ items }) => kind === "text" && lineEndOf(items) !== undefined);
+  const { since, isExact } = versions.at(-1) as VersionSequence;
+  const ended = versions.filter(({ items }) => kind === "text" && lineEndOf(items) !== undefined);
   const styled =
-    ended.findLast(({ lineEnds }) => strands.some(({ clock }) => !coversAll(clock, lineEnds))) ?? ended.at(-1);
-  const gone = [...new Set(strands.flatMap((strand) => strand.gone))].slice(-GONE_MAX);
+    ended.findLast(({ lineEnds }) => versions.some(({ clock }) => !coversAll(clock, lineEnds))) ?? ended.at(-1);
+  const gone = [...new Set(versions.flatMap((version) => version.gone))].slice(-GONE_MAX);
   const variants = new Map<string, Variant>();
   const disputes = parts.filter((part) => Array.isArray(part));
-  for (const { holder, chosen } of choicesIn(disputes, strands.length)) {
+  for (const { holder, chosen } of choicesIn(disputes, versions.length)) {
     const items = parts.flatMap((part) => (Array.isArray(part) ? (chosen.get(part) as Alternative).items : part));
     const value = valueOf(items, kind, styled && lineEndOf(styled.items));
     const name = disputes.length === 0 ? "" : keysOfItems(items).join("\n");
@@ -64,8 +64,8 @@ export function woven(strands: readonly Strand[], kind: SequenceKind): Variant[]
 }
 
 /** A write may have been applied on both sides of a split. Its item does not return where one side has removed or replaced it since. */
-function dropRepeats(slots: readonly Slot[], strands: readonly Strand[]): void {
-  const past = strands.map(
+function dropRepeats(slots: readonly Slot[], versions: readonly VersionSequence[]): void {
+  const past = versions.map(
     ({ gone, items }) => new Set([...gone, ...items.flatMap((item) => (item.changed.length > 0 ? tagOf(item) : []))]),
   );
   for (const slot of slots) {
@@ -80,42 +80,50 @@ function isInsertion({ item, items, isDisputed }: Slot): boolean {
   return item !== undefined && !isDisputed && items.includes(undefined);
 }
 
-/** The series of neighbouring items that some strand has not seen. */
-function insertionsIn(slots: readonly Slot[], strands: readonly Strand[]): Slot[][] {
+/** The series of neighbouring items that some version has not seen. */
+function insertionsIn(slots: readonly Slot[], versions: readonly VersionSequence[]): Slot[][] {
   const series: Slot[][] = [[]];
   for (const slot of slots) {
     if (isInsertion(slot)) series.at(-1)?.push(slot);
     else if (series.at(-1)?.length !== 0 && slot.items.some((item) => item !== undefined)) series.push([]);
   }
-  return series.filter((near) => strands.filter((_, at) => near.some(({ items }) => items[at])).length > 1);
+  return series.filter((near) => versions.filter((_, at) => near.some(({ items }) => items[at])).length > 1);
 }
 
 /**
  * Equal items that were inserted concurrently at one place, or by two attempts of one write, are one. All merges keep the lowest identity, so
  * no two of them remove each other's.
  */
-function dropTwins(slots: readonly Slot[], strands: readonly Strand[], keyOf: (item: Item) => string): void {
+function dropDuplicates(
+  slots: readonly Slot[],
+  versions: readonly VersionSequence[],
+  keyOf: (item: Item) => string,
+): void {
   const isUnknownTo = (one: Slot, other: Slot): boolean =>
     other.items.every(
       (item, at) =>
         item === undefined ||
         (one.items[at] === undefined &&
-          !knows(strands[at] as Strand, one.item as Item, strands[one.standing[0] as number] as Strand)),
+          !knows(
+            versions[at] as VersionSequence,
+            one.item as Item,
+            versions[one.standing[0] as number] as VersionSequence,
+          )),
     );
   const byKey = new Map<string, Slot[]>();
   for (const slot of slots) {
     const equal = byKey.get(keyOf(slot.item as Item)) ?? [];
     byKey.set(keyOf(slot.item as Item), equal);
-    // The oldest that have no twin yet are few, even in a list of equal elements.
+    // The oldest that have no duplicate yet are few, even in a list of equal elements.
     const at = equal
-      .slice(0, strands.length)
+      .slice(0, versions.length)
       .findIndex((other) => isUnknownTo(slot, other) && isUnknownTo(other, slot));
-    const [twin] = at < 0 ? [] : equal.splice(at, 1);
-    if (twin === undefined) {
+    const [duplicate] = at < 0 ? [] : equal.splice(at, 1);
+    if (duplicate === undefined) {
       equal.push(slot);
       continue;
     }
-    const [kept, dropped] = twin.id < slot.id ? [twin, slot] : [slot, twin];
+    const [kept, dropped] = duplicate.id < slot.id ? [duplicate, slot] : [slot, duplicate];
     Object.assign(kept, {
       items: kept.items.map((item, place) => item ?? dropped.items[place]),
       standing: [...kept.standing, ...dropped.standing],
@@ -125,9 +133,9 @@ function dropTwins(slots: readonly Slot[], strands: readonly Strand[], keyOf: (i
   }
 }
 
-/** Whether two strands have put different items where both have removed some. Mere insertions all stay. */
-function areRivals(near: readonly Slot[], strands: readonly Strand[]): boolean {
-  const replacing = strands.flatMap(({ clock, items: all }, at) => {
+/** Whether two versions have put different items where both have removed some. Mere insertions all stay. */
+function areRivals(near: readonly Slot[], versions: readonly VersionSequence[]): boolean {
+  const replacing = versions.flatMap(({ clock, items: all }, at) => {
     const own = near.flatMap(({ items }) => items[at] ?? []);
     const follower = own.length === 0 ? undefined : all[all.indexOf(own.at(-1) as Item) + 1];
     return follower === undefined ? [] : [{ at, clock, gaps: [...own, follower].map(({ gap }) => gap) }];
@@ -139,15 +147,15 @@ function areRivals(near: readonly Slot[], strands: readonly Strand[]): boolean {
 }
 
 /** A write that has replaced one line by several has made one change. */
-function widenDisputes(slots: readonly Slot[], strands: readonly Strand[]): void {
+function widenDisputes(slots: readonly Slot[], versions: readonly VersionSequence[]): void {
   const isOfSameWrite = (slot: Slot, disputed: Slot): boolean =>
     slot.item !== undefined &&
-    slot.standing.length < strands.length &&
+    slot.standing.length < versions.length &&
     slot.standing.some((at) => {
-      const [strand, item, rival] = [strands[at] as Strand, slot.items[at], disputed.items[at]];
-      if (strand.isCarried || item === undefined || rival === undefined || !disputed.standing.includes(at))
+      const [version, item, rival] = [versions[at] as VersionSequence, slot.items[at], disputed.items[at]];
+      if (version.isCarried || item === undefined || rival === undefined || !disputed.standing.includes(at))
         return false;
-      return sameMarks(marksOf(item, strand), marksOf(rival, strand));
+      return sameMarks(marksOf(item, version), marksOf(rival, version));
     });
   for (const series of [slots, slots.toReversed()]) {
     let last: Slot | undefined;
@@ -158,14 +166,14 @@ function widenDisputes(slots: readonly Slot[], strands: readonly Strand[]): void
   }
 }
 
-/** The newest last. A strand has none if another has all that stands of it. */
-function alternativesIn(slots: readonly Slot[], strands: readonly Strand[]): Alternative[] {
+/** The newest last. A version has none if another has all that stands of it. */
+function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequence[]): Alternative[] {
   const hasAllOf = (one: number, other: number): boolean =>
     slots.every(({ items, standing }) => !standing.includes(other) || items[one]?.key === items[other]?.key);
-  let holders = [...strands.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
+  let holders = [...versions.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
   for (const at of holders) {
     const others = holders.filter((other) => other !== at);
-    // It may be the only one that is left for a strand which has gone before.
+    // It may be the only one that is left for a version which has gone before.
     const areEnough = slots.every(({ items, standing }) =>
       standing.every((one) => others.some((other) => items[other]?.key === items[one]?.key)),
     );
@@ -173,9 +181,9 @@ function alternativesIn(slots: readonly Slot[], strands: readonly Strand[]): Alt
   }
   const byContent = new Map<string, Alternative>();
   for (const at of holders) {
-    const strand = strands[at] as Strand;
+    const version = versions[at] as VersionSequence;
     const items = slots.flatMap(({ items: { [at]: item } }) =>
-      item ? [{ ...item, disputed: disputedSince(item, strand) }] : [],
+      item ? [{ ...item, disputed: disputedSince(item, version) }] : [],
     );
     const name = JSON.stringify(keysOfItems(items));
     const others = byContent.get(name)?.holders ?? [];
@@ -186,9 +194,9 @@ function alternativesIn(slots: readonly Slot[], strands: readonly Strand[]): Alt
 }
 
 /** An initial value has no marks, and none would mean that the item is not disputed. */
-function disputedSince(item: Item, strand: Strand): Item["disputed"] {
-  const since = sinceOf(item, strand);
-  return since.length > 0 ? since : strand.marks;
+function disputedSince(item: Item, version: VersionSequence): Item["disputed"] {
+  const since = sinceOf(item, version);
+  return since.length > 0 ? since : version.marks;
 }
 
 interface Choice {
@@ -197,7 +205,7 @@ interface Choice {
 }
 
 /**
- * One for each strand that has an alternative. Where a strand takes no part in a dispute it shows an older alternative of another, so
+ * One for each version that has an alternative. Where a version takes no part in a dispute it shows an older alternative of another, so
  * that the candidates do not multiply with the disputes.
  */
 function choicesIn(disputes: readonly Alternative[][], count: number): Choice[] {

@@ -1,0 +1,75 @@
+/**
+ * A client merges for itself, so one of an earlier release may have shown less than the owner's merge has (I907). What its write
+ * lacks of the rest was not removed. For example, release 0.3 takes two appends for a conflict:
+ *
+ *     the owner's merge     ["book", "pen", "ink"]
+ *     shown by the client   ["book", "ink"]
+ *     sent by the client    ["book", "ink", "lamp"]
+ *     written               ["book", "pen", "ink", "lamp"]
+ *
+ * The merge knows nothing of releases. To learn what the client has shown, it gets the records without what that release skips.
+ */
+import { mergeForWrite } from "../read/merge.js";
+import { carriedBy } from "../record/carried.js";
+import { decodeRecord, withFront, withoutAnnex } from "../record/codec.js";
+import { encodedWhole } from "../record/fitting.js";
+import { withEntries, type Earlier, type Entry, type Question } from "../record/record.js";
+import { Trail } from "../record/trail.js";
+import type { Hashing, MergeOptions, MergeVersion } from "../types.js";
+import { applyAnswers, valueAt } from "../values/answers.js";
+import { sameJson, type Json } from "../values/json.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
+import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
+import { rebased } from "./rebasing.js";
+
+/** Versions that this release merges as release 0.3 merges those given. */
+export function asReadBy<V extends MergeVersion>(versions: readonly V[], { text }: Hashing): V[] {
+  return versions.map((version) => {
+    const record = decodeRecord(version, text);
+    if (record === undefined) return version;
+    const root = withEntries(record, withoutEditsBesideConflict);
+    const encoding = { newest: version.stamp, valueBytes: version.value.length, text };
+    return withoutAnnex({ ...version, changes: withFront(root, encodedWhole(root, encoding), [], encoding) });
+  });
+}
+
+function withoutEditsBesideConflict(entry: Entry): Entry {
+  if (carriedBy(entry) === undefined) return entry;
+  const [first, second] = entry.earlier as [Earlier, Earlier];
+  return { ...entry, tally: undefined, earlier: [first, { ...second, since: first.since }] };
+}
+
+/** What a client of this release would have written, and the paths at which the writer has resolved a conflict that it was shown. */
+export function movedFromOlderMerge(
+  versions: readonly MergeVersion[],
+  written: Json,
+  rules: MergeRules,
+  options: Omit<MergeOptions, "decide"> & Meaning,
+): { readonly value: Json; readonly decided: ReadonlySet<string> } {
+  const [then, now] = [shownFor(asReadBy(versions, options), rules, options), shownFor(versions, rules, options)];
+  const root = Trail.root(RulesAt.root(rules), options);
+  const answers = then.questions.flatMap((question) => {
+    if (question.order !== undefined) return [];
+    const trail = question.steps.reduce((at, step) => at.below(step), root);
+    const value = valueAt(written, question.steps);
+    const intent = intentAt(question, options);
+    if (!intent.decides && sameJson(value, question.candidates.at(-1)?.value)) return [];
+    const { carried } = afterWrite(trail, trail.rules.rule, question, value, intent);
+    return carried.length === 0 ? [{ ...question, value }] : [];
+  });
+  const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
+  const value = moved === written ? written : (applyAnswers(moved, answers) as Json);
+  return { value, decided: new Set(answers.map(({ path }) => path)) };
+}
+
+function shownFor(
+  versions: readonly MergeVersion[],
+  rules: MergeRules,
+  options: Omit<MergeOptions, "decide">,
+): { readonly value: Json | undefined; readonly questions: readonly Question[] } {
+  const { draft, questions = [] } = mergeForWrite(versions, "json", rules, options) ?? {};
+  const removals = questions.flatMap((question) =>
+    question.candidates.at(-1)?.value === undefined ? { ...question, value: undefined } : [],
+  );
+  return { questions, value: applyAnswers(draft, removals) };
+}
