@@ -8,7 +8,7 @@ import { bytesOf, hashing } from "./support.js";
 
 function updateAsRelease03(site: Site, change: (value: Site["value"]) => unknown): Site {
   const { versions, context } = site.read();
-  const options = { ...hashing, isOfRelease03: true, isUpdate: true };
+  const options = { ...hashing, isOfRelease03: true };
   const value = structuredClone(showDocument(asReadBy(versions, hashing), site.rules, hashing)?.value);
   change(value);
   const written = { value: bytesOf(JSON.stringify(value)), contentType: "application/json" };
@@ -27,7 +27,7 @@ it.each([
   ["another field", (value) => value.n++, ["book", "pen", "ink"]],
   ["its own merge", (value) => value.items.push("pen"), ["book", "ink", "pen"]],
   ["the other candidate", (value) => (value.items = ["book", "pen"]), ["book", "pen"]],
-  ["a new list", (value) => (value.items = ["cup"]), ["cup"]],
+  ["a new list", (value) => (value.items = ["cup"]), ["cup", "pen"]],
 ])("to a list that it takes for a question: %s", (_, change, items) => {
   const site = updateAsRelease03(cart(), change);
   expect([site.value.items, site.questions]).toEqual([items, {}]);

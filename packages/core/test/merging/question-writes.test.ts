@@ -1,4 +1,4 @@
-/** A write decides a question only if it replaces the disputed part itself (I622, I906, I908). */
+/** A write closes a conflict only if it says so, or if nothing is lost by it (I622, I906, I908). */
 import { describe, expect, it } from "vitest";
 import { meet, sites, type Site } from "./sites.js";
 
@@ -12,6 +12,7 @@ describe("a sum that was set while a till was offline", () => {
   it.each([
     ["an increment", (site: Site) => site.patch({ increment: { "/n": -1 } })],
     ["an update", (site: Site) => site.update((value) => value.n--)],
+    ["a form", (site: Site) => site.save({ n: site.value.n - 1 })],
   ])("counts %s for both candidates", (_, sell) => {
     for (const changes of [undefined, "off"] as const) {
       const [, till] = stock(undefined, changes);
@@ -37,7 +38,9 @@ describe("a sum that was set while a till was offline", () => {
 
   it.each([
     ["decide", (site: Site) => site.decide({ "/n": 480 }), 480],
-    ["a form", (site: Site) => site.save({ n: 480 }), 480],
+    ["a patch that sets the shown number", (site: Site) => site.patch({ set: { "/n": 99 } }), 99],
+    ["a put of the shown number without a context", (site: Site) => site.replace({ n: 99 }), 99],
+    ["a form with another candidate", (site: Site) => site.save({ n: 500 }), 500],
     ["a patch that sets it", (site: Site) => site.patch({ set: { "/n": 480 }, increment: { "/n": 1 } }), 481],
     ["a put without a context", (site: Site) => site.replace({ n: 480 }), 480],
     ["an update to another candidate", (site: Site) => site.update((value) => (value.n = 500)), 500],
@@ -85,7 +88,7 @@ it.each([undefined, "off"] as const)(
       for (const site of [a, b]) site.patch({ increment: { "/n": -1 } });
       expect(meet(a, b).questions).toEqual({ "/n": [5] });
     }
-    expect(a.save({ n: 4 }).questions).toEqual({});
+    expect(a.decide({ "/n": 4 }).questions).toEqual({});
   },
 );
 
@@ -114,14 +117,14 @@ describe("a text of which two writers have changed one line", () => {
     ["an edit of another line", "yBcde", "xBcde yBcde"],
     ["a removal of another line", "ycde", "xcde ycde"],
     ["a line before the disputed one", "zybcde", "zxbcde zybcde"],
-    ["a rewrite of the line", "zbcde", "zbcde"],
+    ["a rewrite of the line", "zbcde", "xbcde zbcde"],
     ["a removal of the line", "bcde", "xbcde bcde"],
     ["the other candidate", "xbcde", "xbcde"],
     ["both lines", "xybcde", "xybcde"],
-    ["a new text", "new", "new"],
+    ["a new text", "new", "xew new"],
   ])("after %s", (_, saved, result) => {
     expect(candidates(note()[1].save({ t: lines(saved) }))).toBe(result);
-    if (saved[0] !== "z")
+    if (!"zn".includes(saved[0]!))
       expect(candidates(note(undefined, undefined, "off")[1].save({ t: lines(saved) }))).toBe(result);
   });
 
@@ -146,8 +149,8 @@ describe("a text of which two writers have changed one line", () => {
 
   it("closes one dispute and leaves the other", () => {
     const [a] = note("xbcdX", "ybcdY");
-    expect(candidates(a.save({ t: lines("zbcdY") }))).toBe("zbcdX zbcdY");
-    expect(candidates(a.save({ t: lines("zbcdZ") }))).toBe("zbcdZ");
+    expect(candidates(a.save({ t: lines("xbcdY") }))).toBe("xbcdX xbcdY");
+    expect(candidates(a.save({ t: lines("xbcdYX") }))).toBe("xbcdYX");
   });
 
   it("stays open while only a part of the disputed lines is rewritten", () => {
@@ -185,10 +188,12 @@ describe("a text of which two writers have changed one line", () => {
   });
 });
 
-describe("two lists that have no common start", () => {
+describe("two lists that were created without records", () => {
   function carts(): [Site, Site, Site] {
     const [a, b, c] = sites(undefined);
-    meet(a.replace({ l: ["book", "pen"] }), b.replace({ l: ["book", "ink"] }), c);
+    a.put({ l: ["book", "pen"] }, undefined, { node: a.node });
+    b.put({ l: ["book", "ink"] }, undefined, { node: b.node });
+    meet(a, b, c);
     return [a, b, c];
   }
 
@@ -213,13 +218,19 @@ describe("two lists that have no common start", () => {
     });
   });
 
-  it.each([[["book", "pen"]], [["book", "ink", "pen"]], [["book", "cup"]], [["cup"]], [null]])(
-    "are decided by %j",
-    (l) => {
-      const site = carts()[0].save({ l });
-      expect([site.value, site.questions]).toEqual([{ l }, {}]);
-    },
-  );
+  it.each([[["book", "pen"]], [["book", "ink", "pen"]], [null]])("are decided by %j", (l) => {
+    const site = carts()[0].save({ l });
+    expect([site.value, site.questions]).toEqual([{ l }, {}]);
+  });
+
+  it("are not decided by a new list", () => {
+    expect(carts()[0].save({ l: ["book", "cup"] }).questions).toEqual({
+      "/l": [
+        ["book", "pen"],
+        ["book", "cup"],
+      ],
+    });
+  });
 
   it("get an element that is put before the disputed ones in that place", () => {
     expect(carts()[0].update(({ l }) => l.splice(1, 0, "lamp")).questions).toEqual({
@@ -232,7 +243,9 @@ describe("two lists that have no common start", () => {
 
   it("keep a third candidate when a removal leaves the second", () => {
     const [a, b, c] = sites(undefined);
-    meet(a.replace({ l: ["pen"] }), b.replace({ l: ["ink"] }), c.replace({ l: ["ink", "cup"] }));
+    for (const [at, l] of [["pen"], ["ink"], ["ink", "cup"]].entries())
+      [a, b, c][at]!.put({ l }, undefined, { node: at + 1 });
+    meet(a, b, c);
     expect(a.update(({ l }) => l.pop()).questions).toEqual({ "/l": [["pen"], ["ink"]] });
   });
 

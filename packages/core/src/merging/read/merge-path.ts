@@ -6,6 +6,7 @@ import { Cursor, type Above } from "../record/cursor.js";
 import { coversAll } from "../record/marks.js";
 import { eachEntry, type ChangeNode, type Total } from "../record/record.js";
 import { ORDER, nameOfToken, type Trail } from "../record/trail.js";
+import { withElementEntries } from "../sequences/keyed-lists.js";
 import { identityIn, partsIn, possibleShapes, stepTo, type Parts, type Shape } from "../values/shapes.js";
 import type { MergeVersion } from "../types.js";
 
@@ -57,7 +58,8 @@ export class MergePath {
   /** One for each side. */
   levels(shape: Shape): readonly Level[] {
     let levels = (this.#levels ??= new Map()).get(shape);
-    if (levels === undefined) this.#levels.set(shape, (levels = this.sides.map((side) => levelOf(side, shape))));
+    if (levels === undefined)
+      this.#levels.set(shape, (levels = this.sides.map((side) => levelOf(this.trail, side, shape))));
     return levels;
   }
 
@@ -104,11 +106,11 @@ export class MergePath {
   }
 }
 
-function levelOf({ at: whole, version }: Side, shape: Shape): Level {
+function levelOf(trail: Trail, { at: whole, version }: Side, shape: Shape): Level {
   const parts = partsIn(whole.value, shape);
   // A list that can't be taken apart says nothing about single elements. Any other value says that there are none.
   const marks = isJsonList(whole.value) ? [version.dot] : undefined;
-  const at = parts === undefined ? whole.bounded(marks ?? whole.marks) : whole.shaped(shape);
+  const at = parts === undefined ? whole.bounded(marks ?? whole.marks) : withElementEntries(trail, whole, shape);
   return { at, parts, above: at.forParts };
 }
 

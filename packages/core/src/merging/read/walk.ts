@@ -83,7 +83,7 @@ export class Walk {
 
   #mergeAsOneValue(contest: Contest): Outcome {
     const { path, sides } = contest;
-    const sequences = sequenceGroups(sides, this.#ruleAt(path));
+    const sequences = sequenceGroups(sides, path.trail, this.#ruleAt(path));
     const judge = new Judge(this.options.ancestors, path, sameJson);
     return (
       this.#followOpenConflict(contest, sequences) ??
@@ -151,8 +151,8 @@ export class Walk {
   }
 
   /** Step 6. Lists without ids, and texts, are merged item by item. Each group leaves one side, or one for each conflicting value. */
-  #mergeSequences({ sides }: Contest, sequences: readonly SequenceGroup<Side>[]): readonly Side[] {
-    const merged = sequences.flatMap((group) => mergedSides(group) ?? []);
+  #mergeSequences({ path, sides }: Contest, sequences: readonly SequenceGroup<Side>[]): readonly Side[] {
+    const merged = sequences.flatMap((group) => mergedSides(group, path.trail) ?? []);
     return withMerged(sides, merged);
   }
 

@@ -8,7 +8,7 @@ import { checksumOf } from "./checksum.js";
 import { check, Decoder } from "./decoder.js";
 import { Encoder } from "./encoder.js";
 import { NO_MARKS } from "./marks.js";
-import { GONE_MAX, type Provenance, type Run } from "./provenance.js";
+import { asRevision1, GONE_MAX, originOf, type Provenance, type Run } from "./provenance.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
 import { ORDER } from "./trail.js";
@@ -25,6 +25,9 @@ const MARKED = ["born", "changed", "gap", "disputed"] as const;
 const INDEX = 16;
 const COUNT = 32;
 const NAME = 64;
+
+/** The path of the additions to the provenance before it. No record has this token, so release 0.4 skips them. */
+const REVISION_2 = "+2";
 
 /** The writer of the entries whose stamps are up to `stamp`, and above that of the span before. */
 export interface WriterSpan {
@@ -49,9 +52,8 @@ export function encodeAnnex(
   const encoder = new Encoder(writer, 0);
   let end = writer.length;
   for (const { tokens, provenance } of found.sort((a, b) => a.provenance.runs.length - b.provenance.runs.length)) {
-    writer.uvarint(tokens.length);
-    for (const token of tokens) writer.string(token);
-    writeProvenance(writer, encoder, provenance);
+    writeProvenance(writer, encoder, tokens, asRevision1(provenance));
+    if (provenance.revision === 2) writeProvenance(writer, encoder, [REVISION_2], additionsOf(provenance));
     if (writer.length + TAIL_BYTES > room) break;
     end = writer.length;
   }
@@ -84,16 +86,17 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
   const reader = readerOf(annex, text);
   readSpans(reader);
   const decoder = new Decoder(reader, version, NO_RECEIPTS, 0);
+  let node: ChangeNode | undefined;
   while (reader.remaining > 0) {
-    let node: ChangeNode | undefined = root;
-    for (let left = reader.count(); left > 0; left--) {
-      const token = reader.string();
-      node = node?.children?.get(token);
-    }
+    const tokens = Array.from({ length: reader.count() }, () => reader.string());
+    const isAddition = tokens[0] === REVISION_2;
+    if (!isAddition) node = tokens.reduce<ChangeNode | undefined>((at, token) => at?.children?.get(token), root);
     const { forgotten } = decoder;
-    const provenance = readProvenance(reader, decoder);
+    const read = readProvenance(reader, decoder);
+    if (node?.entry === undefined) continue;
+    const provenance = isAddition ? node.entry.provenance && withAdditions(node.entry.provenance, read) : read;
     // Identities have no stand-ins, so they start again when the clock has lost one of their writes.
-    if (node?.entry !== undefined && forgotten === decoder.forgotten) node.entry = { ...node.entry, provenance };
+    node.entry = { ...node.entry, provenance: forgotten === decoder.forgotten ? provenance : undefined };
   }
 }
 
@@ -151,7 +154,27 @@ function readSpans(reader: Reader): WriterSpan[] {
   return spans;
 }
 
-function writeProvenance(writer: Writer, encoder: Encoder, { since, isExact, lineEnds, gone, runs }: Provenance): void {
+/** What revision 1 lacks, in the form of a provenance. Each run adds to the run whose number is its index. */
+function additionsOf({ reordered, runs: all }: Provenance): Provenance {
+  const runs = all.flatMap(({ firstBorn, changed }, at) =>
+    firstBorn === undefined ? [] : { ...originOf(firstBorn, at), changed, count: 1 },
+  );
+  return { revision: 1, since: reordered, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
+}
+
+function withAdditions(provenance: Provenance, additions: Provenance): Provenance {
+  const runs = [...provenance.runs];
+  for (const { index, born: firstBorn, changed } of additions.runs) {
+    check(index < runs.length);
+    runs[index] = { ...(runs[index] as Run), firstBorn, changed };
+  }
+  return { ...provenance, revision: 2, reordered: additions.since, runs };
+}
+
+function writeProvenance(writer: Writer, encoder: Encoder, tokens: readonly string[], provenance: Provenance): void {
+  const { since, isExact, lineEnds, gone, runs } = provenance;
+  writer.uvarint(tokens.length);
+  for (const token of tokens) writer.string(token);
   writer.u8(Number(isExact));
   encoder.marks(since);
   encoder.marks(lineEnds);
@@ -179,7 +202,16 @@ function readProvenance(reader: Reader, decoder: Decoder): Provenance {
     const [born, changed, gap, disputed] = [marks(0), marks(1), marks(2), marks(3)];
     const [index, count] = [flags & INDEX ? reader.uvarint() : 0, flags & COUNT ? reader.uvarint() : 1];
     check(count > 0);
-    runs.push({ born, index, name: flags & NAME ? reader.u32() : 0, changed, gap, disputed, count });
+    runs.push({
+      born,
+      index,
+      name: flags & NAME ? reader.u32() : 0,
+      firstBorn: undefined,
+      changed,
+      gap,
+      disputed,
+      count,
+    });
   }
-  return { since, isExact, lineEnds, gone, runs };
+  return { revision: 1, since, isExact, lineEnds, reordered: NO_MARKS, gone, runs };
 }

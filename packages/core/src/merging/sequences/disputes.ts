@@ -1,16 +1,24 @@
 /**
- * A write to a list or a text that is in question. Only the disputed items are carried, so the write's other changes reach all
- * candidates through the merge, like those of any other write (I906).
+ * A write to a list or a text that is in conflict. Only the disputed items are carried, so the write's other changes reach all
+ * candidates through the merge, like those of any other write (I906). A dispute ends only if nothing is lost by that:
+ *
+ *     shown     [Bob's line]           end
+ *     rival     [Ada's line]           end
+ *
+ *     written   Bob's line, and more   end      stays: the writer has not seen Ada's line
+ *     written                          end      stays, between Ada's line and none
+ *     written   Ada's and Bob's line   end      ends
  */
-import type { Json } from "../values/json.js";
-import { NO_MARKS, OWN } from "../record/marks.js";
+import { NO_MARKS, OWN, unionOf } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
-import { afterEdit, undisputed, type Edited } from "./edits.js";
-import { matched } from "./matching.js";
-import { contentsOf, firstSequence, itemOf, keysOfItems, provenanceOf, sequenceOf, valueOf } from "./sequence.js";
-import type { Item, Sequence, SequenceKind } from "./sequence.js";
-import { idOf, mayHaveOneStart } from "./slots.js";
+import { hasChangesOfRival, wordsMissingIn } from "../values/containment.js";
+import type { Json } from "../values/json.js";
+import type { RulesAt } from "../values/rules.js";
+import { afterEdit, likeness, type Edited } from "./edits.js";
+import { disputing, type Disputing } from "./rivals.js";
+import { contentsOf, idOf, itemOf, keysOfItems, provenanceOf, undisputed, valueOf } from "./sequence.js";
+import type { Content, Item, SequenceKind } from "./sequence.js";
 
 export interface AfterDispute {
   /** Of the written value. */
@@ -19,170 +27,193 @@ export interface AfterDispute {
   readonly rivals: readonly MarkedCandidate[];
 }
 
-/** The disputed items of a candidate, by the number of other items before them, which is the same in all candidates. */
-type Disputes = ReadonlyMap<number, readonly Item[]>;
+export interface DisputedWrite {
+  readonly next: Json;
+  readonly kind: SequenceKind;
+  readonly rules: RulesAt;
+  /** Of the conflict, if it is known. */
+  readonly ancestor: Json | undefined;
+  /** The write says that it resolves the conflict. */
+  readonly decides: boolean;
+  /** Its writer has seen the value. Otherwise it has taken nothing over from a rival, whatever the result is. */
+  readonly mayClose: boolean;
+}
 
-/** `shown`: what the writer has made `next` of. Without `mayClose`, it has not rewritten anything. */
+/** Each rival costs a copy of the document. Beyond this many, the oldest are joined. */
+const RIVALS_MAX = 7;
+/** Bounds the search for the ancestor of a disputed item. */
+const PAIRS_MAX = 100_000;
+
+/** `shown`: what the writer has made `write.next` of. */
 export function afterDispute(
   shown: MarkedCandidate,
   all: readonly MarkedCandidate[],
-  next: Json,
-  kind: SequenceKind,
-  { decides, mayClose }: { readonly decides: boolean; readonly mayClose: boolean },
+  write: DisputedWrite,
 ): AfterDispute {
-  const rivals = all.some(({ group }) => group !== undefined) && !areOfOneMerge(shown, all) ? needed(shown, all) : all;
-  const [base, ...others] = aligned(shown, rivals) as [Sequence, ...Sequence[]];
-  const edit = afterEdit(base, contentsOf(next), kind);
-  const [mine, ...theirs] = [base, ...others].map(disputesOf) as [Disputes, ...Disputes[]];
-  const became = new Map(edit.items.map((item, at) => [base.items[edit.places[at] as number], item]));
-  const left = (place: number): Item[] => (mine.get(place) ?? []).flatMap((item) => became.get(item) ?? []);
-  const isUntouched = (item: Item): boolean => became.get(item)?.key === item.key;
-
-  const added = new Set(
-    keysOfItems(edit.items.filter(({ key }, at) => key !== base.items[edit.places[at] as number]?.key)),
-  );
-  const isAdopted = (own: readonly Item[], ofRivals: readonly Item[]): boolean => {
-    const known = new Set(keysOfItems(own));
-    const wanted = keysOfItems(ofRivals).filter((key) => !known.has(key) && key.trim() !== "");
-    return mayClose && wanted.length > 0 && wanted.every((key) => added.has(key));
+  const [own, ...rivals] = disputing(shown, all);
+  const edit = new DisputedEdit(own, write);
+  const staying = write.decides ? [] : rivals.filter((rival) => !edit.takesOver(rival));
+  const places = new Set([own, ...staying].flatMap(({ disputes }) => [...disputes.keys()]));
+  const open = new Set([...places].filter((place) => staying.some((rival) => edit.stillDisputes(rival, place))));
+  const left = staying.filter((rival) => [...open].some((place) => edit.differsFrom(rival, place)));
+  return {
+    provenance: edit.provenance(open, rivals),
+    rivals: withOldestJoined(left, open, write.kind).map((rival) => edit.carry(rival, open)),
   };
-  const isAssigned =
-    mayClose &&
-    added.size > 0 &&
-    base.items.length > 1 &&
-    !base.items.some((item) => item.key.trim() !== "" && isUntouched(item));
-  const staying = theirs.filter(
-    (each) => !decides && !isAssigned && !isAdopted([...mine.values()].flat(), [...each.values()].flat()),
-  );
-  const differs = (each: Disputes, place: number): boolean =>
-    keysOfItems(each.get(place) ?? []).join("\n\n") !== keysOfItems(left(place)).join("\n\n") ||
-    (each.get(place) ?? []).length !== left(place).length;
-  const isOpen = (place: number): boolean => {
-    const own = mine.get(place) ?? [];
-    // To remove an item says nothing about those of others.
-    const isRewritten = left(place).length > 0 && !own.some(isUntouched);
-    if ((mayClose && isRewritten) || !staying.some((each) => differs(each, place))) return false;
-    return !isAdopted(
-      own,
-      staying.flatMap((each) => each.get(place) ?? []),
-    );
-  };
-  const open = new Set([...new Set([mine, ...theirs].flatMap((each) => [...each.keys()]))].filter(isOpen));
-  // If the write has replaced a disputed item, its rivals count as new too, so that it does not replace them.
-  const replaced = new Set(
-    [...mine.values()].flat().flatMap((item) => (became.has(item) && !isUntouched(item) ? idOf(item) : [])),
-  );
-  const carried = (item: Item): Item => ({
-    ...item,
-    changed: OWN,
-    disputed: replaced.has(idOf(item)) ? OWN : item.disputed,
-  });
+}
 
-  const places = new Map(
-    [...mine].flatMap(([place, items]) => items.map((item) => [became.get(item), place] as const)),
-  );
-  const isInAll = sharedBy(others);
-  let index = insertedBy(edit);
-  const own = edit.items.map((item): Item => {
-    const place = places.get(item);
-    if (place === undefined) return item;
-    if (open.has(place)) return carried(item);
-    // A version that has removed the item must not meet it again, so it gets a new identity.
-    return isInAll(item)
-      ? { ...item, changed: OWN, disputed: NO_MARKS }
-      : itemOf(item, { ...originOf(OWN, index++), gap: OWN });
-  });
-  const kept = others.flatMap((sequence, at) => {
-    const [rival, disputes] = [rivals[at] as MarkedCandidate, theirs[at] as Disputes];
-    if (!staying.includes(disputes) || ![...open].some((place) => differs(disputes, place))) return [];
+/** What a write has made of the shown candidate. A place is one of {@link Disputing.disputes}. */
+class DisputedEdit {
+  readonly #edit: Edited;
+  /** For each item of the shown candidate that the write has not removed, what it is now. */
+  readonly #became: ReadonlyMap<Item | undefined, Item>;
+  /** The items that the write has inserted or replaced. */
+  readonly #written: readonly Item[];
+  /** The identities of the disputed items that it has replaced. */
+  readonly #replaced: ReadonlySet<string>;
+  #former: readonly Content[] | undefined;
+
+  constructor(
+    private readonly shown: Disputing,
+    private readonly write: DisputedWrite,
+  ) {
+    const { items, places } = (this.#edit = afterEdit(shown.sequence, contentsOf(write.next), write.kind));
+    const before = (at: number): Item | undefined => shown.sequence.items[places[at] as number];
+    this.#became = new Map(items.map((item, at) => [before(at), item]));
+    this.#written = items.filter(({ key }, at) => key !== before(at)?.key);
+    const disputed = [...shown.disputes.values()].flat();
+    this.#replaced = new Set(disputed.filter((item) => (this.#became.get(item) ?? item).key !== item.key).map(idOf));
+  }
+
+  differsFrom({ disputes }: Disputing, place: number): boolean {
+    return !haveSameKeys(disputes.get(place) ?? [], this.#leftAt(place));
+  }
+
+  stillDisputes(rival: Disputing, place: number): boolean {
+    return this.differsFrom(rival, place) && !this.#hasChangesOf(rival, place);
+  }
+
+  /** Whether the write has the changes of all the rival's items. Where the rival has none, the written ones then stay. */
+  takesOver(rival: Disputing): boolean {
+    const places = [...rival.disputes.keys()].filter((place) => this.#wanted(rival, place).length > 0);
+    return places.length > 0 && places.every((place) => this.#hasChangesOf(rival, place));
+  }
+
+  /** Of the written value, in which the `open` places are carried. */
+  provenance(open: ReadonlySet<number>, rivals: readonly Disputing[]): Provenance {
+    const places = new Map([...this.shown.disputes.keys()].flatMap((at) => this.#leftAt(at).map((item) => [item, at])));
+    const ids = rivals.map(({ disputes }) => new Set([...disputes.values()].flat().map(idOf)));
+    let index = this.#edit.placed;
+    const items = this.#edit.items.map((item): Item => {
+      const place = places.get(item);
+      if (place === undefined) return item;
+      if (open.has(place)) return this.#carried(item);
+      if (ids.every((each) => each.has(idOf(item)))) return { ...item, changed: OWN, disputed: NO_MARKS };
+      // A version that has removed the item must not meet it again, so it gets a new identity.
+      return itemOf(item, { ...originOf(OWN, index++), gap: OWN });
+    });
+    return provenanceOf({ ...this.#edit, items });
+  }
+
+  /** In the other places the rival gets the items that were shown, so that the write's own version replaces them. */
+  carry({ candidate, sequence, disputes }: Disputing, open: ReadonlySet<number>): MarkedCandidate {
+    const itemsAt = (place: number): Item[] =>
+      open.has(place)
+        ? (disputes.get(place) ?? []).map((item) => this.#carried(item))
+        : (this.shown.disputes.get(place) ?? []).map(undisputed);
     const items = sequence.items
       .filter(({ disputed }) => disputed.length === 0)
-      .flatMap((item, place) => [
-        ...(open.has(place) ? (disputes.get(place) ?? []).map(carried) : (mine.get(place) ?? []).map(undisputed)),
-        item,
-      ]);
-    return [{ ...rival, value: valueOf(items, kind), provenance: provenanceOf({ ...sequence, items }) }];
-  });
-  return { provenance: provenanceOf({ ...edit, items: own }), rivals: kept };
-}
-
-function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandidate[]): boolean {
-  return group !== undefined && rivals.every((rival) => rival.group === group);
-}
-
-/**
- * Writes that have given a question different identities have each made all its candidates again. Those that only combine the
- * differences of others go, or they would double with each such race.
- */
-function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): MarkedCandidate[] {
-  const keysIn = ({ value }: MarkedCandidate): Set<string> => new Set(keysOfItems(contentsOf(value)));
-  const own = keysIn(shown);
-  const differences = rivals.map((rival) => {
-    const keys = keysIn(rival);
-    return { rival, left: [...new Set([...keys, ...own])].filter((key) => keys.has(key) !== own.has(key)) };
-  });
-  const kept = new Set(differences.flatMap(({ rival, left }) => (left.length === 0 ? rival : [])));
-  for (;;) {
-    const most = differences.reduce((a, b) => (b.left.length > a.left.length ? b : a));
-    if (most.left.length === 0) return rivals.filter((rival) => kept.has(rival));
-    kept.add(most.rival);
-    const covered = new Set(most.left);
-    for (const each of differences) each.left = each.left.filter((key) => !covered.has(key));
+      .flatMap((item, place) => [...itemsAt(place), item]);
+    return { ...candidate, value: valueOf(items, this.write.kind), provenance: provenanceOf({ ...sequence, items }) };
   }
-}
 
-/** The candidates with the identities of the shown one. If the merge has not given a rival those, its contents tell what it shares. */
-function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
-  const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
-  // A later write of a rival must not take the identities that it gets here for its own.
-  const isKept =
-    own !== undefined &&
-    others.every(
-      (other, at) => areOfOneMerge(shown, rivals.slice(at, at + 1)) || !other || !mayHaveOneStart(own, other),
+  /** If the write has replaced a disputed item, its rivals count as new too, so that it does not replace them. */
+  #carried(item: Item): Item {
+    return { ...item, changed: OWN, disputed: this.#replaced.has(idOf(item)) ? OWN : item.disputed };
+  }
+
+  #leftAt(place: number): Item[] {
+    return (this.shown.disputes.get(place) ?? []).flatMap((item) => this.#became.get(item) ?? []);
+  }
+
+  /** The rival's items that the writer was not shown. */
+  #wanted({ disputes }: Disputing, place: number): Item[] {
+    const shown = new Set(keysOfItems(this.shown.disputes.get(place) ?? []));
+    return (disputes.get(place) ?? []).filter(({ key }) => !shown.has(key) && key.trim() !== "");
+  }
+
+  /** The write must have added the rival's items as they are, or have rewritten this place so that it has their changes. */
+  #hasChangesOf(rival: Disputing, place: number): boolean {
+    const { kind, rules, mayClose } = this.write;
+    const wanted = this.#wanted(rival, place);
+    if (!mayClose || wanted.length === 0 || this.#written.length * wanted.length > PAIRS_MAX) return false;
+    const missing = wanted.filter(({ key }) => !this.#written.some((item) => item.key === key));
+    const [shown = [], left] = [this.shown.disputes.get(place), this.#leftAt(place)];
+    if (missing.length === 0 || (left.length > 0 && haveSameKeys(shown, left))) return missing.length === 0;
+
+    const now = [...new Set([...left, ...this.#written])];
+    const before = missing.map((item) => this.#ancestorOf(item, shown));
+    if (kind === "text") return hasChangesOfRival([textOf([...new Set(before)]), textOf(missing), textOf(now)], rules);
+    return missing.every(({ value }, at) =>
+      now.some((item) => hasChangesOfRival([before[at]?.value, value, item.value], rules.below({ id: value }))),
     );
-  const base = isKept ? own : firstSequence(contentsOf(shown.value), shown.marks, true);
-  const placeById = new Map(base.items.map((item, at) => [idOf(item), at]));
-  const compared = rivals.map((rival, at) => {
-    const merged = isKept && areOfOneMerge(shown, [rival]) ? others[at]?.items : undefined;
-    const contents = merged ?? contentsOf(rival.value);
-    const places =
-      merged?.map((item) => (item.disputed.length > 0 ? -1 : (placeById.get(idOf(item)) ?? -1))) ??
-      matched(keysOfItems(base.items), keysOfItems(contents));
-    return { rival, merged, contents, places };
-  });
-  const sets = compared.map(({ places }) => new Set(places));
-  const isShared = (place: number): boolean => place >= 0 && sets.every((set) => set.has(place));
-  const hasMerged = compared.some(({ merged }) => merged !== undefined);
-  const disputedBy = (item: Item, { marks }: MarkedCandidate, isMerged: boolean): Item =>
-    isMerged && item.disputed.length > 0 ? item : { ...item, disputed: marks.length > 0 ? marks : OWN };
-
-  const items = base.items.map((item, at) => (isShared(at) ? undisputed(item) : disputedBy(item, shown, hasMerged)));
-  const rest = compared.map(({ rival, merged, contents, places }) => {
-    let index = 0;
-    return contents.map((content, at) => {
-      const place = places[at] as number;
-      const item = itemOf(content, merged?.[at] ?? items[place] ?? originOf(OWN, index++));
-      return isShared(place) ? item : disputedBy(item, rival, merged !== undefined);
-    });
-  });
-  return [items, ...rest].map((each) => ({ ...base, items: each }));
-}
-
-function disputesOf({ items }: Sequence): Disputes {
-  const disputes = new Map<number, Item[]>();
-  let place = 0;
-  for (const item of items) {
-    if (item.disputed.length === 0) place++;
-    else if (disputes.get(place)?.push(item) === undefined) disputes.set(place, [item]);
   }
-  return disputes;
+
+  /** The most similar item that the ancestor had, and that has since been changed. If that is not known, the shown items stand in. */
+  #ancestorOf(item: Item, shown: readonly Item[]): Content | undefined {
+    const { ancestor } = this.write;
+    if (this.#former === undefined) {
+      const agreed = new Set(keysOfItems(this.shown.sequence.items.filter(({ disputed }) => disputed.length === 0)));
+      this.#former = contentsOf(ancestor).filter(({ key }) => !agreed.has(key));
+    }
+    const choices = ancestor === undefined ? shown : this.#former;
+    return choices.reduce<Content | undefined>(
+      (best, each) => (best === undefined || likeness(item, each) > likeness(item, best) ? each : best),
+      undefined,
+    );
+  }
 }
 
-function sharedBy(sequences: readonly Sequence[]): (item: Item) => boolean {
-  const ids = sequences.map(({ items }) => new Set(items.filter(({ disputed }) => disputed.length > 0).map(idOf)));
-  return (item) => ids.every((each) => each.has(idOf(item)));
+/** Writers that never resolve anything add a rival with each race. Joining the oldest bounds their number, and loses no element or word. */
+function withOldestJoined(
+  rivals: readonly Disputing[],
+  open: ReadonlySet<number>,
+  kind: SequenceKind,
+): readonly Disputing[] {
+  if (rivals.length <= RIVALS_MAX) return rivals;
+  const [oldest, others] = [rivals.slice(0, 1 - RIVALS_MAX), rivals.slice(1 - RIVALS_MAX)];
+  const last = oldest.at(-1) as Disputing;
+  // The indexes of the rival's own new items are lower.
+  let index = last.sequence.items.length;
+  const joinedAt = (place: number): readonly Item[] => {
+    const all = oldest.map(({ disputes }) => disputes.get(place) ?? []);
+    const isKept = (items: readonly Item[], at: number): boolean =>
+      [...all.slice(0, at), ...others.map(({ disputes }) => disputes.get(place) ?? [])].some((each) =>
+        haveSameKeys(each, items),
+      );
+    const [first = last.disputes.get(place) ?? [], ...more] = all.filter(
+      (items, at) => items.length > 0 && !isKept(items, at),
+    );
+    if (more.length === 0) return first;
+    const disputed = unionOf(all.flat().map((item) => item.disputed));
+    const contents = more.reduce<readonly Content[]>((sum, items) => joined(sum, items, kind), first);
+    return contents.map((content) => itemOf(content, { ...originOf(OWN, index++), disputed }));
+  };
+  return [{ ...last, disputes: new Map([...open].map((place) => [place, joinedAt(place)])) }, ...others];
 }
 
-function insertedBy({ places }: Edited): number {
-  return places.reduce((count, place) => count + Number(place < 0), 0);
+/** The lines of two rivals have most words in common, so only the further words are added. */
+function joined(contents: readonly Content[], others: readonly Content[], kind: SequenceKind): readonly Content[] {
+  const keys = new Set(keysOfItems(contents));
+  if (kind === "list") return [...contents, ...others.filter(({ key }) => !keys.has(key))];
+  const line = [contents.at(-1)?.key, ...wordsMissingIn(textOf(contents), textOf(others))].join(" ");
+  return [...contents.slice(0, -1), { key: line, value: line }];
+}
+
+function textOf(lines: readonly (Content | undefined)[]): string {
+  return lines.map((line) => line?.key).join("\n");
+}
+
+function haveSameKeys(a: readonly Content[], b: readonly Content[]): boolean {
+  return a.length === b.length && a.every(({ key }, at) => key === b[at]?.key);
 }

@@ -1,92 +1,166 @@
-/** Passes the identities of a sequence's items on to the value that a write makes of it. */
-import { isJsonNumber, type Json } from "../values/json.js";
+/**
+ * Passes the identities of a sequence's items on to the value that a write makes of it.
+ *
+ *     old    tea   milk   rice   salt
+ *     next   salt  tea    MILK   figs   rice
+ *
+ * `tea` and `rice` stay. `salt` has moved. `MILK` replaces `milk` and takes over its identity, and `figs` is new.
+ */
 import type { Cursor } from "../record/cursor.js";
 import { NO_MARKS, OWN, type Marks } from "../record/marks.js";
 import { GONE_MAX, originOf, tagOf, type Provenance } from "../record/provenance.js";
+import type { Json } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
-import { matched } from "./matching.js";
-import {
-  contentsOf,
-  firstSequence,
-  itemOf,
-  keysOfItems,
-  lineEndOf,
-  provenanceOf,
-  sequenceKind,
-  sequenceOf,
-} from "./sequence.js";
+import type { Trail } from "../record/trail.js";
+import { sequenceOfElements } from "./keyed-lists.js";
+import { matched, singlesIn } from "./matching.js";
+import { contentsOf, firstSequence, insertionOf, itemOf, keysOfItems, lineEndOf, provenanceOf } from "./sequence.js";
+import { sequenceKind, sequenceOf, undisputed } from "./sequence.js";
 import type { Content, Item, Sequence, SequenceKind } from "./sequence.js";
+import { isTupleChange, shiftOf } from "./tuples.js";
 
 export interface Edited extends Sequence {
   /** For each item, the place of the old one that it is or has replaced, or -1. */
   readonly places: Int32Array;
+  /** How many indexes the write has used, for the items that it has inserted or moved. */
+  readonly placed: number;
 }
 
-/** Undefined unless both are lists or texts. A rearranged list starts again, which makes a question of any concurrent change. */
+/** Beyond this many pairs in one gap, items are paired in their order. */
+const PAIRS_MAX = 10_000;
+
+/** Undefined unless both are lists or texts. A changed tuple starts again, which makes a conflict of any concurrent change. */
 export function provenanceAfter(
+  trail: Trail,
   old: Cursor,
   next: Json | undefined,
   rule: PathRule | undefined,
 ): Provenance | undefined {
   const kind = sequenceKind(next, rule);
   if (kind === undefined || kind !== sequenceKind(old.value, rule)) return undefined;
-  const { entry, node } = old;
-  const contents = contentsOf(old.value);
-  const before =
-    node?.children === undefined
-      ? (sequenceOf(contents, node?.entry?.provenance) ?? firstSequence(contents, entry.marks, entry.isExact))
-      : firstSequence(contents, old.marks, false);
-  const after = afterEdit(before, contentsOf(next), kind);
-  if (kind === "list" && isRearranged(before, after)) return undefined;
+  const [before, contents] = [sequenceAt(trail, old), contentsOf(next)];
+  if (isTupleChange(before.items, contents)) return undefined;
+  const after = afterEdit(before, contents, kind);
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
 }
 
-/** Of a list that a write has started by appending to none. `since`: the marks of its absence. */
-export function provenanceOfAppended(list: Json, since: Marks): Provenance {
-  return provenanceOf(afterEdit(firstSequence(contentsOf([]), since, false), contentsOf(list), "list"));
+function sequenceAt(trail: Trail, at: Cursor): Sequence {
+  const { entry, node } = at;
+  const contents = contentsOf(at.value);
+  const isLeaf = node?.children === undefined;
+  return (
+    sequenceOf(contents, isLeaf ? node?.entry?.provenance : undefined) ??
+    sequenceOfElements(trail, at) ??
+    firstSequence(contents, isLeaf ? entry.marks : at.marks, isLeaf && entry.isExact)
+  );
 }
 
-/** Where items are removed and others inserted, the first of those replace the first of these, and take over their identities. */
+/** Of a list that a write has created, by appending to none. `since`: the marks of its absence. `name`: see `Origin`. */
+export function provenanceOfAppended(list: Json, since: Marks, name: number): Provenance {
+  const { length } = list as readonly Json[];
+  const appended = length === 0 ? [] : [{ ...originOf(OWN, 0), name, count: length }];
+  const runs = [...appended, { ...originOf(NO_MARKS, 0), count: 1 }];
+  return { revision: 2, since, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
+}
+
 export function afterEdit(old: Sequence, next: readonly Content[], kind: SequenceKind): Edited {
-  const places = matched(keysOfItems(old.items), keysOfItems(next));
+  const shift = shiftOf(old.items, next);
+  const staying = shift === 0 ? matched(keysOfItems(old.items), keysOfItems(next)) : shifted(next.length, shift);
+  const moved = kind === "list" && shift === 0 ? movesIn(old.items, next, staying) : new Map<number, number>();
+  const sources = new Set(moved.values());
+  const places = staying.slice();
   const items: Item[] = [];
   const gone = [...old.gone];
-  let [inserted, from] = [0, 0];
-  for (const [end, to] of places.entries()) {
+  let [placed, from] = [0, 0];
+  for (const [end, to] of staying.entries()) {
     if (to < 0) continue;
+    const left = placesBetween(from, to).filter((place) => !sources.has(place));
+    // To fill an empty line is an insertion. As a replacement, it would conflict with everybody else who types there.
+    const replaceable = left.filter((place) => kind === "list" || old.items[place]?.key.trim() !== "");
+    const added = placesBetween(items.length, end).filter((at) => !moved.has(at));
+    const replacing = paired(added, replaceable, (at, place) => likeness(next[at], old.items[place]));
     while (items.length < end) {
-      const content = next[items.length] as Content;
-      if (from < to) places[items.length] = from;
-      const replaced = from < to ? old.items[from++] : undefined;
-      items.push(itemOf(content, replaced ? { ...replaced, changed: OWN } : originOf(OWN, inserted++)));
+      const [at, content] = [items.length, next[items.length] as Content];
+      const before = old.items[(places[at] = moved.get(at) ?? replacing.get(at) ?? -1)];
+      if (before === undefined) items.push(itemOf(content, originOf(OWN, placed++)));
+      else if (moved.has(at)) items.push(itemOf(content, movedTo(before, placed++)));
+      else items.push(itemOf(content, before.key === content.key ? before : { ...before, changed: OWN }));
     }
-    const kept = old.items[to] as Item;
-    for (const item of old.items.slice(from, to)) if (item.name !== 0) gone.push(tagOf(item));
+    const replaced = new Set(replacing.values());
+    for (const item of left.flatMap((place) => (replaced.has(place) ? [] : (old.items[place] as Item))))
+      if (item.name !== 0 || kind === "list") gone.push(tagOf(item));
     // Different elements may follow one removal, but different lines would be two replacements of it.
-    items.push(itemOf(next[end] as Content, from < to && kind === "text" ? { ...kept, gap: OWN } : kept));
+    const hasGap = kind === "text" && replacing.size < replaceable.length;
+    const kept = old.items[to] as Item;
+    items.push(itemOf(next[end] as Content, hasGap ? { ...kept, gap: OWN } : kept));
     from = to + 1;
   }
   const [before, after] = kind === "text" ? [lineEndOf(old.items), lineEndOf(next)] : [];
   const lineEnds = before === after || before === undefined || after === undefined ? old.lineEnds : OWN;
-  return { since: old.since, isExact: old.isExact, lineEnds, gone: gone.slice(-GONE_MAX), items, places };
+  return { ...old, revision: kind === "list" ? 2 : 1, lineEnds, gone: gone.slice(-GONE_MAX), items, places, placed };
 }
 
-/** Whether a write has done more to a list than to insert and remove. Its places may then have a meaning, as in the point `[3, 4]`. */
-function isRearranged(old: Sequence, { items, places }: Edited): boolean {
-  const kept = new Set(places);
-  const removed = new Set(keysOfItems(old.items.filter((_, at) => !kept.has(at))));
-  const isReplacedOrMoved = ({ key }: Item, at: number): boolean =>
-    places[at] === -1 ? removed.has(key) : key !== old.items[places[at] as number]?.key;
-  return isTupleChange(old.items, items) || items.some(isReplacedOrMoved);
+/** As {@link matched}. `length` includes the end, which stays in its place. */
+function shifted(length: number, shift: number): Int32Array {
+  const end = length - 1;
+  return Int32Array.from({ length }, (_, at) => (at === end ? end : at + shift < end ? Math.max(-1, at + shift) : -1));
 }
 
-/** Whether both are numbers, and equally many: `[3, 4]` to `[4, 5]` is no removal and insertion. */
-export function isTupleChange(old: readonly Content[], next: readonly Content[]): boolean {
-  const areNumbers = (items: readonly Content[]): boolean =>
-    items.slice(0, -1).every(({ value }) => isJsonNumber(value));
-  return old.length === next.length && areNumbers(old) && areNumbers(next);
+/** The old places of the moved elements, by their new ones. One that has an equal in the list may as well be a new element. */
+function movesIn(old: readonly Item[], next: readonly Content[], staying: Int32Array): Map<number, number> {
+  const moves = new Map<number, number>();
+  const kept = new Set(staying);
+  if (!kept.delete(-1) || kept.size === old.length) return moves;
+  const singles = singlesIn(keysOfItems(old), 0, old.length);
+  for (const [at, { key }] of next.entries()) {
+    const place = staying[at] === -1 ? singles.get(key) : undefined;
+    if (place === undefined || kept.has(place)) continue;
+    moves.set(at, place);
+    kept.add(place);
+  }
+  return moves;
 }
 
-export function undisputed(item: Item): Item {
-  return item.disputed.length === 0 ? item : { ...item, disputed: NO_MARKS };
+/** It gets a new place, and keeps its tag and the marks of its content. */
+function movedTo(item: Item, index: number): Item {
+  return { ...item, born: OWN, index, name: (tagOf(item) - index) >>> 0, firstBorn: insertionOf(item), gap: NO_MARKS };
+}
+
+function placesBetween(from: number, to: number): number[] {
+  return from === to ? [] : Array.from({ length: to - from }, (_, at) => from + at);
+}
+
+/** As many pairs as the shorter list allows, in their order. Where there is a choice, the items that are most alike. */
+function paired(
+  added: readonly number[],
+  removed: readonly number[],
+  score: (added: number, removed: number) => number,
+): Map<number, number> {
+  if (added.length > removed.length)
+    return new Map(
+      Array.from(
+        paired(removed, added, (a, b) => score(b, a)),
+        ([place, at]) => [at, place],
+      ),
+    );
+  const pairs = new Map<number, number>();
+  let spare = added.length * removed.length <= PAIRS_MAX ? removed.length - added.length : 0;
+  let from = 0;
+  for (const at of added) {
+    const scores = spare === 0 ? [0] : removed.slice(from, from + spare + 1).map((place) => score(at, place));
+    const skipped = scores.indexOf(Math.max(...scores));
+    pairs.set(at, removed[from + skipped] as number);
+    [from, spare] = [from + skipped + 1, spare - skipped];
+  }
+  return pairs;
+}
+
+/** The length of their common start and end. */
+export function likeness(one: Content | undefined, other: Content | undefined): number {
+  const [a = "", b = ""] = [one?.key, other?.key];
+  const most = Math.min(a.length, b.length);
+  let [start, end] = [0, 0];
+  while (start < most && a[start] === b[start]) start++;
+  while (start + end < most && a.at(-1 - end) === b.at(-1 - end)) end++;
+  return start + end;
 }

@@ -1,56 +1,89 @@
 /** Finds the sides of a merge whose lists or texts have the same identities, and merges those. */
 import type { VersionVector } from "../../versions/version-vector.js";
-import { carriedBy } from "../record/carried.js";
+import { carriedBy, carriesAny } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { itemCount, type Provenance } from "../record/provenance.js";
-import { leafOf } from "../record/record.js";
-import type { PathRule } from "../values/rules.js";
-import { contentsOf, provenanceOf, sequenceKind, sequenceOf, type Content } from "./sequence.js";
-import { haveOneStart, type VersionSequence } from "./slots.js";
+import { boundOf, leafOf } from "../record/record.js";
+import type { Trail } from "../record/trail.js";
+import { isKeyedRule, type PathRule } from "../values/rules.js";
+import { isDated, withOneStart } from "./aligning.js";
+import { sequenceOfElements } from "./keyed-lists.js";
 import { mergeSequences } from "./merge-sequences.js";
+import { contentsOf, provenanceOf, sequenceKind, sequenceOf } from "./sequence.js";
+import type { Content, Sequence, VersionSequence } from "./sequence.js";
+import { haveOneStart } from "./slots.js";
 
 interface Sided {
   readonly version: { readonly clock: VersionVector };
   readonly at: Cursor;
 }
 
-function versionSequenceOf(
-  { at, version: { clock } }: Sided,
-  contents: () => readonly Content[],
-): VersionSequence | undefined {
-  const entry = at.node?.children === undefined ? at.node?.entry : undefined;
-  const sequence = entry?.provenance && sequenceOf(contents(), entry.provenance);
-  return sequence && { ...sequence, clock, marks: at.marks, isCarried: carriedBy(entry) !== undefined };
-}
-
 /** Sides that can be merged with each other, with their sequences: at least two, the oldest change first. */
 export type SequenceGroup<S> = ReadonlyMap<S, VersionSequence>;
 
-export function sequenceGroups<S extends Sided>(sides: readonly S[], rule: PathRule | undefined): SequenceGroup<S>[] {
+export function sequenceGroups<S extends Sided>(
+  sides: readonly S[],
+  trail: Trail,
+  rule: PathRule | undefined,
+): SequenceGroup<S>[] {
+  const sorted = sides
+    .filter(({ at }) => !at.isWhole && sequenceKind(at.value, rule) !== undefined)
+    .sort((a, b) => a.at.stamp - b.at.stamp);
   const groups: Map<S, VersionSequence>[] = [];
-  for (const side of sides.toSorted((a, b) => a.at.stamp - b.at.stamp)) {
-    const { value, isWhole } = side.at;
-    const version =
-      isWhole || !sequenceKind(value, rule) ? undefined : versionSequenceOf(side, () => contentsOf(value));
-    if (version === undefined) continue;
-    const group = groups.find((each) => [...each.values()].every((other) => haveOneStart(version, other)));
-    if (group?.set(side, version) === undefined) groups.push(new Map([[side, version]]));
+  for (const side of sorted) {
+    const sequence = recordedSequenceOf(side, () => contentsOf(side.at.value));
+    if (sequence === undefined || (isKeyedRule(rule) && sequence.revision === 1)) continue;
+    const group = groups.find((each) => [...each.values()].every((other) => haveOneStart(sequence, other)));
+    if (group?.set(side, sequence) === undefined) groups.push(new Map([[side, sequence]]));
   }
-  return groups.filter(({ size }) => size > 1);
+  return withDatedInOne(groups, sorted, trail).filter(({ size }) => size > 1);
+}
+
+/** Lists whose items tell when they were inserted need no common start, and can also be merged with lists that have ids. */
+function withDatedInOne<S extends Sided>(
+  groups: readonly SequenceGroup<S>[],
+  sorted: readonly S[],
+  trail: Trail,
+): readonly SequenceGroup<S>[] {
+  const dated = groups.filter((group) => group.size < sorted.length && [...group.values()].every(isDated));
+  if (dated.length === 0) return groups;
+  const members = sorted.flatMap((side) => {
+    const group = groups.find((each) => each.has(side));
+    if (group !== undefined) return dated.includes(group) ? { side, sequence: group.get(side) as VersionSequence } : [];
+    const keyed = carriedBy(side.at.node?.entry) ? undefined : sequenceOfElements(trail, side.at);
+    return keyed ? { side, sequence: ofVersion(keyed, side) } : [];
+  });
+  if (members.length === dated[0]?.size) return groups;
+  const sequences = members.map(({ sequence }) => sequence);
+  const aligned = withOneStart(sequences, trail.rules.rule).map((each, at) => [members[at]?.side as S, each] as const);
+  return [...groups.filter((group) => !dated.includes(group)), new Map(aligned)];
+}
+
+function recordedSequenceOf(side: Sided, contents: () => readonly Content[]): VersionSequence | undefined {
+  const { node } = side.at;
+  const provenance = node?.children === undefined ? node?.entry?.provenance : undefined;
+  const sequence = provenance && sequenceOf(contents(), provenance);
+  return sequence && ofVersion(sequence, side);
+}
+
+function ofVersion(sequence: Sequence, { at, version: { clock } }: Sided): VersionSequence {
+  return { ...sequence, clock, marks: at.marks, isCarried: carriesAny(at) };
 }
 
 /** One side for each candidate, or only one if the merge is clean. Each keeps the entry of the side whose disputed items it has. */
 export function mergedSides<S extends Sided>(
   group: SequenceGroup<S>,
+  { rules }: Trail,
 ): (S & { readonly group: readonly S[] })[] | undefined {
   const sides = [...group.keys()];
-  return mergeSequences([...group.values()], typeof sides[0]?.at.value === "string" ? "text" : "list")?.map(
-    (variant) => {
-      const holder = sides[variant.holder] as S;
-      const node = leafOf({ ...holder.at.entry, provenance: provenanceOf(variant) });
-      return { ...holder, at: new Cursor(variant.value, node, holder.at.above), group: sides };
-    },
-  );
+  const kind = typeof sides[0]?.at.value === "string" ? "text" : "list";
+  return mergeSequences([...group.values()], kind, rules.has("sum"))?.map((variant) => {
+    const holder = sides[variant.holder] as S;
+    const { node, entry, marks, stamp, above } = holder.at;
+    const own = node?.children === undefined ? entry : boundOf(marks, marks, stamp);
+    const at = new Cursor(variant.value, leafOf({ ...own, provenance: provenanceOf(variant) }), above);
+    return { ...holder, at, group: sides };
+  });
 }
 
 /** For a value that all sides have. It is not needed, because equal items have equal places. */
@@ -58,7 +91,7 @@ export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefin
   const first = sides[0]?.at.node?.entry?.provenance;
   if (first === undefined || itemCount(first) > ITEMS_MAX) return undefined;
   const places = Array.from({ length: itemCount(first) }, (_, at) => ({ key: String(at), value: at }));
-  const versions = sides.map((side) => versionSequenceOf(side, () => places));
+  const versions = sides.map((side) => recordedSequenceOf(side, () => places));
   if (!versions.every((version) => version !== undefined && haveOneStart(version, versions[0] as VersionSequence)))
     return undefined;
   const [only, other] = mergeSequences(versions as VersionSequence[], "list") ?? [];

@@ -1,6 +1,10 @@
 /**
  * Finds the items that two sequences have in common. Those that each has only once are matched first, as in the patience diff,
- * because they tell more than blank lines do.
+ * because they tell more than blank lines do. Among equal items, those in equal places are preferred:
+ *
+ *     old      free   free   free   free
+ *     next     Ada    free   free   Ada
+ *     places   -1     1      2      -1
  */
 import { unmoved } from "../values/shapes.js";
 
@@ -39,7 +43,7 @@ export function matched(old: readonly string[], next: readonly string[]): Int32A
 }
 
 /** The keys that stand there only once, with their places, in their order. */
-function singlesIn(keys: readonly string[], from: number, to: number): Map<string, number> {
+export function singlesIn(keys: readonly string[], from: number, to: number): Map<string, number> {
   const places = new Map<string, number>();
   for (let at = from; at < to; at++) places.set(keys[at] as string, places.has(keys[at] as string) ? -1 : at);
   for (const [key, at] of places) if (at < 0) places.delete(key);
@@ -64,6 +68,7 @@ function matchLongest(
   }
   for (let i = from, j = at; i < to && j < end;) {
     if (old[i] === next[j]) places[j++] = i++;
+    else if (lengthFrom(i + 1, j + 1) === lengthFrom(i, j)) [i, j] = [i + 1, j + 1];
     else if (lengthFrom(i + 1, j) >= lengthFrom(i, j + 1)) i++;
     else j++;
   }

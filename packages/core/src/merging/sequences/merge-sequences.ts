@@ -1,10 +1,21 @@
-/** The merge of lists without ids and of texts, after any number of writes on each side (I905). */
-import { coversAll, NO_MARKS, sameMarks } from "../record/marks.js";
-import { GONE_MAX, tagOf } from "../record/provenance.js";
-import { undisputed } from "./edits.js";
-import { keysOfItems, lineEndOf, valueOf, type Item, type Sequence, type SequenceKind } from "./sequence.js";
-import { knows, marksOf, sinceOf, slotsOf, type Slot, type VersionSequence } from "./slots.js";
+/**
+ * The merge of lists without ids and of texts, after any number of writes on each side (I905). Where two versions have changed one
+ * item differently, it gives one result for each of them, and each result has all other changes:
+ *
+ *     ancestor   tea   milk        rice
+ *     Ada              oat milk    rice   figs
+ *     Bob        tea   soy milk    RICE
+ *
+ *     results          oat milk    RICE   figs
+ *                      soy milk    RICE   figs
+ */
+import { coversAll, NO_MARKS, sameMarks, unionOf } from "../record/marks.js";
+import { GONE_MAX } from "../record/provenance.js";
 import type { Json } from "../values/json.js";
+import { dropEqualRuns, dropRepeatedWrites, isInsertion } from "./duplicates.js";
+import { keysOfItems, lineEndOf, marksOf, undisputed, valueOf } from "./sequence.js";
+import type { Item, Sequence, SequenceKind, VersionSequence } from "./sequence.js";
+import { sinceOf, slotsOf, type Slot } from "./slots.js";
 
 /** The merged sequence with one version's items in the disputed places. */
 export interface Variant extends Sequence {
@@ -19,22 +30,40 @@ interface Alternative {
   readonly items: readonly Item[];
 }
 
+/** An item that all results have, or a dispute. */
+type Part = Item | Alternative[];
+
 /**
  * One variant if the merge is clean, and otherwise the candidates of a question. The versions come from the oldest change to the newest,
- * and so do the variants. Undefined if the versions contradict each other.
+ * and so do the variants. Undefined if the versions contradict each other, or if the items have counters and the result would miss an increment.
  */
-export function mergeSequences(versions: readonly VersionSequence[], kind: SequenceKind): Variant[] | undefined {
+export function mergeSequences(
+  versions: readonly VersionSequence[],
+  kind: SequenceKind,
+  haveCounters = false,
+): Variant[] | undefined {
   const slots = slotsOf(versions);
-  if (slots === undefined) return undefined;
-  dropRepeats(slots, versions);
-  const named = slots.filter((slot) => isInsertion(slot) && slot.item?.name !== 0);
-  dropDuplicates(named, versions, (item) => `${tagOf(item)} ${item.key}`);
-  const insertions = insertionsIn(slots, versions);
-  for (const near of insertions) dropDuplicates(near, versions, ({ key }) => key);
-  for (const near of insertions) if (areRivals(near, versions)) for (const slot of near) slot.isDisputed = true;
-  widenDisputes(slots, versions);
+  const revision = versions.some((each) => each.revision === 2) ? 2 : 1;
+  if (slots === undefined || (haveCounters && revision === 2 && slots.some(isChangedTwice))) return undefined;
+  dropRepeatedWrites(slots, versions);
+  for (const near of insertionsIn(slots, versions)) {
+    dropEqualRuns(near, versions);
+    if (areRivals(near, versions)) for (const slot of near) slot.isDisputed = true;
+  }
+  // The lines of one write belong together, but each element of a list stands for itself.
+  if (revision === 1) widenDisputes(slots, versions);
+  return variantsOf(partsOf(slots, versions), versions, kind, revision);
+}
 
-  const parts: (Item | Alternative[])[] = [];
+/** Whether concurrent writes have given the item the same content. A count of 10 may then have become 9 twice. */
+function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
+  const changed = standing.flatMap((at) => (items[at]?.disputed.length === 0 ? [items[at].changed] : []));
+  return !isDisputed && changed.some((marks) => !sameMarks(marks, changed[0] ?? marks));
+}
+
+/** Neighbouring disputed slots make one dispute, also if removed items lie between them. */
+function partsOf(slots: readonly Slot[], versions: readonly VersionSequence[]): Part[] {
+  const parts: Part[] = [];
   for (let at = 0, end; at < slots.length; at = end) {
     const { item, isDisputed } = slots[at] as Slot;
     end = at + 1;
@@ -45,12 +74,23 @@ export function mergeSequences(versions: readonly VersionSequence[], kind: Seque
     if (alternatives.length > 1) parts.push(alternatives);
     else parts.push(...(alternatives[0]?.items ?? (item === undefined ? [] : [item])).map(undisputed));
   }
+  return parts;
+}
 
+function variantsOf(
+  parts: readonly Part[],
+  versions: readonly VersionSequence[],
+  kind: SequenceKind,
+  revision: Sequence["revision"],
+): Variant[] {
   const { since, isExact } = versions.at(-1) as VersionSequence;
+  // A text gets the line ends of a version that has changed them.
   const ended = versions.filter(({ items }) => kind === "text" && lineEndOf(items) !== undefined);
   const styled =
     ended.findLast(({ lineEnds }) => versions.some(({ clock }) => !coversAll(clock, lineEnds))) ?? ended.at(-1);
   const gone = [...new Set(versions.flatMap((version) => version.gone))].slice(-GONE_MAX);
+  const reordered = unionOf(versions.map((version) => version.reordered));
+  const common = { revision, since, isExact, lineEnds: styled?.lineEnds ?? NO_MARKS, reordered, gone };
   const variants = new Map<string, Variant>();
   const disputes = parts.filter((part) => Array.isArray(part));
   for (const { holder, chosen } of choicesIn(disputes, versions.length)) {
@@ -58,26 +98,9 @@ export function mergeSequences(versions: readonly VersionSequence[], kind: Seque
     const value = valueOf(items, kind, styled && lineEndOf(styled.items));
     const name = disputes.length === 0 ? "" : keysOfItems(items).join("\n");
     variants.delete(name);
-    variants.set(name, { since, isExact, lineEnds: styled?.lineEnds ?? NO_MARKS, gone, items, value, holder });
+    variants.set(name, { ...common, items, value, holder });
   }
   return [...variants.values()];
-}
-
-/** A write may have been applied on both sides of a split. Its item does not return where one side has removed or replaced it since. */
-function dropRepeats(slots: readonly Slot[], versions: readonly VersionSequence[]): void {
-  const past = versions.map(
-    ({ gone, items }) => new Set([...gone, ...items.flatMap((item) => (item.changed.length > 0 ? tagOf(item) : []))]),
-  );
-  for (const slot of slots) {
-    const { item, items, isDisputed } = slot;
-    if (item === undefined || item.name === 0 || item.changed.length > 0 || isDisputed) continue;
-    if (past.some((tags, at) => items[at] === undefined && tags.has(tagOf(item))))
-      Object.assign(slot, { item: undefined, items: items.map(() => undefined), standing: [] });
-  }
-}
-
-function isInsertion({ item, items, isDisputed }: Slot): boolean {
-  return item !== undefined && !isDisputed && items.includes(undefined);
 }
 
 /** The series of neighbouring items that some version has not seen. */
@@ -88,49 +111,6 @@ function insertionsIn(slots: readonly Slot[], versions: readonly VersionSequence
     else if (series.at(-1)?.length !== 0 && slot.items.some((item) => item !== undefined)) series.push([]);
   }
   return series.filter((near) => versions.filter((_, at) => near.some(({ items }) => items[at])).length > 1);
-}
-
-/**
- * Equal items that were inserted concurrently at one place, or by two attempts of one write, are one. All merges keep the lowest identity, so
- * no two of them remove each other's.
- */
-function dropDuplicates(
-  slots: readonly Slot[],
-  versions: readonly VersionSequence[],
-  keyOf: (item: Item) => string,
-): void {
-  const isUnknownTo = (one: Slot, other: Slot): boolean =>
-    other.items.every(
-      (item, at) =>
-        item === undefined ||
-        (one.items[at] === undefined &&
-          !knows(
-            versions[at] as VersionSequence,
-            one.item as Item,
-            versions[one.standing[0] as number] as VersionSequence,
-          )),
-    );
-  const byKey = new Map<string, Slot[]>();
-  for (const slot of slots) {
-    const equal = byKey.get(keyOf(slot.item as Item)) ?? [];
-    byKey.set(keyOf(slot.item as Item), equal);
-    // The oldest that have no duplicate yet are few, even in a list of equal elements.
-    const at = equal
-      .slice(0, versions.length)
-      .findIndex((other) => isUnknownTo(slot, other) && isUnknownTo(other, slot));
-    const [duplicate] = at < 0 ? [] : equal.splice(at, 1);
-    if (duplicate === undefined) {
-      equal.push(slot);
-      continue;
-    }
-    const [kept, dropped] = duplicate.id < slot.id ? [duplicate, slot] : [slot, duplicate];
-    Object.assign(kept, {
-      items: kept.items.map((item, place) => item ?? dropped.items[place]),
-      standing: [...kept.standing, ...dropped.standing],
-    });
-    Object.assign(dropped, { item: undefined, items: dropped.items.map(() => undefined), standing: [] });
-    if (kept.items.includes(undefined)) equal.push(kept);
-  }
 }
 
 /** Whether two versions have put different items where both have removed some. Mere insertions all stay. */
@@ -166,7 +146,10 @@ function widenDisputes(slots: readonly Slot[], versions: readonly VersionSequenc
   }
 }
 
-/** The newest last. A version has none if another has all that stands of it. */
+/**
+ * The different contents of these slots, the newest last. If Ada and Bob dispute two lines, and Cy has the first as Ada does and
+ * has not changed the second, Cy adds nothing to Ada's alternative, and gets none.
+ */
 function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequence[]): Alternative[] {
   const hasAllOf = (one: number, other: number): boolean =>
     slots.every(({ items, standing }) => !standing.includes(other) || items[one]?.key === items[other]?.key);

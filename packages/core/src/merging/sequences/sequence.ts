@@ -1,8 +1,10 @@
 /** A list without ids or a text, as items with their origins. */
+import { formatDot } from "../../versions/actor.js";
+import type { VersionVector } from "../../versions/version-vector.js";
 import { canonicalJson, isJsonList, type Json } from "../values/json.js";
 import { NO_MARKS, type Marks } from "../record/marks.js";
 import { itemCount, originOf, runsOf, type Origin, type Provenance } from "../record/provenance.js";
-import type { PathRule } from "../values/rules.js";
+import { isKeyedRule, type PathRule } from "../values/rules.js";
 
 export type SequenceKind = "list" | "text";
 
@@ -19,13 +21,22 @@ export interface Sequence extends Omit<Provenance, "runs"> {
   readonly items: readonly Item[];
 }
 
+/** The sequence of one version of a merge. */
+export interface VersionSequence extends Sequence {
+  readonly clock: VersionVector;
+  /** The last changes of the whole sequence. */
+  readonly marks: Marks;
+  /** Whether it is a carried candidate. Its clock then covers disputed items that it lacks, and has not removed. */
+  readonly isCarried: boolean;
+}
+
 /** No line or element has this key. */
 const END: Content = { key: "\n", value: null };
 
-/** Undefined if the rule makes the value one, or takes it apart in another way. */
+/** Undefined if the rule makes the value one, or a set. A list is merged as a sequence only while its elements lack unique ids. */
 export function sequenceKind(value: Json | undefined, rule: PathRule | undefined): SequenceKind | undefined {
   if (typeof value === "string") return rule === "text" ? "text" : undefined;
-  return isJsonList(value) && (rule === undefined || rule === "ask") ? "list" : undefined;
+  return isJsonList(value) && (rule === undefined || rule === "ask" || isKeyedRule(rule)) ? "list" : undefined;
 }
 
 /** With the end. A missing value has nothing else. */
@@ -37,32 +48,58 @@ export function contentsOf(value: Json | undefined): Content[] {
   return [...contents, END];
 }
 
-export function itemOf({ key, value }: Content, { born, index, name, changed, gap, disputed }: Origin): Item {
-  return { key, value, born, index, name, changed, gap, disputed };
+export function itemOf(
+  { key, value }: Content,
+  { born, index, name, firstBorn, changed, gap, disputed }: Origin,
+): Item {
+  return { key, value, born, index, name, firstBorn, changed, gap, disputed };
+}
+
+export function idOf({ born, index }: Item): string {
+  return born.length === 0 ? String(index) : `${born.map(formatDot).join()} ${index}`;
+}
+
+/** The write that has inserted the item. None if the first value had it, and nothing more is known. */
+export function insertionOf({ firstBorn, born }: Item): Marks {
+  return firstBorn ?? born;
+}
+
+/** The last change of an item's content. A move is none. */
+export function marksOf(item: Item, { since }: Sequence): Marks {
+  const marks = item.changed.length > 0 ? item.changed : insertionOf(item);
+  return marks.length > 0 ? marks : since;
+}
+
+export function isMoved({ firstBorn, born }: Item): boolean {
+  return firstBorn !== undefined && born.length > 0;
+}
+
+export function undisputed(item: Item): Item {
+  return item.disputed.length === 0 ? item : { ...item, disputed: NO_MARKS };
 }
 
 /** Undefined unless the provenance fits the contents. */
 export function sequenceOf(contents: readonly Content[], provenance: Provenance | undefined): Sequence | undefined {
   if (provenance === undefined || itemCount(provenance) !== contents.length) return undefined;
-  const { since, isExact, lineEnds, gone, runs } = provenance;
+  const { revision, since, isExact, lineEnds, reordered, gone, runs } = provenance;
   const items: Item[] = [];
-  for (const { born, index, name, changed, gap, disputed, count } of runs) {
+  for (const { born, index, name, firstBorn, changed, gap, disputed, count } of runs) {
     for (let at = 0; at < count; at++) {
       const { key, value } = contents[items.length] as Content;
-      items.push({ key, value, born, index: index + at, name, changed, gap, disputed });
+      items.push({ key, value, born, index: index + at, name, firstBorn, changed, gap, disputed });
     }
   }
-  return { since, isExact, lineEnds, gone, items };
+  return { revision, since, isExact, lineEnds, reordered, gone, items };
 }
 
 /** A value with which a provenance begins. */
 export function firstSequence(contents: readonly Content[], since: Marks, isExact: boolean): Sequence {
   const items = contents.map((content, index) => itemOf(content, originOf(NO_MARKS, index)));
-  return { since, isExact, lineEnds: NO_MARKS, gone: [], items };
+  return { revision: 1, since, isExact, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], items };
 }
 
-export function provenanceOf({ since, isExact, lineEnds, gone, items }: Sequence): Provenance {
-  return { since, isExact, lineEnds, gone, runs: runsOf(items) };
+export function provenanceOf({ revision, since, isExact, lineEnds, reordered, gone, items }: Sequence): Provenance {
+  return { revision, since, isExact, lineEnds, reordered, gone, runs: runsOf(items) };
 }
 
 /** How all lines of a text end: `mixed` if they differ, and undefined if it has only one. */

@@ -1,32 +1,35 @@
-/** Merges sequences item by item, as the walk merges the members of an object. */
-import { formatDot } from "../../versions/actor.js";
-import type { VersionVector } from "../../versions/version-vector.js";
+/**
+ * Lines the items of all versions up by their identities, and merges each as the walk merges a member of an object:
+ *
+ *     Ada      a   B   c       d
+ *     Bob      a   b       x   D
+ *     Cy       a   b   c       E
+ *     result   a   B       x   disputed
+ *
+ * Bob has seen `c` and lacks it, so he has removed it. Ada and Cy lack `x` because they have not seen it.
+ */
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import { interleaved } from "../values/shapes.js";
-import type { Item, Sequence } from "./sequence.js";
-
-/** One version's sequence. */
-export interface VersionSequence extends Sequence {
-  readonly clock: VersionVector;
-  /** The last changes of the whole sequence. */
-  readonly marks: Marks;
-  /** Whether it is a carried candidate. Its clock then covers disputed items that it lacks, and has not removed. */
-  readonly isCarried: boolean;
-}
+import { itemsByPlace } from "./moves.js";
+import { idOf, insertionOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
 
 /** One identity in all versions. The numbers are places in the list of versions. */
 export interface Slot {
-  readonly id: string;
-  readonly items: readonly (Item | undefined)[];
+  id: string;
+  /** One for each version: undefined if that has removed the item, or has not seen it. */
+  items: readonly (Item | undefined)[];
   /** The result, unless it is disputed. Undefined if the item was removed. */
   item: Item | undefined;
   /** The versions whose item, or whose removal of it, no other has replaced. */
-  readonly standing: readonly number[];
+  standing: readonly number[];
+  /** Whether those versions differ. */
   isDisputed: boolean;
 }
 
 /** Whether the identities of both mean the same, because they began with the same value. */
 export function haveOneStart(a: VersionSequence, b: VersionSequence): boolean {
+  // Lists that began empty have no first items, so it does not matter when they began.
+  if ([a, b].every(({ revision, items }) => revision === 2 && items.at(-1)?.index === 0)) return true;
   if (!mayHaveOneStart(a, b)) return false;
   return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
 }
@@ -35,15 +38,12 @@ export function mayHaveOneStart(a: Sequence, b: Sequence): boolean {
   return a.items.at(-1)?.index === b.items.at(-1)?.index && (sameMarks(a.since, b.since) || !(a.isExact && b.isExact));
 }
 
-/** In the merged order. Undefined if the versions contradict each other. */
+/** In the merged order. Undefined if the versions contradict each other, as only faulty records do. */
 export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefined {
-  const byId = versions.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
+  const byId = itemsByPlace(versions);
   if (byId.some(({ size }, at) => size !== versions[at]?.items.length)) return undefined;
   const slots: Slot[] = [];
-  for (const id of orderOf(
-    byId,
-    versions.some(({ isCarried }) => isCarried),
-  )) {
+  for (const id of orderOf(versions)) {
     const items = byId.map((each) => each.get(id));
     const original = items.find((item) => item?.changed.length === 0);
     if (items.some((item) => item?.changed.length === 0 && item.key !== original?.key)) return undefined;
@@ -52,10 +52,19 @@ export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefine
   return slots.at(-1)?.items.every((item, at) => item === versions[at]?.items.at(-1)) === true ? slots : undefined;
 }
 
+/** The places that moved elements have left are still in it, so that an insertion beside one stays where it was made. */
+function orderOf(versions: readonly VersionSequence[]): readonly string[] {
+  // The first order prevails. Versions disagree about it only if one has reordered the list while its elements had ids.
+  const isAhead = ({ reordered }: Sequence): boolean => versions.some(({ clock }) => !coversAll(clock, reordered));
+  const hasRivals = versions.some(({ isCarried }) => isCarried);
+  const [ahead, others] = [versions.filter(isAhead), versions.filter((each) => !isAhead(each))];
+  if (!hasRivals) return interleaved([...ahead, ...others].map(({ items }) => items.map(idOf)));
+  return orderWithRivals([...others, ...ahead].map(({ items }) => new Map(items.map((item) => [idOf(item), item]))));
+}
+
 /** Rivals stay together, so that a later insertion stands before or behind all of them. */
-function orderOf(byId: readonly ReadonlyMap<string, Item>[], hasRivals: boolean): readonly string[] {
+function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly string[] {
   const orders = byId.map((items) => [...items.keys()]);
-  if (!hasRivals) return interleaved(orders);
   const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
   // The candidate that is shown keeps the order in which it was written.
@@ -74,23 +83,14 @@ function orderOf(byId: readonly ReadonlyMap<string, Item>[], hasRivals: boolean)
   return interleaved([old, ...orders.map(withRivals)]);
 }
 
-export function idOf({ born, index }: Item): string {
-  return born.length === 0 ? String(index) : `${born.map(formatDot).join()} ${index}`;
-}
-
-/** The last change of an item. */
-export function marksOf({ born, changed }: Item, { since }: Sequence): Marks {
-  return changed.length > 0 ? changed : born.length > 0 ? born : since;
-}
-
-/** The same, but to carry an item counts as no change. */
+/** The last change of an item. To carry it counts as none. */
 export function sinceOf(item: Item, version: VersionSequence): Marks {
   return version.isCarried && item.disputed.length > 0 ? item.disputed : marksOf(item, version);
 }
 
 /** Whether a version has seen the item. If it lacks it, it has then removed it, or carries its rival. */
 export function knows({ clock }: VersionSequence, item: Item, owner: VersionSequence): boolean {
-  return coversAll(clock, item.born) || (item.disputed.length > 0 && coversAll(clock, sinceOf(item, owner)));
+  return coversAll(clock, insertionOf(item)) || (item.disputed.length > 0 && coversAll(clock, sinceOf(item, owner)));
 }
 
 function slotOf(id: string, items: readonly (Item | undefined)[], versions: readonly VersionSequence[]): Slot {

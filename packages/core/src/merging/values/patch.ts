@@ -3,10 +3,11 @@ import { sharedLimits } from "../../base/limits.js";
 import { setMember } from "../../base/members.js";
 import { bucketCommand } from "../../base/names.js";
 import { quoted } from "../../base/shell.js";
+import { valueAt } from "./answers.js";
 import { addDecimals, isAddable, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
 import { ListIndex } from "./list-index.js";
-import { namesOfPointer, pointerOf } from "./paths.js";
+import { namesOfPointer, pointerOf, type Step } from "./paths.js";
 import { isWholeRule, RulesAt, type MergeRules } from "./rules.js";
 
 export const MERGE_PATCH_TYPE = "application/merge-patch+json";
@@ -29,6 +30,8 @@ export type Patch =
 type Refused = { readonly ok: false; readonly reason: string };
 
 class Refusal extends Error {}
+
+const INDEX = /^(?:0|[1-9]\d*)$/;
 
 /** Reads and checks the body of a patch. */
 export function parsePatch(type: PatchType, text: string): { readonly ok: true; readonly patch: Patch } | Refused {
@@ -107,6 +110,34 @@ export function applyPatch(
     const patched = patch.operations.reduce((result, operation) => draft.operated(result, operation, 0), value);
     return { ok: true, value: patched === undefined ? {} : patched };
   });
+}
+
+/** Tells whether the patch assigns or removes what is at these steps of `value`, or something around it. */
+export function assignmentsOf(patch: Patch, value: Json): (steps: readonly Step[]) => boolean {
+  if (patch.type === MERGE_PATCH_TYPE) {
+    const assigns = (part: Json | undefined, [step, ...rest]: readonly Step[]): boolean =>
+      isJsonObject(part) ? typeof step === "string" && assigns(memberOf(part, step), rest) : part !== undefined;
+    return (steps) => assigns(patch.value, steps);
+  }
+  const indexes = new Map<Json, ListIndex>();
+  /** For each object the names, and for each list the elements, that are assigned. */
+  const assigned = new Map<Json | undefined, Set<Json | undefined>>();
+  const partAt = (parent: Json | undefined, name: string): Json | undefined => {
+    if (!isJsonList(parent)) return isJsonObject(parent) ? memberOf(parent, name) : undefined;
+    if (!indexes.has(parent)) indexes.set(parent, new ListIndex(parent, () => {}));
+    return parent[INDEX.test(name) ? Number(name) : (indexes.get(parent) as ListIndex).find(name)];
+  };
+  for (const { names } of patch.operations.filter(({ verb }) => verb === "set")) {
+    const [parent, name] = [names.slice(0, -1).reduce(partAt, value), names.at(-1)];
+    if (name === undefined) return () => true;
+    assigned.set(parent, (assigned.get(parent) ?? new Set()).add(isJsonList(parent) ? partAt(parent, name) : name));
+  }
+  const assigns = (parent: Json | undefined, [step, ...rest]: readonly Step[]): boolean => {
+    if (parent === undefined || step === undefined) return false;
+    const part = valueAt(parent, [step]);
+    return assigned.get(parent)?.has(typeof step === "string" ? step : part) === true || assigns(part, rest);
+  };
+  return (steps) => assigned.size > 0 && assigns(value, steps);
 }
 
 function refusing<T>(attempt: () => T): T | Refused {
@@ -203,7 +234,7 @@ class Draft {
   #operatedIn(list: Json[], operation: Operation, depth: number): Json {
     this.#owned.add(list);
     const [name = "", member] = operation.names.slice(depth, depth + 2);
-    const at = /^(?:0|[1-9]\d*)$/.test(name) ? Number(name) : this.#indexOf(list).find(name);
+    const at = INDEX.test(name) ? Number(name) : this.#indexOf(list).find(name);
     const element = list[at];
     if (element === undefined) throw mismatch(operation, depth, `a list without the element ${JSON.stringify(name)}`);
     list[at] = this.operated(element, operation, depth + 1) as Json;

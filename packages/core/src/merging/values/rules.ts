@@ -30,6 +30,10 @@ export function isWholeRule(rule: PathRule | undefined): boolean {
   return typeof rule === "object" ? "whole" in rule : rule === "whole";
 }
 
+export function isKeyedRule(rule: PathRule | undefined): rule is { readonly by: string } {
+  return typeof rule === "object" && "by" in rule;
+}
+
 export function takesNewest(rule: PathRule | undefined): boolean {
   return typeof rule === "object" ? "whole" in rule : rule === "newest";
 }

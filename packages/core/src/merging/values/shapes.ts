@@ -1,7 +1,7 @@
 /** How values are taken apart: objects by their members, and lists by the identities of their elements. */
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type Json } from "./json.js";
 import type { Step } from "./paths.js";
-import { isWholeRule, RulesAt, type MergeRules, type PathRule } from "./rules.js";
+import { isKeyedRule, isWholeRule, RulesAt, type MergeRules, type PathRule } from "./rules.js";
 
 /** An object, a set, or a list whose elements are identified by the field after the equals sign. */
 export type Shape = "{}" | "[]" | `=${string}`;
@@ -32,7 +32,7 @@ export function possibleShapes(values: readonly (Json | undefined)[], rule: Path
   }
   if (!values.every(isJsonList)) return [];
   if (rule === "set") return ["[]"];
-  return typeof rule === "object" && "by" in rule ? [`=${rule.by}`] : USUAL_IDENTITIES;
+  return isKeyedRule(rule) ? [`=${rule.by}`] : USUAL_IDENTITIES;
 }
 
 /** Undefined if the value does not have this shape. */

@@ -6,21 +6,21 @@ import { applyAnswers } from "../values/answers.js";
 import { printJson, type Json } from "../values/json.js";
 import { mergeForWrite } from "../read/merge.js";
 import { keysOf } from "../read/orders.js";
+import { withCandidates, withConflictsOfLists, type Choice } from "./candidate-values.js";
 import { afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
 import { Cursor } from "../record/cursor.js";
 import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "../record/record.js";
-import { ORDER, Trail } from "../record/trail.js";
+import { Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
 import { movedFromOlderMerge } from "./older-clients.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
-import { inSameOrder, interleaved, partsIn, putTogether, stepTo } from "../values/shapes.js";
+import { inSameOrder } from "../values/shapes.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
 import { bytesOfText, contentOf } from "../record/contents.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
-type Choice = (question: Question) => MarkedCandidate | undefined;
 
 export interface BesideOptions extends RecordOptions, Meaning {
   /** The bytes of the other versions. */
@@ -39,9 +39,8 @@ export function besideConflicts(
   const { text, encode = (value) => bytesOfText(printJson(value), text) } = options;
   const versions = read.filter(({ deleted }) => deleted !== true);
   const merge = versions.length > 1 ? mergeForWrite(versions, "json", rules, options) : undefined;
-  const { draft, node } = merge ?? {};
-  const after = node && contentOf(written, text);
-  if (node === undefined || after?.kind !== "json") {
+  const after = merge?.node && contentOf(written, text);
+  if (merge?.node === undefined || after?.kind !== "json") {
     const { value, contentType } = written;
     return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
   }
@@ -53,6 +52,8 @@ export function besideConflicts(
   }
 
   const trail = Trail.root(RulesAt.root(rules), options);
+  const { draft } = merge;
+  const node = withConflictsOfLists(trail, Cursor.root(draft, merge.node), after.value) as ChangeNode;
   const isRecorded = options.changes !== "off";
   const recorded = (version: Written, value: Json, carrying: Carrying, how: RecordOptions): Written => {
     const root = new Recorder(version, how, false, carrying).changed(trail, Cursor.root(draft, copyOf(node)), value);
@@ -123,28 +124,4 @@ function choicesFor(waiting: ReadonlyMap<Question, Question>): Choice[] {
       return candidates[place < candidates.length - 1 ? place : 0];
     });
   });
-}
-
-/** The draft of a merge with other candidates, in one pass however many they are. */
-function withCandidates(
-  trail: Trail,
-  draft: Json | undefined,
-  node: ChangeNode | undefined,
-  pick: Choice,
-): Json | undefined {
-  if (node?.question !== undefined) return (pick(node.question) ?? { value: draft }).value;
-  if (node?.open === undefined || node.shape === undefined) return draft;
-  const { shape, children } = node;
-  const parts = [...(partsIn(draft, shape) ?? [])].flatMap(([key, part]) => {
-    const below = trail.below(stepTo(shape, key, part));
-    const value = withCandidates(below, part, children?.get(below.token), pick);
-    return value === undefined ? [] : [[key, value] as const];
-  });
-  const order = children?.get(ORDER)?.question;
-  const picked = order && pick(order);
-  if (picked === undefined) return putTogether(shape, parts);
-  // Elements that the candidate lacks stay behind their predecessors.
-  const byKey = new Map(parts);
-  const keys = interleaved([keysOf(picked.value), [...byKey.keys()]]).filter((key) => byKey.has(key));
-  return keys.map((key) => byKey.get(key) as Json);
 }

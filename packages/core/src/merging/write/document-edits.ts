@@ -19,8 +19,9 @@ import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../val
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
 import type { PatchType } from "../values/patch.js";
+import { recordOfForgottenRead } from "./forgotten-reads.js";
 import { asReadBy } from "./older-clients.js";
-import { patched, relativeIn } from "./patching.js";
+import { meaningOfPatch, patched } from "./patching.js";
 import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
 import type { OpenPath } from "../types.js";
@@ -54,6 +55,9 @@ interface Base {
 
 /** A write that adds siblings merges the others first, if they are so many or so large. */
 const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
+
+/** A put without a context sets its counters, and resolves every conflict. */
+const REPLACING = { isBlind: true, decides: (): boolean => true };
 
 export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
 const NO_DOCUMENT = fail("unpatchable", "a document is JSON, and this key has another kind of value");
@@ -115,18 +119,14 @@ class Editor {
 
     const written = { value, contentType };
     const expiry = seen === undefined ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
-    if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, { isBlind: true }));
+    if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, REPLACING));
     const base = this.#seenBase();
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
     const { isOfRelease03 } = argument;
     const made = base
-      ? this.#write(base, written, expiry, {
-          initial: initial.value?.value,
-          isOfRelease03,
-          isUpdate: argument.action === "update",
-        })
-      : [{ ...written, ...expiry, writer: argument.writer, replaces: withoutRaced(seen.context, versions) }];
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, isOfRelease03 })
+      : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
     return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
@@ -143,8 +143,8 @@ class Editor {
     const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
     const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
     if (!result.ok) return result;
-    const isRelative = old && base.versions.length > 1 ? relativeIn(patch, old.value, this.#options.text) : undefined;
-    return ok(this.#rewrite(base, result.value, { initial: initial.value?.value, isRelative }));
+    const meaning = old && base.versions.length > 1 ? meaningOfPatch(patch, old.value, this.#options.text) : undefined;
+    return ok(this.#rewrite(base, result.value, { initial: initial.value?.value, ...meaning }));
   }
 
   touch(): Versions {
@@ -213,6 +213,13 @@ class Editor {
   /** A resolution names the conflicts of its writer's merge. */
   #asWriterReads(versions: readonly Sibling[]): readonly Sibling[] {
     return this.input.argument.isOfRelease03 === true ? asReadBy(versions, this.#options) : versions;
+  }
+
+  #afterForgottenRead(written: Written, context: CausalContext): NewVersion {
+    const { argument, versions, rules } = this.input;
+    const { writer } = argument;
+    const changes = recordOfForgottenRead(versions, { ...written, context, writer }, rules, this.#options);
+    return { ...written, changes, writer, replaces: withoutRaced(context, versions) };
   }
 
   /** A document that has merged to more than the limit may keep its size (I922). */

@@ -5,7 +5,9 @@
 import type { TextCodec } from "../../base/bytes.js";
 import { isJsonObject, parseJson, type Json } from "../values/json.js";
 import { isWholeRule, type RulesAt } from "../values/rules.js";
-import { isKeyed, partsIn, possibleShapes, takeApart, type Parts, type Shape } from "../values/shapes.js";
+import type { ChangeNode } from "../record/record.js";
+import type { Trail } from "../record/trail.js";
+import { isKeyed, takeApart, type Parts } from "../values/shapes.js";
 
 /** The old value and the new one. */
 type Pair = readonly [Json, Json];
@@ -22,12 +24,17 @@ const CLOSE_OBJECT = 0x7d;
 /** Deeper values are parsed as wholes, and so are elements, whose identities are needed. */
 const DEPTH_MAX = 8;
 
-/** Two JSON objects without the members and elements that are equal. Undefined if one was added, removed or moved. */
-export function narrowed(old: Uint8Array, next: Uint8Array, rules: RulesAt, text: TextCodec): Pair | undefined {
-  if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT || isWholeRule(rules.rule)) return undefined;
-  const scan = new Scan(old, next, text);
-  const pair = scan.parts(rules, 0);
-  return pair && scan.isRestSame && scan.isFaithful(pair[0], pair[1], rules) ? pair : undefined;
+/** Two JSON objects without the members and elements that are equal. Undefined if one was added, removed or moved. `record`: that of `old`. */
+export function narrowed(
+  old: Uint8Array,
+  next: Uint8Array,
+  trail: Trail,
+  record: ChangeNode | undefined,
+): Pair | undefined {
+  if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT || isWholeRule(trail.rules.rule)) return undefined;
+  const scan = new Scan(old, next, trail.hashing.text);
+  const pair = scan.parts(trail.rules, 0);
+  return pair && scan.isRestSame && scan.isFaithful(pair, trail, record) ? pair : undefined;
 }
 
 class Scan {
@@ -105,20 +112,21 @@ class Scan {
     return was === undefined || is === undefined ? undefined : [was, is];
   }
 
-  /** Whether the thinned lists have identities, and the same ones on both sides. Other lists are compared as wholes. */
-  isFaithful(old: Json, next: Json, rules: RulesAt): boolean {
+  /**
+   * Whether the thinned lists have ids, and the same ones on both sides. An id may repeat among the elements that were left out,
+   * so the record must show that an earlier write has taken the whole list apart by this field.
+   */
+  isFaithful([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
     if (this.#thinned.length === 0) return true;
     if (isJsonObject(old) && isJsonObject(next)) {
-      return Object.keys(old).every((name) =>
-        this.isFaithful(old[name] as Json, next[name] ?? null, rules.below(name)),
-      );
+      return Object.keys(old).every((name) => {
+        const below = trail.below(name);
+        return this.isFaithful([old[name] as Json, next[name] ?? null], below, node?.children?.get(below.token));
+      });
     }
     if (!this.#thinned.includes(old)) return true;
-    const apart = takeApart([old, next], rules.rule);
-    if (apart === undefined || !isKeyed(apart.shape)) return false;
-    // A `sku` or a `key` may repeat among the elements that were left out. The list is then matched by another field.
-    const isRival = (shape: Shape): boolean => shape !== apart.shape && partsIn(old, shape) !== undefined;
-    if (apart.shape !== "=id" && possibleShapes([old], rules.rule).some(isRival)) return false;
+    const apart = takeApart([old, next], trail.rules.rule);
+    if (apart === undefined || !isKeyed(apart.shape) || node?.shape !== apart.shape) return false;
     const [before, after] = (apart.parts as Parts[]).map((parts) => [...parts.keys()]) as [string[], string[]];
     return before.every((key, at) => key === after[at]);
   }

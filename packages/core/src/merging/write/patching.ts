@@ -10,6 +10,7 @@ import { keptExpiry } from "./kept-expiry.js";
 import { mergeVersions } from "../read/merge.js";
 import {
   applyPatch,
+  assignmentsOf,
   MERGE_PATCH_TYPE,
   parsePatch,
   patchRulesProblem,
@@ -19,7 +20,10 @@ import {
 import type { Step } from "../values/paths.js";
 import { recordChanges } from "./recording.js";
 import type { MergeRules } from "../values/rules.js";
-import type { Merge } from "../types.js";
+import type { Merge, OpenPath } from "../types.js";
+import type { CausalContext } from "../../versions/context.js";
+import { recordOfForgottenRead } from "./forgotten-reads.js";
+import type { Meaning } from "./question-writes.js";
 import { bytesOfText } from "../record/contents.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 
@@ -113,14 +117,19 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
 
 export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes"> {
   readonly written: Pick<Sibling, "value" | "contentType">;
+  /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
+  readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
 }
 
 /** The last step alone, for a write of a whole value. */
 export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
-  run: ({ versions, written, rules, changes }, { text, keyedHash, mergeText }) =>
-    ok(recordChanges(versions, written, rules, { text, keyedHash, mergeText, changes })),
+  run({ versions, written, rules, changes, forgotten }, { text, keyedHash, mergeText }) {
+    const options = { text, keyedHash, mergeText, changes };
+    if (forgotten === undefined) return ok(recordChanges(versions, written, rules, options));
+    return ok(recordOfForgottenRead(versions, { ...written, ...forgotten }, rules, options));
+  },
 };
 
 function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
@@ -129,13 +138,19 @@ function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
 }
 
-/** Tells the places of `value` to which a valid patch has assigned nothing. If it changes them, it increments, adds or removes. */
-export function relativeIn(patch: SentPatch, value: Json, text: TextCodec): (steps: readonly Step[]) => boolean {
-  const read = parsed(patch, text);
-  if (!read.ok || read.value.type === MERGE_PATCH_TYPE) return () => false;
-  const operations = read.value.operations.filter(({ verb }) => verb === "set");
-  const assigned = operations.length === 0 ? undefined : applyPatch(value, { ...read.value, operations });
-  return (steps) => assigned?.ok !== true || sameJson(valueAt(assigned.value, steps), valueAt(value, steps));
+/** A patch resolves the conflicts in what it assigns. Where it has assigned nothing, it increments, adds or removes. */
+export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): Meaning {
+  const read = parsed(sent, text);
+  if (!read.ok) return {};
+  const { value: patch } = read;
+  const assigns = assignmentsOf(patch, value);
+  const decides = ({ steps }: OpenPath): boolean => assigns(steps);
+  if (patch.type === MERGE_PATCH_TYPE) return { decides, isRelative: () => false };
+  const operations = patch.operations.filter(({ verb }) => verb === "set");
+  const assigned = operations.length === 0 ? undefined : applyPatch(value, { ...patch, operations });
+  const isRelative = (steps: readonly Step[]): boolean =>
+    assigned?.ok !== true || sameJson(valueAt(assigned.value, steps), valueAt(value, steps));
+  return { decides, isRelative };
 }
 
 /** Laid out like the value that it replaces. */

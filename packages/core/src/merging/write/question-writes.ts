@@ -1,6 +1,11 @@
 /**
- * What a write does to a question: it decides only if it replaces the disputed part itself. Any other edit is applied to each
- * candidate that it fits (I622, I906, decision 84).
+ * What a write does to a conflict. It closes one only if it says so, or if nothing is lost by it. Any other edit is applied to each
+ * candidate that it fits (I622, I906, decision 84). With the rule `sum`, and the ancestor 100:
+ *
+ *     candidates   500 and 99, which is shown
+ *     written 98   stays, between 499 and 98: the writer has sold one
+ *     written 500  closed: it is the other candidate
+ *     written 499  closed: it has the changes of both
  */
 import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
 import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
@@ -12,20 +17,19 @@ import type { MarkedCandidate, Question } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isWholeRule, type PathRule } from "../values/rules.js";
 import { afterDispute } from "../sequences/disputes.js";
-import { isTupleChange } from "../sequences/edits.js";
+import { isTupleChange } from "../sequences/tuples.js";
+import { hasChangesOfRival } from "../values/containment.js";
 import { matched } from "../sequences/matching.js";
-import { contentsOf, keysOfItems, sequenceKind } from "../sequences/sequence.js";
+import { contentsOf, keysOfItems, sequenceKind, sequenceOf } from "../sequences/sequence.js";
 import { takeApart } from "../values/shapes.js";
 import type { OpenPath, RecordOptions } from "../types.js";
 
 /** What a write means, beyond the difference between its value and the one that was shown. */
 export interface Meaning extends Pick<RecordOptions, "isIncremented"> {
-  /** A write decides the questions whose disputed parts it replaces, and these. */
+  /** The conflicts that the write says it resolves. */
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
-  /** Whether the write has only said what to add or remove at these steps. */
+  /** Only for a patch or a table's update: whether it has only said what to add or remove at these steps. Elsewhere it assigns. */
   readonly isRelative?: ((steps: readonly Step[]) => boolean) | undefined;
-  /** The value is the result of a function, so its change of a sum is an increment. Other writers assign the number. */
-  readonly isUpdate?: boolean | undefined;
 }
 
 /** The same for one question. */
@@ -47,12 +51,12 @@ export interface AfterWrite {
 
 export const DECIDING: Intent = { decides: true, isRelative: false, isCounted: () => false };
 
-export function intentAt(question: OpenPath, { decides, isRelative, isUpdate, isIncremented }: Meaning): Intent {
+export function intentAt(question: OpenPath, { decides, isRelative, isIncremented }: Meaning): Intent {
   const isAdded = (steps: readonly Step[]): boolean => isRelative?.(steps) === true || isIncremented?.(steps) === true;
   return {
     decides: decides?.(question) === true,
     isRelative: isAdded(question.steps),
-    isCounted: ({ steps }) => isUpdate === true || isAdded(steps),
+    isCounted: ({ steps }) => isRelative === undefined || isAdded(steps),
   };
 }
 
@@ -73,14 +77,14 @@ export function afterWrite(
   const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
   const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
 
-  let left = afterSequences([...rivals, own], shown, rule, { ...intent, decides });
+  let left = afterSequences(trail, rule, question, [...rivals, own], { ...intent, decides });
   if (left === undefined) {
     const isPartEdited = isEdited && !decides && typeof next === "object";
     const bare = rivals.map((rival) => ({ ...rival, provenance: undefined }));
     left = [...(isPartEdited ? bare.flatMap((rival) => edited(trail, question, rival, next, intent)) : bare), own];
   }
   if (decides || left.length === 1) {
-    const isTuple = isJsonList(next) && isTupleChange(contentsOf(shown.value), contentsOf(next));
+    const isTuple = isJsonList(next) && isNewTuple(shown, next);
     return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
   }
   // Otherwise release 0.3 would take the edited candidate for one that has replaced the others.
@@ -92,17 +96,20 @@ export function afterWrite(
  * or a text, or the write leaves such rivals as they are.
  */
 function afterSequences(
-  candidates: readonly MarkedCandidate[],
-  shown: MarkedCandidate,
+  { rules }: Trail,
   rule: PathRule | undefined,
+  question: Question,
+  candidates: readonly MarkedCandidate[],
   { decides, isRelative }: Intent,
 ): MarkedCandidate[] | undefined {
+  const shown = question.candidates.at(-1) as MarkedCandidate;
   const sequences = sequencesAmong(candidates, rule);
   const [own, last] = [candidates.at(-1), sequences.at(-1)];
   const kind = sequenceKind(last?.value, rule);
   if (last?.value === undefined || kind === undefined || (last !== own && (decides || own !== shown))) return undefined;
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
-  const after = afterDispute(start, sequences.slice(0, -1), last.value, kind, { decides, mayClose: !isRelative });
+  const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose: !isRelative };
+  const after = afterDispute(start, sequences.slice(0, -1), write);
   // A candidate is known by its list of versions, which its copies share.
   const stayed = new Map(
     [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
@@ -128,7 +135,12 @@ function replaces(trail: Trail, rule: PathRule | undefined, question: Question, 
   if (shown === null || !isOfKind(old, next)) return true;
   return isJsonObject(next)
     ? takeApart([old, next], rule) === undefined
-    : rule !== "set" && isTupleChange(contentsOf(old), contentsOf(next));
+    : rule !== "set" && isNewTuple(candidates.at(-1) as MarkedCandidate, next);
+}
+
+function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean {
+  const contents = contentsOf(value);
+  return isTupleChange(sequenceOf(contents, provenance)?.items ?? contents, contentsOf(next));
 }
 
 /** Such an edit often leaves what an older candidate has, and says nothing about a third. */
@@ -143,13 +155,13 @@ function withAllChanges({ ancestor, candidates }: Question, rule: PathRule | und
   return (amounts as Decimal[]).reduce((sum, amount) => addDecimals(sum, addDecimals(amount, start, -1)), start);
 }
 
-/** The texts, or the lists unless all of them have ids. */
+/** The texts, or the lists unless all of them have ids. Those that were merged as sequences stay so while they are in conflict. */
 function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule | undefined): MarkedCandidate[] {
   const sequences = candidates.filter(({ value }) => sequenceKind(value, rule) !== undefined);
   const values = sequences.flatMap(({ value, edited: was }) => (isJsonList(was?.from) ? [value, was.from] : [value]));
   const haveIds =
     values.some((value) => isJsonList(value) && value.length > 0) && takeApart(values, rule) !== undefined;
-  return haveIds ? [] : sequences;
+  return haveIds && !sequences.some(({ group, provenance }) => group && provenance) ? [] : sequences;
 }
 
 /** The rival with the write's edit; none if the written value has all its changes. */
@@ -162,7 +174,7 @@ function edited(
 ): MarkedCandidate[] {
   if (!isOfKind(rival.value, next)) return [rival];
   const value = rebased(trail, [candidates.at(-1)?.value, next], rival.value, intent.isCounted);
-  const withRival =
-    ancestor && !intent.isRelative ? rebased(trail, [ancestor.value, rival.value], next, () => true) : undefined;
-  return sameJson(value, next) || sameJson(withRival, next) ? [] : [{ ...rival, value, edited: { from: rival.value } }];
+  const isContained =
+    ancestor && !intent.isRelative && hasChangesOfRival([ancestor.value, rival.value, next], trail.rules);
+  return sameJson(value, next) || isContained === true ? [] : [{ ...rival, value, edited: { from: rival.value } }];
 }

@@ -1,4 +1,9 @@
-/** Applies an edit of one value to another that the writer was not shown, as far as it fits. */
+/**
+ * Applies an edit of one value to another that the writer was not shown, as far as it fits. It compares contents, and needs no record.
+ *
+ *     the edit   { "qty": 2, "tags": ["a"] }   to   { "qty": 3, "tags": ["a", "b"] }
+ *     applied    { "qty": 7, "tags": ["x"] }   to   { "qty": 8, "tags": ["x", "b"] }      with the rule `sum` for `/qty`
+ */
 import { addDecimals } from "../values/decimal.js";
 import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
 import { amountIn } from "../record/cursor.js";
@@ -55,23 +60,33 @@ export function isOfKind(value: Json | undefined, like: Json): boolean {
   return isJsonList(like) ? isJsonList(value) : isJsonObject(like) && isJsonObject(value);
 }
 
-/** What either has removed goes, and what either has inserted stays, once. */
+/** What either has removed goes, and what either has inserted stays. Two equal runs at one place count once, as in the merge. */
 function rebasedSequence(before: Json, after: Json, onto: Json): Json {
   const old = keysOfItems(contentsOf(before));
-  const [theirs, mine] = [onto, after].map((value, side) => {
-    const contents = contentsOf(value);
-    const places = matched(old, keysOfItems(contents));
-    return new Map(contents.map((content, at) => [places[at] === -1 ? `+${side} ${at}` : `${places[at]}`, content]));
-  }) as [Map<string, Content>, Map<string, Content>];
-  const inserted = new Map<string, number>();
-  for (const [id, { key }] of theirs) if (id.startsWith("+")) inserted.set(key, (inserted.get(key) ?? 0) + 1);
-  const items = interleaved([[...theirs.keys()], [...mine.keys()]]).flatMap((id) => {
-    const [their, my] = [theirs.get(id), mine.get(id)];
-    if (!id.startsWith("+")) return their && my ? [my] : [];
-    if (my === undefined) return [their as Content];
-    const duplicates = inserted.get(my.key) ?? 0;
-    inserted.set(my.key, duplicates - 1);
-    return duplicates > 0 ? [] : [my];
+  const [theirs, mine] = [onto, after].map((value) => editOf(old, contentsOf(value))) as [ListEdit, ListEdit];
+  const items = old.flatMap((_, place) => {
+    const [their = [], my = []] = [theirs.runs.get(place), mine.runs.get(place)];
+    const isSame = sameJson(keysOfItems(their), keysOfItems(my));
+    const kept = theirs.kept.has(place) ? (mine.kept.get(place) ?? []) : [];
+    return [...their, ...(isSame ? [] : my)].concat(kept);
   });
-  return typeof after === "string" ? valueOf(items, "text", lineEndOf([...mine.values()])) : valueOf(items, "list");
+  return typeof after === "string" ? valueOf(items, "text", lineEndOf(contentsOf(after))) : valueOf(items, "list");
+}
+
+/** By the places of the old items: those that stay, and the runs that were inserted behind their predecessors. */
+interface ListEdit {
+  readonly kept: ReadonlyMap<number, Content>;
+  readonly runs: ReadonlyMap<number, Content[]>;
+}
+
+function editOf(old: readonly string[], contents: readonly Content[]): ListEdit {
+  const edit = { kept: new Map<number, Content>(), runs: new Map<number, Content[]>() };
+  let next = 0;
+  for (const [at, place] of matched(old, keysOfItems(contents)).entries()) {
+    const content = contents[at] as Content;
+    if (place >= 0) edit.kept.set(place, content);
+    else if (edit.runs.get(next)?.push(content) === undefined) edit.runs.set(next, [content]);
+    if (place >= 0) next = place + 1;
+  }
+  return edit;
 }

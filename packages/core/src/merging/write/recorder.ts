@@ -3,7 +3,8 @@ import { addDecimals } from "../values/decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "../values/json.js";
 import { afterWrite, DECIDING, type AfterWrite } from "./question-writes.js";
 import { emptyLike } from "./rebasing.js";
-import { assignedTally } from "../record/assignments.js";
+import { assignedBy, isCounted, withCounters, withLists, type Counting } from "./creations.js";
+import { withElementEntries } from "../sequences/keyed-lists.js";
 import { birthKeeper } from "../record/births.js";
 import { carriedEntry, leftEntry } from "../record/carried.js";
 import { checksumOf } from "../record/checksum.js";
@@ -14,7 +15,6 @@ import type {
   ChangeNode,
   Copy,
   Earlier,
-  Entry,
   Kept,
   KeptValue,
   MarkedCandidate,
@@ -26,7 +26,7 @@ import { recordBytesMax } from "../record/room.js";
 import { seal } from "../record/sealing.js";
 import { bounded } from "../record/tally.js";
 import { ORDER, Trail } from "../record/trail.js";
-import { provenanceAfter, provenanceOfAppended } from "../sequences/edits.js";
+import { provenanceAfter } from "../sequences/edits.js";
 import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "../values/shapes.js";
 import { identitiesIn } from "../read/merge-path.js";
 import type { MergeVersion, RecordOptions } from "../types.js";
@@ -34,7 +34,6 @@ import { linesOf } from "../record/contents.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
 type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
-type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind">;
 
 /**
  * What a version does at a question: it carries a candidate, has decided, or has `left` the decision to another version of its write.
@@ -63,7 +62,12 @@ export class Recorder {
     const open = old.node?.open;
     const apart = open === "here" || old.isWhole ? undefined : takeApart([old.value, next], trail.rules.rule);
     if (apart !== undefined && (open === undefined || old.node?.shape === apart.shape)) {
-      return this.#changedParts(trail, old.shaped(apart.shape), apart.shape, apart.parts as [Parts, Parts]);
+      return this.#changedParts(
+        trail,
+        withElementEntries(trail, old, apart.shape),
+        apart.shape,
+        apart.parts as [Parts, Parts],
+      );
     }
     return open === undefined && sameJson(old.value, next) ? old.node : this.#replaced(trail, old, next, index);
   }
@@ -120,7 +124,7 @@ export class Recorder {
         ? { base: OWN, totals: question.totals }
         : undefined);
     const isAssigned = old.isWhole || this.options.isIncremented?.(trail.steps) === false;
-    const provenance = isAssigned ? undefined : isOpen ? carried?.provenance : provenanceAfter(old, next, rule);
+    const provenance = isAssigned ? undefined : isOpen ? carried?.provenance : provenanceAfter(trail, old, next, rule);
     const node = leafOf({
       marks: OWN,
       removals,
@@ -131,7 +135,10 @@ export class Recorder {
       tally,
       provenance: withName(provenance, this.options.receipt),
     });
-    return kept === ABSENT && tally === undefined ? created(trail, node, next, this.options) : node;
+    const counting = kept === ABSENT && tally === undefined ? withCounters(trail, node, next, this.options) : node;
+    // Programs write `list ??= []` also where `null` stands for a list that does not exist yet.
+    const isCreation = !isOpen && !old.isWhole && (old.value ?? null) === null;
+    return isCreation ? withLists(trail, counting, next, old.marks, this.options) : counting;
   }
 
   /** With the edits of the candidate since it was first carried: in a tally, or in the entries of its parts. */
@@ -198,38 +205,6 @@ export class Recorder {
  */
 function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
   return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };
-}
-
-/** One entry is enough for a new value with all its parts, unless counters among them need a place for their receipts. */
-export function created(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
-  const { receipt } = counting;
-  const entry = node.entry as Entry;
-  const tally = assignedBy(trail, counting);
-  if (tally !== undefined) return leafOf({ ...entry, tally });
-  if (isJsonList(value) && counting.isIncremented?.(trail.steps) === true)
-    return leafOf({ ...entry, provenance: provenanceOfAppended(value, (entry.earlier[0] as Earlier).since) });
-  if (receipt === undefined || !trail.rules.maySum) return node;
-  const own = isCounted(trail, counting) ? amountIn(value, trail.rules.rule) : undefined;
-  if (own !== undefined) {
-    const base = (entry.earlier[0] as Earlier).since;
-    return leafOf({ ...entry, earlier: entry.earlier.slice(0, 1), tally: { base, totals: [], own, receipt } });
-  }
-  const children = new Map<string, ChangeNode>();
-  for (const [name, member] of isJsonObject(value) ? Object.entries(value) : []) {
-    const below = trail.below(name);
-    const child = created(below, node, member, counting);
-    if (child !== node) children.set(below.token, child);
-  }
-  return children.size === 0 ? node : { entry, shape: "{}", children };
-}
-
-function assignedBy({ rules }: Trail, { isBlind }: Counting): Tally | undefined {
-  return isBlind === true && rules.has("sum") ? assignedTally(OWN, OWN_STAMP) : undefined;
-}
-
-function isCounted(trail: Trail, { isIncremented }: Counting): boolean {
-  const { rule } = trail.rules;
-  return rule === "sum" || (rule === "count" && isIncremented?.(trail.steps) === true);
 }
 
 function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receipt }: Counting): Tally | undefined {

@@ -12,7 +12,8 @@ import { boundOf, creationOf, leafOf } from "../record/record.js";
 import type { ChangeNode } from "../record/record.js";
 import { thinReceipts } from "../record/receipts.js";
 import { Trail } from "../record/trail.js";
-import { created, Recorder } from "./recorder.js";
+import { withCounters, withLists } from "./creations.js";
+import { Recorder } from "./recorder.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { MergeVersion, RecordOptions } from "../types.js";
 import { contentOf, recordOf } from "../record/contents.js";
@@ -76,17 +77,20 @@ function changedRecord(
 ): ChangeNode | undefined {
   const { text } = options;
   const only = versions.length === 1 ? versions[0] : undefined;
+  const record = only && recordOf(only, text);
+  const trail = Trail.root(RulesAt.root(rules), options);
   const few =
     only?.contentType === "application/json" && written.contentType === only.contentType
-      ? narrowed(only.value, written.value, RulesAt.root(rules), text)
+      ? narrowed(only.value, written.value, trail, record)
       : undefined;
   if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
-    return recordOf(only, text);
+    return record;
   const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
   if (next.kind === "bytes") return undefined;
-  const trail = Trail.root(RulesAt.root(rules), options);
-  if (versions.length === 0 && options.initial === undefined)
-    return created(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
+  if (versions.length === 0 && options.initial === undefined) {
+    const creation = withCounters(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
+    return withLists(trail, creation, next.value, OWN_PAST, options);
+  }
 
   let base: Cursor | undefined;
   if (versions.length === 0) {
@@ -98,7 +102,7 @@ function changedRecord(
     base = merged?.node && Cursor.root(merged.draft, merged.node);
   } else {
     const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
-    base = content.kind === next.kind ? Cursor.root(content.value, recordOf(only, text)) : undefined;
+    base = content.kind === next.kind ? Cursor.root(content.value, record as ChangeNode) : undefined;
   }
   const recorder = new Recorder(written, options, next.kind === "text");
   return base && recorder.changed(trail, base, next.value);

@@ -1,7 +1,7 @@
 /** Tells a form that was saved twice from two separate edits of one read (I629). */
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { RulesAt, takesNewest, type MergeRules, type PathRule } from "../values/rules.js";
-import { isTupleChange } from "../sequences/edits.js";
+import { isTupleChange } from "../sequences/tuples.js";
 import { contentsOf, sequenceKind, type Content } from "../sequences/sequence.js";
 import { inSameOrder, isKeyed, stepTo, takeApart } from "../values/shapes.js";
 

@@ -53,14 +53,16 @@ export function touchOf({ injectedBugs }: ExtensionParts, { plan, context }: Ext
   return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };
 }
 
-/** The new value, and what its writer had read. Without those versions there is no record, and never a guess. */
+/** The new value, and what its writer had read. If that is forgotten, the record does not guess what the write has changed. */
 export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, plan, context } = write;
-  const { value, contentType } = plan;
+  const { value, contentType, writer } = plan;
+  if (value === undefined) return undefined;
   const read = versionsRead(node, request.key.hash, context, [held], () => node.states.encode(held));
-  if (read === undefined || value === undefined) return undefined;
   const { merge = NO_RULES, changes } = node.buckets.configOf(request.key.id);
-  return { versions: read, written: { value, contentType }, rules: merge, changes };
+  const forgotten = read === undefined ? { context, writer } : undefined;
+  if (forgotten && held.siblings.every(({ dot }) => context.vector.covers(dot))) return undefined;
+  return { versions: read ?? held.siblings, written: { value, contentType }, rules: merge, changes, forgotten };
 }
 
 /** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. `stored` returns the state in this node's record. */

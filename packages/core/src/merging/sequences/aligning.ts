@@ -1,0 +1,85 @@
+/**
+ * Gives common identities to lists whose provenances have different starts, because their ids stopped being unique at different
+ * writes, or have not yet. That needs no common start if each item tells when it was inserted:
+ *
+ *     Ada   pen (write 3)   ink (write 5)
+ *     Bob   pen (write 3)   pen (write 6)
+ *
+ * The two pens of write 3 are one element. Each of the others is unknown to the other version, and so an insertion.
+ */
+import { coversAll, NO_MARKS, OWN, sameMarks } from "../record/marks.js";
+import { originOf, tagOf } from "../record/provenance.js";
+import { canonicalJson } from "../values/json.js";
+import type { PathRule } from "../values/rules.js";
+import { identityIn, possibleShapes } from "../values/shapes.js";
+import { reorderingOf } from "./keyed-lists.js";
+import { insertionOf, itemOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
+
+/** One element in all versions. */
+interface Element {
+  readonly index: number;
+  /** As the first version that has it does. */
+  readonly item: Item;
+  readonly version: VersionSequence;
+}
+
+/** Whether each item tells when it was inserted. */
+export function isDated({ revision, items }: Sequence): boolean {
+  return (
+    revision === 2 && items.slice(0, -1).every(({ born, firstBorn }) => born.length > 0 || firstBorn !== undefined)
+  );
+}
+
+/** The versions must be {@link isDated dated}. Their common start is the write that follows the merge. */
+export function withOneStart(versions: readonly VersionSequence[], rule: PathRule | undefined): VersionSequence[] {
+  const shapes = possibleShapes([[]], rule);
+  const labelOf = ({ key, value }: Item): string => {
+    const id = shapes.map((shape) => identityIn(value, shape)).find((each) => each !== undefined);
+    return id === undefined ? key : canonicalJson(id);
+  };
+  const [byTag, byLabel] = [new Map<number, Element>(), new Map<string, Element[]>()];
+  let count = 0;
+  const lists = versions.map((version) => {
+    const items = version.items.slice(0, -1);
+    const found = new Map<Item, Element>();
+    const taken = new Set<Element>();
+    const match = (find: (item: Item) => Element | undefined): void => {
+      for (const item of items) {
+        const element = found.has(item) ? undefined : find(item);
+        if (element === undefined || taken.has(element)) continue;
+        found.set(item, element);
+        taken.add(element);
+      }
+    };
+    const byId = (fits: (item: Item, element: Element) => boolean): void =>
+      match((item) => byLabel.get(labelOf(item))?.find((element) => !taken.has(element) && fits(item, element)));
+    const haveOneBirth = (item: Item, element: Element): boolean =>
+      sameMarks(insertionOf(item), insertionOf(element.item));
+
+    // The best evidence first, because several elements may have one id.
+    match((item) => (hasOwnTag(item) ? byTag.get(tagOf(item)) : undefined));
+    byId((item, element) => haveOneBirth(item, element) && item.key === element.item.key);
+    byId(haveOneBirth);
+    byId(
+      (item, element) =>
+        coversAll(version.clock, insertionOf(element.item)) && coversAll(element.version.clock, insertionOf(item)),
+    );
+    return items.map((item) => {
+      const element = found.get(item) ?? { index: count++, item, version };
+      if (hasOwnTag(item)) byTag.set(tagOf(item), element);
+      if (element.item === item && byLabel.get(labelOf(item))?.push(element) === undefined)
+        byLabel.set(labelOf(item), [element]);
+      const past = { firstBorn: insertionOf(item), changed: marksOf(item, version), disputed: item.disputed };
+      return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past });
+    });
+  });
+  return versions.map((version, at) => {
+    const items = [...(lists[at] as Item[]), itemOf(version.items.at(-1) as Item, originOf(NO_MARKS, count))];
+    return { ...version, since: OWN, isExact: true, reordered: reorderingOf(version), gone: [], items };
+  });
+}
+
+/** The tags of the first items mean something only within one start, and a moved item may be one of them. */
+function hasOwnTag({ born, firstBorn }: Item): boolean {
+  return born.length > 0 && firstBorn === undefined;
+}

@@ -1,0 +1,79 @@
+/**
+ * Finds the insertions that are one change. Items that merely look alike are not: two sales of a pen are two sales. Only these count once:
+ *
+ * - what two attempts of one write have inserted, on both sides of a network partition;
+ * - two concurrent runs at one place that are equal as a whole, as in git.
+ *
+ *     Ada   x y       Ada   x y
+ *     Bob   x y       Bob   x z
+ *           x y             x y x z
+ */
+import { tagOf } from "../record/provenance.js";
+import type { Item, VersionSequence } from "./sequence.js";
+import { knows, type Slot } from "./slots.js";
+
+type Versions = readonly VersionSequence[];
+
+/** Changes the slots. */
+export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
+  const named = slots.filter((slot) => !slot.isDisputed && slot.item !== undefined && slot.item.name !== 0);
+  // The item of one attempt must not return where a version has since removed or replaced that of the other.
+  const past = versions.map(
+    ({ gone, items }) => new Set([...gone, ...items.filter(({ name, changed }) => name && changed.length).map(tagOf)]),
+  );
+  for (const slot of named) {
+    const { item, items } = slot as Slot & { readonly item: Item };
+    const isOutdated = past.some((tags, at) => items[at] === undefined && tags.has(tagOf(item)));
+    if (isOutdated && item.changed.length === 0) clear(slot);
+  }
+  const first = new Map<string, Slot[]>();
+  for (const slot of named.filter(isInsertion)) {
+    const name = `${tagOf(slot.item as Item)} ${slot.item?.key}`;
+    const equal = first.get(name) ?? [];
+    const other = equal.find((each) => areConcurrent(each, slot, versions));
+    const kept = other === undefined ? slot : join(other, slot, other.id < slot.id ? other : slot);
+    first.set(name, [...equal.filter((each) => each !== other), kept]);
+  }
+}
+
+/** `near`: neighbouring insertions. A version's run, compared with another's, is what it has of them and the other lacks. */
+export function dropEqualRuns(near: readonly Slot[], versions: Versions): void {
+  const writers = [...versions.keys()].filter((at) => near.some(({ items }) => items[at]));
+  const runOf = (one: number, other: number): Slot[] => near.filter(({ items }) => items[one] && !items[other]);
+  for (const [place, one] of writers.entries()) {
+    for (const other of writers.slice(0, place)) {
+      const [a, b] = [runOf(other, one), runOf(one, other)];
+      const isPair = (slot: Slot, at: number): boolean =>
+        slot.item?.key === b[at]?.item?.key && areConcurrent(slot, b[at] as Slot, versions);
+      if (a.length !== b.length || a.length === 0 || !a.every(isPair)) continue;
+      const [first, second] = (a[0] as Slot).id < (b[0] as Slot).id ? [a, b] : [b, a];
+      for (const [at, slot] of first.entries()) join(slot, second[at] as Slot, slot);
+    }
+  }
+}
+
+export function isInsertion({ item, items, isDisputed }: Slot): boolean {
+  return item !== undefined && !isDisputed && items.includes(undefined);
+}
+
+/** Whether no version that has one of the items has seen the other. */
+function areConcurrent(a: Slot, b: Slot, versions: Versions): boolean {
+  const isUnknownTo = (one: Slot, other: Slot): boolean => {
+    const owner = versions[one.standing[0] as number] as VersionSequence;
+    return versions.every((each, at) => !other.items[at] || (!one.items[at] && !knows(each, one.item as Item, owner)));
+  };
+  return isUnknownTo(a, b) && isUnknownTo(b, a);
+}
+
+/** Makes one item of both, in the slot `into`. All merges keep the lower identity, so no two of them remove each other's. */
+function join(a: Slot, b: Slot, into: Slot): Slot {
+  const [kept, dropped] = a.id < b.id ? [a, b] : [b, a];
+  const items = kept.items.map((item, at) => item ?? dropped.items[at]);
+  const joined = { id: kept.id, item: kept.item, items, standing: [...kept.standing, ...dropped.standing] };
+  clear(into === a ? b : a);
+  return Object.assign(into, joined);
+}
+
+function clear(slot: Slot): void {
+  Object.assign(slot, { item: undefined, items: slot.items.map(() => undefined), standing: [] });
+}

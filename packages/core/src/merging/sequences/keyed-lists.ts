@@ -1,0 +1,69 @@
+/**
+ * A list is merged by its ids only while they are unique. When a `sku` appears a second time, the list becomes a sequence, and later it
+ * may become a list with ids again. Both records say when each element was inserted and last changed, so one is made of the other:
+ *
+ *     entries      sku=pen: created by write 3    sku=ink: created by write 5, qty changed by write 8
+ *     provenance   firstBorn 3, changed 3         firstBorn 5, changed 8
+ */
+import { birthOf, bornAt } from "../record/births.js";
+import { carriesAny, marksOfChanges } from "../record/carried.js";
+import { Cursor } from "../record/cursor.js";
+import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
+import { originOf } from "../record/provenance.js";
+import { boundOf, leafOf, type ChangeNode, type Entry } from "../record/record.js";
+import { ORDER, type Trail } from "../record/trail.js";
+import { isJsonList } from "../values/json.js";
+import { isKeyed, partsIn, stepTo, takeApart, type Shape } from "../values/shapes.js";
+import { contentsOf, firstSequence, insertionOf, isMoved, itemOf, marksOf, sequenceOf } from "./sequence.js";
+import type { Item, Sequence } from "./sequence.js";
+
+/** Undefined unless the value is a list with ids. */
+export function sequenceOfElements(trail: Trail, list: Cursor): Sequence | undefined {
+  const shape = isJsonList(list.value) ? shapeOf(trail, list) : undefined;
+  if (shape === undefined || !isKeyed(shape)) return undefined;
+  const { node, forParts } = list.shaped(shape);
+  const sequence = firstSequence(contentsOf(list.value), list.marks, false);
+  const elements = Array.from(partsIn(list.value, shape) ?? [], ([key, element], index) => {
+    const at = new Cursor(element, node?.children?.get(trail.below(stepTo(shape, key, element)).token), forParts);
+    const disputed = carriesAny(at) ? marksOfChanges(at) : NO_MARKS;
+    const origin = { ...originOf(NO_MARKS, index), firstBorn: insertionIn(at.entry), changed: at.marks, disputed };
+    return itemOf(sequence.items[index] as Item, origin);
+  });
+  const reordered = node?.children?.get(ORDER)?.entry?.marks ?? NO_MARKS;
+  return { ...sequence, revision: 2, reordered, items: [...elements, sequence.items.at(-1) as Item] };
+}
+
+function shapeOf({ rules }: Trail, { value, node }: Cursor): Shape | undefined {
+  return node?.shape && partsIn(value, node.shape) ? node.shape : takeApart([value], rules.rule)?.shape;
+}
+
+/** If it is not known, every version counts as having seen it. So the element may cause a conflict, but is never doubled. */
+function insertionIn(entry: Entry): Marks {
+  return entry.isExact && entry.earlier[0]?.kept.kind === "absent" ? entry.marks : (birthOf(entry) ?? NO_MARKS);
+}
+
+/** The cursor for taking the value apart in this shape, with an entry for each element if it was a sequence until now. */
+export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cursor {
+  const { value, node, above, entry } = list;
+  const isSequence = node?.children === undefined && node?.entry?.provenance?.revision === 2 && isKeyed(shape);
+  const sequence = isSequence ? sequenceOf(contentsOf(value), entry.provenance) : undefined;
+  if (sequence === undefined || sequence.items.length === 1) return list.shaped(shape);
+  const children = new Map<string, ChangeNode>();
+  const changedBy = (marks: Marks): Entry => ({ ...boundOf(marks, marks, entry.stamp), isExact: true });
+  for (const [index, [key, element]] of [...(partsIn(value, shape) ?? [])].entries()) {
+    const item = sequence.items[index] as Item;
+    const [marks, birth] = [marksOf(item, sequence), insertionOf(item)];
+    const earlier = bornAt(birth.length > 0 ? birth : undefined);
+    children.set(trail.below(stepTo(shape, key, element)).token, leafOf({ ...changedBy(marks), earlier }));
+  }
+  const reordered = reorderingOf(sequence);
+  if (reordered.length > 0) children.set(ORDER, leafOf(changedBy(reordered)));
+  // Any of its writes may have removed elements.
+  const own = { ...boundOf(sequence.since, list.marks, entry.stamp), isShallow: true };
+  return new Cursor(value, { entry: own, shape, children }, above);
+}
+
+/** The last writes that have moved its elements. */
+export function reorderingOf({ reordered, items }: Sequence): Marks {
+  return unionOf([reordered, ...items.filter(isMoved).map(({ born }) => born)]);
+}

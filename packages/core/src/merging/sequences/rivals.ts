@@ -1,0 +1,107 @@
+/**
+ * Prepares the candidates of a conflict about a list or a text for a write. Afterwards they all have the same undisputed items, with
+ * the same identities, and differ only in the disputed items between those:
+ *
+ *     shown   book  [pen]       lamp
+ *     rival   book  [ink  cup]  lamp
+ */
+import { OWN } from "../record/marks.js";
+import { originOf } from "../record/provenance.js";
+import type { MarkedCandidate } from "../record/record.js";
+import { matched } from "./matching.js";
+import { contentsOf, firstSequence, idOf, itemOf, keysOfItems, sequenceOf, undisputed } from "./sequence.js";
+import type { Item, Sequence } from "./sequence.js";
+import { mayHaveOneStart } from "./slots.js";
+
+/** The disputed items of a candidate, by the number of other items before them, which is the same in all candidates. */
+export type Disputes = ReadonlyMap<number, readonly Item[]>;
+
+/** A candidate, taken apart. */
+export interface Disputing {
+  readonly candidate: MarkedCandidate;
+  readonly sequence: Sequence;
+  readonly disputes: Disputes;
+}
+
+/** The shown candidate comes first, and then its rivals, the oldest first. */
+export function disputing(shown: MarkedCandidate, all: readonly MarkedCandidate[]): [Disputing, ...Disputing[]] {
+  const rivals = all.some(({ group }) => group !== undefined) && !areOfOneMerge(shown, all) ? needed(shown, all) : all;
+  const candidates = [shown, ...rivals];
+  return aligned(shown, rivals).map((sequence, at) => ({
+    candidate: candidates[at] as MarkedCandidate,
+    sequence,
+    disputes: disputesOf(sequence),
+  })) as [Disputing, ...Disputing[]];
+}
+
+function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandidate[]): boolean {
+  return group !== undefined && rivals.every((rival) => rival.group === group);
+}
+
+/**
+ * Writes that have given a question different identities have each made all its candidates again. Those that only combine the
+ * differences of others go, or they would double with each such race.
+ */
+function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): MarkedCandidate[] {
+  const keysIn = ({ value }: MarkedCandidate): Set<string> => new Set(keysOfItems(contentsOf(value)));
+  const own = keysIn(shown);
+  const differences = rivals.map((rival) => {
+    const keys = keysIn(rival);
+    return { rival, left: [...new Set([...keys, ...own])].filter((key) => keys.has(key) !== own.has(key)) };
+  });
+  const kept = new Set(differences.flatMap(({ rival, left }) => (left.length === 0 ? rival : [])));
+  for (;;) {
+    const most = differences.reduce((a, b) => (b.left.length > a.left.length ? b : a));
+    if (most.left.length === 0) return rivals.filter((rival) => kept.has(rival));
+    kept.add(most.rival);
+    const covered = new Set(most.left);
+    for (const each of differences) each.left = each.left.filter((key) => !covered.has(key));
+  }
+}
+
+/** The candidates with the identities of the shown one. If the merge has not given a rival those, its contents tell what it shares. */
+function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
+  const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
+  // A later write of a rival must not take the identities that it gets here for its own.
+  const isKept =
+    own !== undefined &&
+    others.every(
+      (other, at) => areOfOneMerge(shown, rivals.slice(at, at + 1)) || !other || !mayHaveOneStart(own, other),
+    );
+  const base = isKept ? own : firstSequence(contentsOf(shown.value), shown.marks, true);
+  const placeById = new Map(base.items.map((item, at) => [idOf(item), at]));
+  const compared = rivals.map((rival, at) => {
+    const merged = isKept && areOfOneMerge(shown, [rival]) ? others[at]?.items : undefined;
+    const contents = merged ?? contentsOf(rival.value);
+    const places =
+      merged?.map((item) => (item.disputed.length > 0 ? -1 : (placeById.get(idOf(item)) ?? -1))) ??
+      matched(keysOfItems(base.items), keysOfItems(contents));
+    return { rival, merged, contents, places };
+  });
+  const sets = compared.map(({ places }) => new Set(places));
+  const isShared = (place: number): boolean => place >= 0 && sets.every((set) => set.has(place));
+  const hasMerged = compared.some(({ merged }) => merged !== undefined);
+  const disputedBy = (item: Item, { marks }: MarkedCandidate, isMerged: boolean): Item =>
+    isMerged && item.disputed.length > 0 ? item : { ...item, disputed: marks.length > 0 ? marks : OWN };
+
+  const items = base.items.map((item, at) => (isShared(at) ? undisputed(item) : disputedBy(item, shown, hasMerged)));
+  const rest = compared.map(({ rival, merged, contents, places }) => {
+    let index = 0;
+    return contents.map((content, at) => {
+      const place = places[at] as number;
+      const item = itemOf(content, merged?.[at] ?? items[place] ?? originOf(OWN, index++));
+      return isShared(place) ? item : disputedBy(item, rival, merged !== undefined);
+    });
+  });
+  return [items, ...rest].map((each) => ({ ...base, items: each }));
+}
+
+function disputesOf({ items }: Sequence): Disputes {
+  const disputes = new Map<number, Item[]>();
+  let place = 0;
+  for (const item of items) {
+    if (item.disputed.length === 0) place++;
+    else if (disputes.get(place)?.push(item) === undefined) disputes.set(place, [item]);
+  }
+  return disputes;
+}

@@ -1,0 +1,42 @@
+/**
+ * Tells a tuple of numbers, whose places have a meaning, from a series of numbers. Mixing two edits of the point `[3, 4]` would
+ * give a point that neither writer meant, but `[...readings, 9].slice(-4)` only removes and appends:
+ *
+ *     [3, 4]         to [4, 5]         a new tuple
+ *     [5, 6, 7, 8]   to [5, 6, 0, 8]   a new tuple
+ *     [5, 6, 7, 8]   to [6, 7, 8, 9]   shifted by 1
+ */
+import { isJsonNumber } from "../values/json.js";
+import type { Content, Item } from "./sequence.js";
+
+/** Bounds the search in a long list of equal numbers. */
+const STEPS_MAX = 1_000_000;
+
+/** Items of a sequence, or contents whose past is not known. */
+type Old = readonly (Content & Partial<Pick<Item, "born">>)[];
+
+export function isTupleChange(old: Old, next: readonly Content[]): boolean {
+  return areEquallyManyNumbers(old, next) && shiftOf(old, next) === 0;
+}
+
+/** By how many places the numbers have moved toward the start, or if negative toward the end. 0 for any other change. */
+export function shiftOf(old: Old, next: readonly Content[]): number {
+  if (!areEquallyManyNumbers(old, next)) return 0;
+  const length = old.length - 1;
+  const inPlace = old.filter(({ key }, at) => key === next[at]?.key).length - 1;
+  // A list to which numbers were appended before is a series. In any other, the shift must explain more than the places do.
+  const keptMin = old.some(({ born }) => born?.length) ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
+  const follows = (rest: Old, start: Old, by: number): boolean =>
+    rest.slice(by, length).every(({ key }, at) => key === start[at]?.key);
+  for (let by = 1; by <= Math.min(length - keptMin, STEPS_MAX / length); by++) {
+    if (follows(old, next, by)) return by;
+    if (follows(next, old, by)) return -by;
+  }
+  return 0;
+}
+
+function areEquallyManyNumbers(old: Old, next: readonly Content[]): boolean {
+  const areNumbers = (items: readonly Content[]): boolean =>
+    items.slice(0, -1).every(({ value }) => isJsonNumber(value));
+  return old.length === next.length && areNumbers(old) && areNumbers(next);
+}

@@ -1,0 +1,80 @@
+/**
+ * Tells whether a value has the changes of a conflicting one, so that nothing is lost if that is dropped.
+ *
+ *     ancestor   "meet on Monday"
+ *     rival      "meet on Monday at noon"
+ *     written    "we meet on Tuesday at noon"      has them: "at" and "noon"
+ *     written    "we meet on Tuesday"              does not
+ */
+import { canonicalJson, isJsonList, sameJson, type Json } from "./json.js";
+import type { RulesAt } from "./rules.js";
+import { inSameOrder, isKeyed, stepTo, takeApart, type Parts } from "./shapes.js";
+
+type Values = readonly [ancestor: Json | undefined, rival: Json | undefined, written: Json | undefined];
+type Counts = ReadonlyMap<string, number>;
+
+const WORDS = /[\p{L}\p{M}\p{N}]+/gu;
+const SYMBOLS = /[^\p{L}\p{M}\p{N}\s]/gu;
+
+export function hasChangesOfRival(values: Values, rules: RulesAt): boolean {
+  const [ancestor, rival, written] = values;
+  if (sameJson(ancestor, rival) || sameJson(rival, written)) return true;
+  if (typeof rival === "string" && typeof written === "string")
+    return hasWords(typeof ancestor === "string" ? ancestor : "", rival, written);
+  const apart = takeApart(ancestor === undefined ? [rival, written] : [rival, written, ancestor], rules.rule);
+  if (apart === undefined) return hasElements(values);
+
+  const { shape } = apart;
+  const [theirs, ours, old = new Map<string, Json>()] = apart.parts as [Parts, Parts, Parts?];
+  const isOrdered = (other: Parts): boolean => inSameOrder([...theirs.keys()], [...other.keys()]);
+  if (isKeyed(shape) && !isOrdered(old) && !isOrdered(ours)) return false;
+  return [...new Map([...old, ...theirs])].every(([key, part]) =>
+    hasChangesOfRival([old.get(key), theirs.get(key), ours.get(key)], rules.below(stepTo(shape, key, part))),
+  );
+}
+
+/** The added words decide. A rival that has added none is judged by its punctuation, and by what it has removed. */
+function hasWords(...texts: readonly [string, string, string]): boolean {
+  const tokens = (...patterns: RegExp[]): [Counts, Counts, Counts] =>
+    texts.map((text) => countsOf(patterns.flatMap((each) => text.match(each) ?? []))) as never;
+  const [old, theirs, ours] = tokens(WORDS);
+  const added = moreIn(theirs, old);
+  if (added.length === 0) return hasDifferences(...tokens(WORDS, SYMBOLS));
+  return added.every((word) => (ours.get(word) ?? 0) >= (theirs.get(word) as number));
+}
+
+function hasElements([ancestor = [], rival, written]: Values): boolean {
+  if (!isJsonList(ancestor) || !isJsonList(rival) || !isJsonList(written)) return false;
+  const counts = (list: readonly Json[]): Counts => countsOf(list.map(canonicalJson));
+  return hasDifferences(counts(ancestor), counts(rival), counts(written));
+}
+
+/** False if the rival has only changed the order, which counts cannot show. */
+function hasDifferences(old: Counts, theirs: Counts, ours: Counts): boolean {
+  const [added, removed] = [moreIn(theirs, old), moreIn(old, theirs)];
+  const lead = (token: string): number => (ours.get(token) ?? 0) - (theirs.get(token) ?? 0);
+  return (
+    added.length + removed.length > 0 &&
+    added.every((each) => lead(each) >= 0) &&
+    removed.every((each) => lead(each) <= 0)
+  );
+}
+
+/** The runs of characters between the spaces of `other` that `text` lacks, in their order. */
+export function wordsMissingIn(text: string, other: string): string[] {
+  const left = countsOf(text.split(/\s+/));
+  return other.split(/\s+/).filter((word) => {
+    left.set(word, (left.get(word) ?? 0) - 1);
+    return word !== "" && (left.get(word) as number) < 0;
+  });
+}
+
+function countsOf(tokens: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const token of tokens) counts.set(token, (counts.get(token) ?? 0) + 1);
+  return counts;
+}
+
+function moreIn(counts: Counts, others: Counts): string[] {
+  return [...counts].flatMap(([token, count]) => (count > (others.get(token) ?? 0) ? token : []));
+}

@@ -1,0 +1,79 @@
+/** Makes whole values from the draft of a merge and the candidates of its conflicts. */
+import { joinWholes } from "../read/joining.js";
+import { keysOf } from "../read/orders.js";
+import { Cursor } from "../record/cursor.js";
+import { unionOf } from "../record/marks.js";
+import { leafOf, type ChangeNode, type MarkedCandidate, type Question } from "../record/record.js";
+import { ORDER, type Trail } from "../record/trail.js";
+import { sequenceOfElements } from "../sequences/keyed-lists.js";
+import { provenanceOf } from "../sequences/sequence.js";
+import { isJsonList, type Json } from "../values/json.js";
+import { interleaved, partsIn, putTogether, stepTo, takeApart } from "../values/shapes.js";
+
+export type Choice = (question: Question) => MarkedCandidate | undefined;
+
+/** The draft of a merge with other candidates, in one pass however many they are. */
+export function withCandidates(
+  trail: Trail,
+  draft: Json | undefined,
+  node: ChangeNode | undefined,
+  pick: Choice,
+): Json | undefined {
+  if (node?.question !== undefined) return (pick(node.question) ?? { value: draft }).value;
+  if (node?.open === undefined || node.shape === undefined) return draft;
+  const { shape, children } = node;
+  const parts = [...(partsIn(draft, shape) ?? [])].flatMap(([key, part]) => {
+    const below = trail.below(stepTo(shape, key, part));
+    const value = withCandidates(below, part, children?.get(below.token), pick);
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  const order = children?.get(ORDER)?.question;
+  const picked = order && pick(order);
+  if (picked === undefined) return putTogether(shape, parts);
+  // Elements that the candidate lacks stay behind their predecessors.
+  const byKey = new Map(parts);
+  const keys = interleaved([keysOf(picked.value), [...byKey.keys()]]).filter((key) => byKey.has(key));
+  return keys.map((key) => byKey.get(key) as Json);
+}
+
+/**
+ * A conflict at `/lines/sku=pen/qty` has no path any more once the write adds a second pen. It must not end with that, so it
+ * becomes a conflict about `/lines`. Changes the record of `draft`, and returns it.
+ */
+export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json | undefined): ChangeNode | undefined {
+  const { value, node, forParts } = draft;
+  if (node?.open !== "below" || node.shape === undefined) return node;
+  const { shape, children } = node;
+  if (isJsonList(value) && isJsonList(written) && takeApart([value, written], trail.rules.rule)?.shape !== shape)
+    return { ...leafOf(joinWholes([draft], false)), open: "here", question: questionOfList(trail, draft) };
+  const next = partsIn(written, shape);
+  for (const [key, part] of partsIn(value, shape) ?? []) {
+    const below = typeof part === "object" ? trail.below(stepTo(shape, key, part)) : undefined;
+    const child =
+      below && withConflictsOfLists(below, new Cursor(part, children?.get(below.token), forParts), next?.get(key));
+    if (child !== undefined) children?.set((below as Trail).token, child);
+  }
+  return node;
+}
+
+/** Its newest candidate has the newest of each conflict in the list, the one before has the second newest, and so on. */
+function questionOfList(trail: Trail, { value: draft, node, above }: Cursor): Question {
+  const questions = questionsIn(node);
+  const length = questions.reduce((most, { candidates }) => Math.max(most, candidates.length), 0);
+  const candidates = Array.from({ length }, (_, age): MarkedCandidate => {
+    const value = withCandidates(trail, draft, node, (each) => each.candidates.at(-1 - age) ?? each.candidates.at(-1));
+    const parts = questions.flatMap((each) => each.candidates.at(-1 - age) ?? []);
+    const newest = parts.reduce((a, b) => (b.stamp > a.stamp ? b : a));
+    const [marks, origin] = [unionOf(parts.map((each) => each.marks)), unionOf(parts.map((each) => each.origin))];
+    const sequence = age === 0 ? sequenceOfElements(trail, new Cursor(value, node, above)) : undefined;
+    const provenance = sequence && provenanceOf(sequence);
+    return { ...newest, value, marks, origin, provenance, group: undefined, parts: undefined };
+  });
+  const place = { path: trail.pointer, steps: trail.steps };
+  return { ...place, kind: "conflict", ancestor: undefined, candidates: candidates.reverse(), totals: [] };
+}
+
+function questionsIn(node: ChangeNode | undefined): Question[] {
+  if (node?.question !== undefined) return [node.question];
+  return node?.open === undefined ? [] : [...(node.children?.values() ?? [])].flatMap(questionsIn);
+}

@@ -1,0 +1,83 @@
+/**
+ * The record of a save whose read nobody remembers. It cannot say what the save has changed. The records of the other versions
+ * tell that for most paths, but not for one that they have changed three times:
+ *
+ *     read, and forgotten   { "phone": 1, "city": "Rome" }
+ *     since then            { "phone": 1, "city": "Oslo" }     after Paris and Bern
+ *     saved                 { "phone": 2, "city": "Rome" }
+ *
+ * `/city` is a conflict. Its newest candidate is shown, and that would be Rome, which the writer has probably not touched. So this
+ * record dates Rome back to the read. It says nothing else, and so claims no more than no record does.
+ */
+import type { Stamp } from "../../base/hlc.js";
+import type { CausalContext } from "../../versions/context.js";
+import { mergeVersions } from "../read/merge.js";
+import { withFront } from "../record/codec.js";
+import { fitted } from "../record/fitting.js";
+import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
+import { boundOf, leafOf, type ChangeNode } from "../record/record.js";
+import { ORDER, Trail } from "../record/trail.js";
+import type { MergeVersion, Place, RecordOptions } from "../types.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
+import type { Shape } from "../values/shapes.js";
+
+export interface ForgottenSave extends Pick<MergeVersion, "value" | "contentType"> {
+  readonly context: CausalContext;
+  readonly writer: string | undefined;
+}
+
+/** Among more versions, the merge would cost each such save too much. */
+const VERSIONS_MAX = 32;
+/** No member has this instance. */
+const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
+
+/** `standing`: the key's versions before the save. Undefined if no path needs it. */
+export function recordOfForgottenRead(
+  standing: readonly MergeVersion[],
+  { value, contentType, context, writer }: ForgottenSave,
+  rules: MergeRules,
+  options: RecordOptions,
+): Uint8Array | undefined {
+  const others = standing.filter(({ deleted, dot }) => deleted !== true && !context.vector.covers(dot));
+  if (options.changes === "off" || others.length > VERSIONS_MAX || !others.some(({ changes }) => changes))
+    return undefined;
+  const newest = Math.max(...others.map(({ stamp }) => stamp));
+  const save = { dot: DOT, clock: context.vector.with(DOT), stamp: (newest + 1) as Stamp, value, contentType };
+  const merge = mergeVersions([...others, { ...save, origin: { context: true } }], rules, options);
+  const unknown = merge.open.filter(({ kind }) => kind === "unknown");
+  const changed = unknown.length === 0 ? [] : merge.changed().map((paths) => new Set(paths.map(({ path }) => path)));
+
+  const root = leafOf(boundOf(OWN, OWN, OWN_STAMP));
+  const trail = Trail.root(RulesAt.root(rules), options);
+  let latest: number | undefined;
+  for (const { candidates, ...place } of unknown) {
+    const own = candidates.find(({ versions }) => versions.includes(others.length));
+    const known = candidates.findLast(
+      (each) => each !== own && each.versions.some((at) => changed[at]?.has(place.path)),
+    );
+    if (own === undefined || known === undefined) continue;
+    const stamp = Math.min(context.stamp, known.stamp - 1);
+    nodeAt(root, trail, place).entry = { ...boundOf(OWN, OWN, stamp), isAbsent: own.value === undefined };
+    latest = Math.max(latest ?? 0, stamp);
+  }
+  if (latest === undefined) return undefined;
+  const encoding = { newest, valueBytes: value.length, text: options.text };
+  const writers = writer === undefined ? [] : [{ stamp: latest, writer }];
+  return withFront(root, fitted(root, { ...encoding, read: NO_MARKS }), writers, encoding);
+}
+
+/** Adds the nodes that are missing on the way. */
+function nodeAt(root: ChangeNode, from: Trail, { steps, order }: Place): ChangeNode {
+  let [node, trail] = [root, from];
+  const enter = (shape: Shape, token: string): void => {
+    const child = node.children?.get(token) ?? { entry: undefined, shape: undefined, children: undefined };
+    Object.assign(node, { shape, children: (node.children ?? new Map<string, ChangeNode>()).set(token, child) });
+    node = child;
+  };
+  for (const step of steps) {
+    trail = trail.below(step);
+    enter(typeof step === "string" ? "{}" : step.by === undefined ? "[]" : `=${step.by}`, trail.token);
+  }
+  if (order !== undefined) enter(`=${order.by}`, ORDER);
+  return node;
+}
