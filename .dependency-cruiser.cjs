@@ -167,8 +167,8 @@ module.exports = {
       name: "the-oracle-knows-no-merge",
       comment: "so that it cannot share a mistake of the product",
       severity: "error",
-      from: { path: "^packages/simulator/src/applications/(oracle|evidence|loss-story)\\.ts$" },
-      to: { pathNot: "^packages/simulator/src/(applications/(evidence|loss-story)|run/result)\\.ts$" },
+      from: { path: "^packages/simulator/src/applications/oracle/" },
+      to: { pathNot: "^packages/simulator/src/(applications/oracle/|run/result\\.ts$)" },
     },
     {
       name: "console-imports-only-types",

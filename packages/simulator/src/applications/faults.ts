@@ -3,7 +3,7 @@ import type { Rng } from "@kvorum/core";
 import { sleep, until, type Errand } from "../workload/errands.js";
 import type { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";
-import type { Cut } from "./evidence.js";
+import type { Cut } from "./oracle/evidence.js";
 
 /** What a batch of runs must have met. */
 export const applicationFaults = ["split", "link-cut", "stop", "kill", "join", "leave"] as const;

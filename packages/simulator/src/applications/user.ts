@@ -2,7 +2,7 @@
 import { KvorumError, type Document, type Documents, type Operations } from "@kvorum/client";
 import type { Timeline } from "../world/timeline.js";
 import { EPOCH_MS } from "../world/wall-clock.js";
-import { sightText, without, writeText, type Evidence, type Sight, type Trace, type Write } from "./evidence.js";
+import { sightText, without, writeText, type Evidence, type Sight, type Trace, type Write } from "./oracle/evidence.js";
 import { sleep } from "./virtual-time.js";
 
 export interface Desk<T> {

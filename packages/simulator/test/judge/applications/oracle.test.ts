@@ -1,12 +1,12 @@
 /** The oracle of the four applications reports each kind of loss, and accepts what users have asked for (I910, I911). */
 import { Rng } from "@kvorum/core";
 import { describe, expect, it } from "vitest";
-import { cart } from "../../../src/applications/cart.js";
-import type { Evidence, Sight, Write } from "../../../src/applications/evidence.js";
-import { forms } from "../../../src/applications/forms.js";
-import { notes } from "../../../src/applications/notes.js";
-import { judgeDocument } from "../../../src/applications/oracle.js";
-import { sale, stock, stocktake, tracesInStock } from "../../../src/applications/stock.js";
+import { cart } from "../../../src/applications/programs/cart.js";
+import type { Evidence, Sight, Write } from "../../../src/applications/oracle/evidence.js";
+import { forms } from "../../../src/applications/programs/forms.js";
+import { notes } from "../../../src/applications/programs/notes.js";
+import { judgeDocument } from "../../../src/applications/oracle/oracle.js";
+import { sale, stock, stocktake, tracesInStock } from "../../../src/applications/programs/stock.js";
 import { User } from "../../../src/applications/user.js";
 import { inVirtualTime, sleep } from "../../../src/applications/virtual-time.js";
 import { RunDigest } from "../../../src/digest.js";

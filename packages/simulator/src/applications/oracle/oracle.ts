@@ -2,7 +2,7 @@
  * Judges a document by what its users did and were shown (SPEC, I910, I911). It knows nothing of versions, change records or the merge,
  * and it has no excuse.
  */
-import type { Violation } from "../run/result.js";
+import type { Violation } from "../../run/result.js";
 import { heldIn, seconds, sightText, without, writeText } from "./evidence.js";
 import type { Evidence, Sight, Trace, Write } from "./evidence.js";
 import { storyOfLoss } from "./loss-story.js";

@@ -1,7 +1,7 @@
 /** What an application is to a run. It uses documents through {@link User}, which shows it no question. */
 import type { BucketChange, Rng } from "@kvorum/core";
-import type { Evidence, Trace } from "./evidence.js";
-import type { User } from "./user.js";
+import type { Evidence, Trace } from "../oracle/evidence.js";
+import type { User } from "../user.js";
 
 export interface Application<T> {
   readonly bucket: string;

@@ -3,7 +3,7 @@
  * sale number i takes 3^i. So a number says from which stocktake it stems, and how often each sale counts in it.
  */
 import type { Application } from "./application.js";
-import type { Trace } from "./evidence.js";
+import type { Trace } from "../oracle/evidence.js";
 
 interface Product {
   readonly stock: number;
