@@ -23,6 +23,7 @@ import {
   Story,
   Tally,
   TRACES_CHECKED,
+  TRACES_HIDDEN,
   WITH_LULL,
   allPlants,
   type Plant,
@@ -223,7 +224,7 @@ function planted(plant: Plant | undefined): ReadonlySet<Plant> {
 /** During a long run, prints each violation at once and a sign of progress every 500 seeds. */
 function sayAtOnce({ seed, violations, sometimes }: RunSummary, totals: Totals): void {
   if (totals.options.includes("--applications")) {
-    const counts = [TRACES_CHECKED, QUESTIONS_OPEN].map((name) => `${sometimes[name] ?? 0} ${name}`);
+    const counts = [TRACES_CHECKED, TRACES_HIDDEN, QUESTIONS_OPEN].map((name) => `${sometimes[name] ?? 0} ${name}`);
     console.log(`seed ${seed}: ${counts.join(", ")}`);
   }
   for (const invariant of new Set(violations.map((each) => each.invariant))) {

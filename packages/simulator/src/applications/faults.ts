@@ -29,38 +29,45 @@ export class Faults {
   errands(forMs: number): Errand[] {
     const { rng } = this;
     const site = rng.pick(this.world.sites);
+    // Of three sites, two are cut off at their own times. So a change may pass through a third site, or all three work alone.
+    const sides = this.world.sites.length < 3 ? [0] : rng.shuffle([0, 1, 2]).slice(0, 2);
     return [
-      this.#cutting(forMs),
+      ...sides.map((side) => this.#cutting(side, forMs)),
       ...this.world.sites.flatMap((each) => (rng.chance(0.7) ? [this.#restarting(each, forMs)] : [])),
       ...(rng.chance(0.4) ? [this.#changingRing(site, rng.float() * forMs)] : []),
     ];
   }
 
   /** One cut or two. In half of the runs the last one lasts until the users stop, so that no later write tidies up. */
-  *#cutting(forMs: number): Errand {
+  *#cutting(side: number, forMs: number): Errand {
     const { rng, world } = this;
     const [count, spareMs] = [rng.pick([1, 2, 2]), rng.pick([0, 3_000])];
     for (let left = count; left > 0; left--) {
       const pauseMs = 500 + rng.below(2_000);
       yield* sleep(pauseMs);
-      const [fromMs, mend] = [world.timeline.nowMs, this.#cut()];
+      const [fromMs, mend] = [world.timeline.nowMs, world.lines.length > 0 ? this.#cutOff(side) : this.#split()];
       yield* sleep((forMs - spareMs) / count - pauseMs);
       mend();
-      this.cuts.push({ fromMs, toMs: world.timeline.nowMs });
+      this.cuts.push({ side, fromMs, toMs: world.timeline.nowMs });
     }
   }
 
-  #cut(): () => void {
-    const [[line], site] = [this.world.lines, this.world.sites[0] as Site];
-    site.chronicle.bit(line ? "link-cut" : "split");
-    if (line !== undefined) {
-      site.chronicle.fault("link-cut", line.name);
-      const mend = line.cut();
-      return () => {
-        site.chronicle.fault("heal", line.name);
-        mend();
-      };
-    }
+  /** Cuts all links of a site. */
+  #cutOff(side: number): () => void {
+    const site = this.world.sites[side] as Site;
+    const lines = this.world.linesOf(site);
+    site.chronicle.bit("link-cut");
+    for (const { name } of lines) site.chronicle.fault("link-cut", name);
+    const mends = lines.map((line) => line.cut());
+    return () => {
+      for (const { name } of lines) site.chronicle.fault("heal", name);
+      for (const mend of mends) mend();
+    };
+  }
+
+  #split(): () => void {
+    const site = this.world.sites[0] as Site;
+    site.chronicle.bit("split");
     const members = this.rng.shuffle(site.standing);
     const size = this.sideMin + this.rng.below(Math.max(1, members.length - 2 * this.sideMin + 1));
     // A member that joins during the split must not connect its sides.

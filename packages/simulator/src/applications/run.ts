@@ -1,4 +1,4 @@
-/** One run of the four applications, in a cluster that is split or in two whose link is cut. Afterwards the oracle judges each document. */
+/** One run of some applications, in a cluster that is split or in several whose links are cut. Afterwards the oracle judges each document. */
 import { mergeText } from "@kvorum/client/internal";
 import { Rng } from "@kvorum/core";
 import type { RunSummary } from "../run/result.js";
@@ -10,30 +10,38 @@ import { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";
 import { calmShape } from "../world/shape.js";
 import { waitingJobs } from "../world/waiting-jobs.js";
-import type { Application } from "./programs/application.js";
-import { cart } from "./programs/cart.js";
 import { clientAt } from "./client.js";
-import type { Evidence, Sight } from "./oracle/evidence.js";
 import { applicationFaults, Faults } from "./faults.js";
-import { forms } from "./programs/forms.js";
 import { lookIntoHistory } from "./history.js";
-import { notes } from "./programs/notes.js";
-import { EXPIRY_SLACK_MS, judgeDocument } from "./oracle/oracle.js";
+import { LAYOUTS, type Layout } from "./layouts.js";
+import { mayClose } from "./oracle/closing.js";
+import type { Evidence, Sight } from "./oracle/evidence.js";
+import { EXPIRY_SLACK_MS, judgeDocument, type Verdict } from "./oracle/oracle.js";
+import { applicationsOf } from "./programs/all.js";
+import type { Application } from "./programs/application.js";
 import { isAtRest } from "./rest.js";
-import { stock } from "./programs/stock.js";
 import { User } from "./user.js";
 import { inVirtualTime, sleep } from "./virtual-time.js";
 
 export const TRACES_CHECKED = "traces checked";
 export const QUESTIONS_OPEN = "questions open at the end";
+export const TRACES_HIDDEN = "traces only in a conflicting value";
 const IN_HISTORY = "traces only in the history";
+const MOVES_CHECKED = "moves checked";
+const THREE_SITES = "runs on three sites";
 /** What a batch of runs must have met, as faults or as rare paths. */
-export const applicationEvents: readonly string[] = [...applicationFaults, TRACES_CHECKED, QUESTIONS_OPEN];
+export const applicationEvents: readonly string[] = [
+  ...applicationFaults,
+  TRACES_CHECKED,
+  MOVES_CHECKED,
+  QUESTIONS_OPEN,
+  THREE_SITES,
+];
 
 const ACTIVE_MS = 16_000;
 const LIMIT_MS = 300_000;
 const KEEP_DELETES_MS = 3_600_000;
-/** Of each application, half on each side. */
+/** Of each application, spread over the sides. */
 const USERS = 4;
 /** A member merges the versions of a key before it adds one to sixteen. Each side of a cut may come close to that. */
 const SIBLINGS_MAX = 32;
@@ -43,7 +51,7 @@ const EXPIRY_LOOK_MS = 2_500;
 export async function runApplications(seed: number, options: RunOptions): Promise<RunSummary> {
   const world = new LinkedWorld(seed, { ...options, primitives: { ...options.primitives, mergeText } });
   const { timeline, ledger, sites } = world;
-  const run = new ApplicationsRun(world, new Rng(seed).fork("applications"));
+  const run = new ApplicationsRun(world, seed);
   if (!(await inVirtualTime({ timeline, seed, limitMs: LIMIT_MS }, () => run.play())))
     ledger.report(
       "settles",
@@ -70,45 +78,45 @@ interface Watched {
 
 class ApplicationsRun {
   readonly documents: readonly Watched[];
-  verdicts: ReturnType<typeof judgeDocument>[] = [];
+  verdicts: Verdict[] = [];
   waitsFor = "the founding";
   readonly #applications: readonly Application<unknown>[];
   readonly #faults: Faults;
-  /** The members of each site. */
-  readonly #sizes: readonly number[];
+  readonly #layout: Layout;
+  readonly #rng: Rng;
   /** Undefined: the bucket's default. With 1, a single member goes on when it is cut off. */
   readonly #quorum: 1 | undefined;
 
   constructor(
     readonly world: LinkedWorld,
-    readonly rng: Rng,
+    seed: number,
   ) {
-    this.#sizes = rng.pick([[3], [4], [4], [5], [5], [3], [3, 1], [3, 1], [3, 2]]);
-    this.#quorum = this.#sizes.length === 1 && (this.#sizes[0] === 3 || rng.chance(0.25)) ? 1 : undefined;
+    const rng = (this.#rng = new Rng(seed).fork("applications"));
+    const { sizes } = (this.#layout = rng.pick(LAYOUTS));
+    this.#quorum = sizes.length === 1 && (sizes[0] === 3 || rng.chance(0.25)) ? 1 : undefined;
     this.#faults = new Faults(world, rng.fork("faults"), this.#quorum ?? 2);
-    this.#applications = [
-      cart(),
-      stock(),
-      notes(rng.fork("notes")),
-      forms(rng.fork("forms")),
-    ] as unknown[] as Application<unknown>[];
+    this.#applications = applicationsOf(seed, rng);
     this.documents = this.#applications.flatMap((application) =>
       application.keys.map((key) => {
-        const { bucket, settings, assigns } = application;
+        const { bucket, settings, showsInsertions } = application;
         const evidence = {
-          ...{ name: `${bucket}/${key}`, bucketTtlMs: (settings.ttl ?? Infinity) * 1_000, assigns },
+          ...{ name: `${bucket}/${key}`, bucketTtlMs: (settings.ttl ?? Infinity) * 1_000, showsInsertions },
           ...{ cuts: this.#faults.cuts, writes: [], sights: [], history: new Set<string>(), ends: [] },
         };
         return { application, key, evidence };
       }),
     );
-    world.options.story?.line(`members: ${this.#sizes.join(" and ")}; R and W: ${this.#quorum ?? "default"}`);
+    world.options.story?.line(`members: ${sizes.join(" and ")}; R and W: ${this.#quorum ?? "default"}`);
+    world.options.story?.line(`documents: ${this.documents.map(({ evidence }) => evidence.name).join(", ")}`);
   }
 
   get counts(): Record<string, number> {
     const sum = (numbers: readonly number[]): number => numbers.reduce((all, each) => all + each, 0);
     const counts = {
       [TRACES_CHECKED]: sum(this.verdicts.map(({ checked }) => checked)),
+      [TRACES_HIDDEN]: sum(this.verdicts.map(({ hidden }) => hidden)),
+      [MOVES_CHECKED]: sum(this.verdicts.map(({ moves }) => moves)),
+      [THREE_SITES]: Number(this.#layout.sizes.length === 3),
       [IN_HISTORY]: sum(this.verdicts.map(({ inHistory }) => inHistory)),
       [QUESTIONS_OPEN]: sum(this.documents.map(({ evidence }) => evidence.ends[0]?.[0]?.questions.length ?? 0)),
     };
@@ -140,24 +148,26 @@ class ApplicationsRun {
   }
 
   *#found(): Errand {
-    const { world, rng } = this;
+    const [{ world }, { sizes, links }] = [this, this.#layout];
     const shape = { ...calmShape, gossipIntervalMs: 700, handoffIntervalMs: 1_000, reapIntervalMs: 5_000 };
-    const [host, caller] = this.#sizes.map((nodes, at) => world.addSite("ab".charAt(at), { ...shape, nodes }));
+    const sites = sizes.map((nodes, at) => world.addSite("abc".charAt(at), { ...shape, nodes }));
     yield* until(() => world.sites.every(({ settled }) => settled));
     for (const site of world.sites)
       for (const { bucket, settings } of this.#applications)
         yield* site.insist((node, reply) => node.setBucketConfig(bucket, settings, reply));
-    if (host === undefined || caller === undefined) return;
     const buckets = this.#applications.map(({ bucket }) => bucket);
     const operator = new LinkOperator(world, buckets, KEEP_DELETES_MS);
-    const line = world.addLine(caller, host, rng.pick([2, 50, 150]));
-    yield* operator.link(line);
-    yield* operator.wait(line);
+    for (const [caller, host] of links) {
+      const line = world.addLine(sites[caller] as Site, sites[host] as Site, this.#rng.pick([2, 50, 150]));
+      // The link that closes a triangle joins two sites that already know of each other.
+      yield* operator.link(line, world.lines.length === sites.length);
+      yield* operator.wait(line);
+    }
   }
 
   async #work(application: Application<unknown>, at: number, endMs: number): Promise<void> {
-    const user = this.#user(application, `${application.bucket}-${at + 1}`, at % 2);
-    const rng = this.rng.fork(user.name);
+    const user = this.#user(application, `${application.bucket}-${at + 1}`, at % Math.max(2, this.world.sites.length));
+    const rng = this.#rng.fork(user.name);
     for (;;) {
       await user.think(2 * rng.float() * application.pauseMs);
       if (this.world.timeline.nowMs > endMs) return;
@@ -200,7 +210,7 @@ class ApplicationsRun {
   #user(application: Application<unknown>, name: string, side: number): User<unknown> {
     const { sites, timeline, ledger, options } = this.world;
     const site = sites[side % sites.length] as Site;
-    const knowsRing = this.rng.fork(`${name}/client`).chance(0.6);
+    const knowsRing = this.#rng.fork(`${name}/client`).chance(0.6);
     const client = clientAt({ name, site, knowsRing, reach: () => this.#faults.reach(site, side) });
     const watched = (key: string): Watched =>
       this.documents.find((each) => each.application === application && each.key === key) as Watched;
@@ -208,14 +218,13 @@ class ApplicationsRun {
       ...{ name, side, timeline },
       documents: client.documents(application.bucket, { r: this.#quorum, w: this.#quorum }),
       tracesIn: application.tracesIn,
+      alikeIn: application.alikeIn,
       evidenceOf: (key) => watched(key).evidence,
-      wrote: (key, { kind, opened }, siblings) => {
+      wrote: (key, write, siblings) => {
         if (siblings > SIBLINGS_MAX)
           ledger.report("siblings-stay-few", `${watched(key).evidence.name} has ${siblings} after a put of ${name}`);
         // The history is bounded, and a member that leaves takes its part along. So it is read just after it may have grown.
-        const mayDiscard = opened ? opened.questions.length > 0 : application.assigns === "parts";
-        if (mayDiscard && (kind === "delete" || application.assigns !== "nothing"))
-          this.#lookIntoHistory(watched(key), [site]);
+        if (mayClose(write) && write.opened?.questions.length !== 0) this.#lookIntoHistory(watched(key), [site]);
       },
       refused: (what) => ledger.report("no-ordinary-call-is-refused", what),
       tell: options.story && ((text) => this.world.tell(text)),

@@ -2,7 +2,8 @@
 import { KvorumError, type Document, type Documents, type Operations } from "@kvorum/client";
 import type { Timeline } from "../world/timeline.js";
 import { EPOCH_MS } from "../world/wall-clock.js";
-import { sightText, without, writeText, type Evidence, type Sight, type Trace, type Write } from "./oracle/evidence.js";
+import { sightText, without, writeText, type Evidence, type Sight, type Write } from "./oracle/evidence.js";
+import type { Trace } from "./oracle/traces.js";
 import { sleep } from "./virtual-time.js";
 
 export interface Desk<T> {
@@ -11,6 +12,7 @@ export interface Desk<T> {
   readonly documents: Documents<T>;
   readonly timeline: Timeline;
   readonly tracesIn: (value: unknown) => Trace[];
+  readonly alikeIn: ((value: T) => string[]) | undefined;
   readonly evidenceOf: (key: string) => Evidence;
   /** Hears of each write when its call has ended, with the number of siblings if the call tells it. */
   readonly wrote: (key: string, write: Write, siblings: number) => void;
@@ -23,7 +25,8 @@ export interface Desk<T> {
 export interface Opened<T> {
   readonly key: string;
   readonly value: T;
-  readonly context: string;
+  /** Null if the key had no document. */
+  readonly context: string | null;
 }
 
 /** Seconds, as in the client's calls. */
@@ -31,11 +34,14 @@ interface Lifetime {
   readonly ttl?: number | undefined;
 }
 
+/** What a write does to the value that its user has seen. */
+type Change = Pick<Write, "saw" | "left" | "adds" | "addsAlike" | "removes">;
+
 /** A write as far as it is known before its answer. */
-type Intent = Pick<Write, "kind" | "call" | "opened" | "saw" | "adds" | "removes" | "ttlMs">;
+type Intent = Change & Pick<Write, "kind" | "call" | "opened" | "ttlMs">;
 
 const FAULTS = ["timeout", "unreachable", "quorum-not-met", "stopping", "not-owner", "overloaded", "clock-skew"];
-const NOTHING = { saw: [], adds: [], removes: [] };
+const NOTHING: Change = { saw: [], left: [], adds: [], addsAlike: [], removes: [] };
 const GIVEN_UP = new Error("the user has nothing to change");
 
 export class User<T> {
@@ -54,13 +60,14 @@ export class User<T> {
     return sleep(this.#desk.timeline, forMs);
   }
 
-  /** Undefined if there is no document, or the call has failed. */
-  async get(key: string): Promise<Opened<T> | undefined> {
+  /** Undefined if the call has failed, or if there is neither a document nor a `blank` one to start from. */
+  async get(key: string, blank?: T): Promise<Opened<T> | undefined> {
     const startMs = this.#desk.timeline.nowMs;
     try {
       const found = await this.#desk.documents.get(key);
       const sight = this.#note(key, found, startMs);
-      return found && this.#open({ key, value: found.value, context: found.context }, sight);
+      const value = found?.value ?? blank;
+      return value === undefined ? undefined : this.#open({ key, value, context: found?.context ?? null }, sight);
     } catch (error) {
       return void this.#outcomeOf(error, key, "get");
     }
@@ -112,7 +119,7 @@ export class User<T> {
   async delete(from: Opened<T>): Promise<void> {
     const [{ key, context }, opened] = [from, this.#openedAt.get(from)];
     const intent = { kind: "delete", call: "delete", opened, ...this.#change(from.value, undefined) } as const;
-    await this.#write(key, intent, (documents) => documents.delete(key, { context }));
+    await this.#write(key, intent, (documents) => documents.delete(key, { context: context ?? undefined }));
   }
 
   #open(opened: Opened<T>, sight: Sight): Opened<T> {
@@ -120,9 +127,15 @@ export class User<T> {
     return opened;
   }
 
-  #change(before: T | undefined, after: T | undefined): Pick<Write, "saw" | "adds" | "removes"> {
+  #change(before: T | undefined, after: T | undefined): Change {
     const [saw, left] = [this.#desk.tracesIn(before), this.#desk.tracesIn(after)];
-    return { saw, adds: without(left, saw), removes: without(saw, left) };
+    // Users only append elements that look alike.
+    const addsAlike = this.#alikeIn(after).slice(this.#alikeIn(before).length);
+    return { saw, left, adds: without(left, saw), addsAlike, removes: without(saw, left) };
+  }
+
+  #alikeIn(value: T | undefined): string[] {
+    return value === undefined ? [] : (this.#desk.alikeIn?.(value) ?? []);
   }
 
   async #write<R extends Document<T> | { readonly siblings: number } | undefined>(
@@ -163,7 +176,7 @@ export class User<T> {
     const { value, questions = [], expires = Infinity } = (found ?? {}) as Partial<Document<unknown>>;
     const sight = {
       ...{ user, startMs, endMs: timeline.nowMs, expiresMs: expires - EPOCH_MS },
-      ...{ value: JSON.stringify(value), shown: tracesIn(value) },
+      ...{ value: JSON.stringify(value), shown: tracesIn(value), alike: this.#alikeIn(found?.value) },
       questions: questions.map(({ candidates }) => candidates.map((candidate) => tracesIn(candidate.value))),
     };
     tell?.(`${evidenceOf(key).name}: ${sightText(sight)}`);

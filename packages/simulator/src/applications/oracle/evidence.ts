@@ -1,7 +1,8 @@
 /** All that the oracle knows about one document: what users were shown, and what they did. Times are those of the timeline. */
+import type { Trace } from "./traces.js";
 
-/** What one action leaves in a document. Traces of the form `place#number` with the same place are values of one scalar. */
-export type Trace = string;
+/** A write of unknown outcome may take effect this long after its call has failed. */
+const LATE_MS = 10_000;
 
 /** An answer that shows the document. */
 export interface Sight {
@@ -10,7 +11,10 @@ export interface Sight {
   readonly endMs: number;
   /** As JSON; undefined if the key has no document. */
   readonly value: string | undefined;
+  /** In their order in the value. */
   readonly shown: readonly Trace[];
+  /** The elements of the value that are counted, because they look alike. */
+  readonly alike: readonly string[];
   /** For each question, the traces of each candidate. No application sees these. */
   readonly questions: readonly (readonly (readonly Trace[])[])[];
   /** Infinity if it does not expire. */
@@ -19,7 +23,7 @@ export interface Sight {
 
 export interface Write {
   readonly user: string;
-  /** The side of every cut on which its user is. */
+  /** Its user's site, or the side of every split of a single cluster on which its user is. */
   readonly side: number;
   /** `replace`: a put without a context. */
   readonly kind: "edit" | "replace" | "delete";
@@ -31,15 +35,19 @@ export interface Write {
   readonly opened?: Sight | undefined;
   /** The traces of the value that its user has changed. */
   readonly saw: readonly Trace[];
+  /** The traces of the value that its user has made of it, in their order. */
+  readonly left: readonly Trace[];
   readonly adds: readonly Trace[];
+  readonly addsAlike: readonly string[];
   /** Those of `saw` that its user has removed or overwritten. */
   readonly removes: readonly Trace[];
   /** The lifetime that it gives the document, or Infinity. Undefined: it keeps the expiry. */
   readonly ttlMs?: number | undefined;
 }
 
-/** A time in which nothing passes between the two sides. */
+/** A time in which nothing passes between one side and the others. */
 export interface Cut {
+  readonly side: number;
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -49,8 +57,8 @@ export interface Evidence {
   readonly name: string;
   /** Infinity if the bucket has none. */
   readonly bucketTtlMs: number;
-  /** What a save assigns: nothing, the fields or lines whose traces it removes, or one number that has all traces. */
-  readonly assigns: "nothing" | "parts" | "number";
+  /** Whether a trace must be in the value itself, unless it lies in an element that may be in conflict. So it is in lists. */
+  readonly showsInsertions: boolean;
   readonly cuts: readonly Cut[];
   /** In the order of their ends. */
   readonly writes: Write[];
@@ -64,6 +72,10 @@ export interface Evidence {
 /** In the value or in a candidate. */
 export function heldIn({ shown, questions }: Sight): Trace[] {
   return [...new Set([...shown, ...questions.flat(2)])];
+}
+
+export function latestMs({ outcome, endMs }: Write): number {
+  return outcome === "unknown" ? endMs + LATE_MS : endMs;
 }
 
 export function without(traces: readonly Trace[], others: readonly Trace[]): Trace[] {

@@ -1,5 +1,6 @@
 /** Tells how a trace was lost: who wrote it, who saw it last, and which write made it vanish. */
-import { heldIn, sightText, writeText, type Evidence, type Sight, type Trace, type Write } from "./evidence.js";
+import { heldIn, sightText, writeText, type Evidence, type Sight, type Write } from "./evidence.js";
+import type { Trace } from "./traces.js";
 
 const SUSPECTS_MAX = 3;
 

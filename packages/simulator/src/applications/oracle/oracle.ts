@@ -3,20 +3,28 @@
  * and it has no excuse.
  */
 import type { Violation } from "../../run/result.js";
-import { heldIn, seconds, sightText, without, writeText } from "./evidence.js";
-import type { Evidence, Sight, Trace, Write } from "./evidence.js";
+import { mayBeDiscarded, mayBeKept } from "./closing.js";
+import { disputedElements } from "./disputes.js";
+import { heldIn, latestMs, seconds, sightText, without, writeText } from "./evidence.js";
+import type { Cut, Evidence, Sight, Write } from "./evidence.js";
+import { miscountIn } from "./look-alikes.js";
 import { storyOfLoss } from "./loss-story.js";
+import { judgeLastMove } from "./moves.js";
+import { elementOf, type Trace } from "./traces.js";
 
 /** Members agree on the time within this (SPEC, Expiry). */
 export const EXPIRY_SLACK_MS = 2_000;
-/** A write of unknown outcome may take effect this long after its call has failed. */
-const LATE_MS = 10_000;
 
 export interface Verdict {
   readonly violations: readonly Violation[];
-  /** The acknowledged traces that no user has removed, and how many of them were only in the history. */
+  /** The acknowledged traces that no user has removed. */
   readonly checked: number;
+  /** Those of them that were only in a conflicting value, where an application that ignores `questions` never shows them. */
+  readonly hidden: number;
+  /** Those of them that were only in the history. */
   readonly inHistory: number;
+  /** The moves that some read had to keep. */
+  readonly moves: number;
 }
 
 export function judgeDocument(evidence: Evidence): Verdict {
@@ -27,20 +35,26 @@ class Oracle {
   /** Those that may have taken effect. */
   readonly #writes: readonly Write[];
   readonly #sights: readonly Sight[];
+  readonly #disputed: ReadonlySet<string>;
   /** One of each invariant, because the first causes others. */
   readonly #violations = new Map<string, Violation>();
   readonly #checked = new Set<Trace>();
+  readonly #hidden = new Set<Trace>();
   readonly #inHistory = new Set<Trace>();
+  readonly #moves = new Set<Write>();
 
   constructor(readonly evidence: Evidence) {
     this.#writes = evidence.writes.filter(({ outcome }) => outcome !== "refused");
     this.#sights = [...evidence.sights, ...evidence.ends.flat()];
+    this.#disputed = disputedElements(this.#writes);
   }
 
   verdict(): Verdict {
     const written = new Set(this.#writes.flatMap(({ adds }) => adds));
     for (const sight of this.#sights) {
       this.#judgeTraces(sight, written);
+      this.#judgeMoves(sight);
+      this.#judgeCounts(sight);
       this.#judgeExpiry(sight);
     }
     for (const [end, ...later] of this.evidence.ends) {
@@ -52,7 +66,13 @@ class Oracle {
       }
       for (const sight of later) this.#judgeRest(end, sight);
     }
-    return { violations: [...this.#violations.values()], checked: this.#checked.size, inHistory: this.#inHistory.size };
+    return {
+      violations: [...this.#violations.values()],
+      checked: this.#checked.size,
+      hidden: this.#hidden.size,
+      inHistory: this.#inHistory.size,
+      moves: this.#moves.size,
+    };
   }
 
   #report(invariant: string, what: () => string): void {
@@ -66,7 +86,8 @@ class Oracle {
       const phantom = traces.find((trace) => !written.has(trace));
       if (phantom !== undefined)
         return this.#report("no-trace-is-invented", () => `no write has left ${phantom}, but ${sightText(sight)}`);
-      if (twice === undefined) continue;
+      // Where many versions of an element conflict, the oldest are joined into one value, which repeats what they have in common.
+      if (twice === undefined || (traces !== sight.shown && this.#disputed.size > 0)) continue;
       const write = this.#writes.find(({ adds }) => adds.includes(twice)) as Write;
       this.#report(
         "no-trace-counts-twice",
@@ -75,34 +96,47 @@ class Oracle {
     }
   }
 
+  #judgeMoves(sight: Sight): void {
+    const { move, fault } = judgeLastMove(sight, this.#writes) ?? {};
+    if (move !== undefined) this.#moves.add(move);
+    if (fault !== undefined) this.#report("a-lone-move-is-kept", () => fault);
+  }
+
+  #judgeCounts(sight: Sight): void {
+    const miscount = miscountIn(sight, this.#writes);
+    if (miscount !== undefined) this.#report("look-alikes-all-count", () => miscount);
+  }
+
   #demand(trace: Trace, write: Write, end: Sight): void {
     if (this.#writes.some(({ removes }) => removes.includes(trace))) return;
     const isHeld = heldIn(end).includes(trace);
     if (!isHeld && this.#writes.some((other) => other.kind === "replace" && this.#mayHaveMet(write, other))) return;
     this.#checked.add(trace);
-    if (isHeld) return;
-    if (this.evidence.history.has(trace) && this.#writes.some((other) => this.#assignsOver(other, trace, write)))
-      this.#inHistory.add(trace);
+    if (end.shown.includes(trace)) return;
+    if (isHeld) this.#judgeHidden(trace, write, end);
+    else if (this.evidence.history.has(trace) && mayBeDiscarded(trace, write, this.#writes)) this.#inHistory.add(trace);
     else this.#report("no-trace-is-lost", () => storyOfLoss(this.evidence, trace, write, end));
+  }
+
+  #judgeHidden(trace: Trace, write: Write, end: Sight): void {
+    this.#hidden.add(trace);
+    const element = elementOf(trace);
+    // After a delete, the whole document may be in conflict.
+    const mayBeInConflict =
+      (element !== undefined && this.#disputed.has(element)) || this.#writes.some(({ kind }) => kind === "delete");
+    if (this.evidence.showsInsertions && !mayBeInConflict)
+      this.#report(
+        "each-insertion-is-shown",
+        () => `${trace} of ${writeText(write)} is hidden, and no two users have changed its element: ${sightText(end)}`,
+      );
   }
 
   /** A put without a context asks to replace what is there, which is more than its user has seen. It cannot reach across a cut. */
   #mayHaveMet(write: Write, put: Write): boolean {
     const [fromMs, toMs] = [Math.min(write.startMs, put.startMs), latestMs(put)];
-    const areApart =
-      write.side !== put.side && this.evidence.cuts.some((cut) => cut.fromMs < fromMs && toMs < cut.toMs);
+    const separates = ({ side }: Cut): boolean => (write.side === side) !== (put.side === side);
+    const areApart = this.evidence.cuts.some((cut) => separates(cut) && cut.fromMs < fromMs && toMs < cut.toMs);
     return write !== put && write.startMs < toMs && !areApart;
-  }
-
-  /** Whether `other` has replaced a place at which the trace may have been hidden from its user. */
-  #assignsOver(other: Write, trace: Trace, write: Write): boolean {
-    if (other === write || latestMs(other) < write.startMs) return false;
-    if (other.kind === "delete") return true;
-    if (this.evidence.assigns === "nothing") return false;
-    if (this.evidence.assigns === "number") return isHidden(trace, other.opened);
-    const place = placeOf(trace);
-    if (place !== "") return other.removes.some((removed) => placeOf(removed) === place);
-    return overruledBy(other).some((candidate) => candidate.includes(trace));
   }
 
   #forbid(trace: Trace, write: Write, end: Sight): void {
@@ -110,11 +144,7 @@ class Oracle {
     const isAsked = (candidates: Sight["questions"][number]): boolean =>
       candidates.some((each) => each.includes(trace)) && candidates.some((each) => !each.includes(trace));
     if (end.questions.some(isAsked)) return;
-    // A change that races a delete keeps the whole value. And a user who rewrites a disputed part decides against the removal.
-    const givesWay = (other: Write): boolean =>
-      (other.kind === "delete" && latestMs(other) > write.startMs) ||
-      (other.saw.includes(trace) && overruledBy(other).some((candidate) => !candidate.includes(trace)));
-    if (!this.#writes.some(givesWay))
+    if (!mayBeKept(trace, write, this.#writes))
       this.#report("no-removed-trace-returns", () => `${trace} is back after ${writeText(write)}: ${sightText(end)}`);
   }
 
@@ -166,24 +196,4 @@ class Oracle {
     if (!isRight)
       this.#report("a-document-expires-whole", () => `${sightText(end)}. With no write since, ${sightText(sight)}`);
   }
-}
-
-function latestMs({ outcome, endMs }: Write): number {
-  return outcome === "unknown" ? endMs + LATE_MS : endMs;
-}
-
-function isHidden(trace: Trace, sight: Sight | undefined): boolean {
-  return sight !== undefined && !sight.shown.includes(trace) && heldIn(sight).includes(trace);
-}
-
-function placeOf(trace: Trace): string {
-  return trace.slice(0, Math.max(0, trace.indexOf("#")));
-}
-
-/** The candidates against which a write has decided: it has removed a trace that stood in their place. */
-function overruledBy({ opened, removes }: Write): (readonly Trace[])[] {
-  return (opened?.questions ?? []).flatMap((candidates) => {
-    const rivals = removes.filter((trace) => candidates.some((each) => each.includes(trace)));
-    return candidates.filter((candidate) => without(rivals, candidate).length > 0);
-  });
 }

@@ -1,17 +1,20 @@
 /** What an application is to a run. It uses documents through {@link User}, which shows it no question. */
 import type { BucketChange, Rng } from "@kvorum/core";
-import type { Evidence, Trace } from "../oracle/evidence.js";
+import type { Evidence } from "../oracle/evidence.js";
+import { elementOf, traceIn, type Trace } from "../oracle/traces.js";
 import type { User } from "../user.js";
 
 export interface Application<T> {
   readonly bucket: string;
   readonly settings: BucketChange;
   readonly keys: readonly string[];
-  readonly assigns: Evidence["assigns"];
+  readonly showsInsertions: Evidence["showsInsertions"];
   /** The mean pause of a user between two visits. */
   readonly pauseMs: number;
   /** The traces in a document, or in a part of one. */
   readonly tracesIn: (value: unknown) => Trace[];
+  /** The elements of a document that look alike, and have no trace. */
+  readonly alikeIn?: (value: T) => string[];
   /** Before any fault. */
   create(user: User<T>, key: string): Promise<unknown>;
   /** One piece of a user's work. */
@@ -24,8 +27,15 @@ export function numbering(): (place?: string) => Trace {
   return (place = "") => `${place}#${++count}`;
 }
 
-/** Finds the traces of {@link numbering} in all strings of a value. */
+/** Returns a function that makes a new trace each time: in the element that has the trace `beside`, or else in a new element. */
+export function elementNumbering(): (beside?: Trace) => Trace {
+  const next = numbering();
+  let elements = 0;
+  return (beside = "") => traceIn(elementOf(beside) ?? `e${++elements}`, next());
+}
+
+/** Finds the traces of both numberings in all strings of a value. */
 export function numberedIn(value: unknown): Trace[] {
-  if (typeof value === "string") return value.match(/[a-z]*#\d+/g) ?? [];
+  if (typeof value === "string") return value.match(/[^\s#]*#\d+/g) ?? [];
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(numberedIn) : [];
 }

@@ -13,7 +13,7 @@ export function forms(chance: Rng): Application<Form> {
   const ttls: Record<string, number | undefined> = { usual: undefined, permanent: 0, own: chance.pick([8, 18, 22]) };
   return {
     ...{ bucket: "forms", settings: bucketTtl === undefined ? {} : { ttl: bucketTtl }, keys: Object.keys(ttls) },
-    ...{ assigns: "parts", pauseMs: 1_100, tracesIn: numberedIn },
+    ...{ showsInsertions: false, pauseMs: 1_100, tracesIn: numberedIn },
     create: (user, key) =>
       user.replace(key, Object.fromEntries(FIELDS.map((field) => [field, next(field)])), { ttl: ttls[key] }),
     async visit(user, key, rng) {

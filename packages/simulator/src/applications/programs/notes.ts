@@ -1,18 +1,18 @@
 /** Notes under the rule `text`. An editor saves after each change of a line, with the context of its last save. Some editors write CRLF. */
 import type { Rng } from "@kvorum/core";
-import { numberedIn, numbering, type Application } from "./application.js";
+import { elementNumbering, numberedIn, type Application } from "./application.js";
 
 interface Note {
   readonly text: string;
 }
 
 export function notes(chance: Rng): Application<Note> {
-  const next = numbering();
-  const line = (): string => `line ${next()}`;
+  const next = elementNumbering();
+  const line = (replaced?: string): string => `line ${next(numberedIn(replaced)[0])}`;
   const [hasParagraphs, crlfShare] = [chance.chance(0.5), chance.pick([0, 0.3, 0.5])];
   return {
     ...{ bucket: "notes", settings: { merge: { "/text": "text" } }, keys: ["plan", "minutes"] },
-    ...{ assigns: "parts", pauseMs: 2_000, tracesIn: numberedIn },
+    ...{ showsInsertions: false, pauseMs: 2_000, tracesIn: numberedIn },
     create(user, key) {
       const lines = Array.from({ length: key === "plan" ? 6 : 24 }, (_, at) =>
         hasParagraphs && at % 4 === 3 ? "" : line(),
@@ -30,7 +30,7 @@ export function notes(chance: Rng): Application<Note> {
         const action = rng.pick(["edit", "edit", "edit", "insert", "delete", "append"]);
         if (action === "append") lines.push(line());
         else if (action === "insert" || !lines[cursor]) lines.splice(cursor, 0, line());
-        else lines.splice(cursor, 1, ...(action === "edit" ? [line()] : []));
+        else lines.splice(cursor, 1, ...(action === "edit" ? [line(lines[cursor])] : []));
         opened = await user.save(opened, { text: lines.map((each) => each + end).join("") });
       }
     },

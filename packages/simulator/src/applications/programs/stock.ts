@@ -3,7 +3,7 @@
  * sale number i takes 3^i. So a number says from which stocktake it stems, and how often each sale counts in it.
  */
 import type { Application } from "./application.js";
-import type { Trace } from "../oracle/evidence.js";
+import type { Trace } from "../oracle/traces.js";
 
 interface Product {
   readonly stock: number;
@@ -21,7 +21,7 @@ export function stock(): Application<Product> {
   const next = (counts: Map<string, number>, key: string): number =>
     (counts.set(key, (counts.get(key) ?? 0) + 1).get(key) as number) - 1;
   return {
-    ...{ bucket: "stock", settings: { merge: { "/stock": "sum" } }, keys, assigns: "number", pauseMs: 1_300 },
+    ...{ bucket: "stock", settings: { merge: { "/stock": "sum" } }, keys, showsInsertions: false, pauseMs: 1_300 },
     tracesIn: tracesInStock,
     create: (user, key) => user.replace(key, { stock: stocktake(next(stocktakes, key)) }),
     async visit(user, key, rng) {

@@ -1,12 +1,10 @@
-/** The oracle of the four applications reports each kind of loss, and accepts what users have asked for (I910, I911). */
+/** The oracle of the applications reports each kind of loss, and accepts what users have asked for (I910, I911). */
 import { Rng } from "@kvorum/core";
 import { describe, expect, it } from "vitest";
-import { cart } from "../../../src/applications/programs/cart.js";
 import type { Evidence, Sight, Write } from "../../../src/applications/oracle/evidence.js";
-import { forms } from "../../../src/applications/programs/forms.js";
-import { notes } from "../../../src/applications/programs/notes.js";
-import { judgeDocument } from "../../../src/applications/oracle/oracle.js";
-import { sale, stock, stocktake, tracesInStock } from "../../../src/applications/programs/stock.js";
+import { judgeDocument, type Verdict } from "../../../src/applications/oracle/oracle.js";
+import { applicationsOf } from "../../../src/applications/programs/all.js";
+import { sale, stocktake, tracesInStock } from "../../../src/applications/programs/stock.js";
 import { User } from "../../../src/applications/user.js";
 import { inVirtualTime, sleep } from "../../../src/applications/virtual-time.js";
 import { RunDigest } from "../../../src/digest.js";
@@ -14,18 +12,37 @@ import { Timeline } from "../../../src/world/timeline.js";
 
 function evidenceOf(parts: Partial<Evidence>): Evidence {
   const nothing = { cuts: [], writes: [], sights: [], history: new Set<string>(), ends: [] };
-  return { name: "b/k", bucketTtlMs: Infinity, assigns: "parts", ...nothing, ...parts };
+  return { name: "b/k", bucketTtlMs: Infinity, showsInsertions: false, ...nothing, ...parts };
 }
 
+function applicationNamed(name: string): ReturnType<typeof applicationsOf>[number] {
+  return [1, 2, 3].flatMap((seed) => applicationsOf(seed, new Rng(1))).find(({ bucket }) => bucket === name)!;
+}
+
+it("five seeds in a row run each of the ten applications twice", () => {
+  const buckets = [7, 8, 9, 10, 11].flatMap((seed) => applicationsOf(seed, new Rng(1)).map(({ bucket }) => bucket));
+  expect([...new Set(buckets)].map((name) => buckets.filter((each) => each === name).length)).toEqual(
+    Array(10).fill(2),
+  );
+});
+
 describe.each([
-  ["cart", () => cart(), "family"],
-  ["stock", () => stock(), "lamp"],
-  ["notes", () => notes(new Rng(1)), "plan"],
-  ["forms", () => forms(new Rng(1)), "permanent"],
-] as const)("%s, on a store in which the last write wins", (_, make, key) => {
-  async function verdictWith(users: number): Promise<ReturnType<typeof judgeDocument>> {
-    const [application, timeline] = [make(), new Timeline(new RunDigest())];
-    const evidence = evidenceOf({ assigns: application.assigns });
+  ["cart", "family"],
+  ["stock", "lamp"],
+  ["notes", "plan"],
+  ["forms", "permanent"],
+  ["todos", "today"],
+  ["ranking", "shared"],
+  ["comments", "blog"],
+  ["orders", "office"],
+  ["events", "list"],
+  ["events", "text"],
+  ["typing", "title"],
+])("%s/%s, on a store in which the last write wins", (bucket, key) => {
+  async function verdictWith(users: number): Promise<Verdict> {
+    const [application, timeline] = [applicationNamed(bucket), new Timeline(new RunDigest())];
+    const { showsInsertions, tracesIn, alikeIn } = application;
+    const evidence = evidenceOf({ showsInsertions });
     let stored: { stock: number };
     const found = async () => {
       const value = stored;
@@ -42,11 +59,11 @@ describe.each([
       update: (_key: string, change: (value: unknown) => typeof stored) => write(change(stored)),
       patch: (_key: string, { increment }) => write({ stock: stored.stock + increment["/stock"] }),
     };
-    const desk = { side: 0, documents, timeline, tracesIn: application.tracesIn, evidenceOf: () => evidence };
+    const desk = { side: 0, documents, timeline, tracesIn, alikeIn, evidenceOf: () => evidence };
     const userOf = (name: string) => new User({ ...desk, name, wrote: () => {} } as never);
     const work = async (name: string): Promise<void> => {
       const [user, rng] = [userOf(name), new Rng(4).fork(name)];
-      for (let visits = 6; visits > 0; visits--) {
+      for (let visits = users === 1 ? 40 : 6; visits > 0; visits--) {
         await user.think(rng.below(200));
         await application.visit(user as never, key, rng);
       }
@@ -60,9 +77,10 @@ describe.each([
   }
 
   it("holds for one user", async () => {
-    const { violations, checked } = await verdictWith(1);
+    const { violations, checked, moves } = await verdictWith(1);
     expect(violations).toEqual([]);
-    expect(checked).toBeGreaterThan(2);
+    expect(checked).toBeGreaterThan(1);
+    expect(moves > 0).toBe(bucket === "ranking");
   });
 
   it("loses a trace of several users", async () => {
@@ -74,12 +92,24 @@ describe.each([
 
 function write(atMs: number, adds: string[], more: Partial<Write> = {}): Write {
   const call = { user: "ada", side: 0, kind: "edit", call: "put", outcome: "acknowledged" } as const;
-  return { ...call, startMs: atMs, endMs: atMs + 1, saw: more.removes ?? [], adds, removes: [], ...more };
+  const { removes = [], saw = removes } = more;
+  const left = [...saw.filter((trace) => !removes.includes(trace)), ...adds];
+  return { ...call, startMs: atMs, endMs: atMs + 1, saw, left, adds, addsAlike: [], removes, ...more };
 }
 
 function sight(atMs: number, shown: string[], more: Partial<Sight> = {}): Sight {
   const value = JSON.stringify(shown);
-  return { user: "bob", startMs: atMs, endMs: atMs + 1, value, shown, questions: [], expiresMs: Infinity, ...more };
+  return {
+    user: "bob",
+    startMs: atMs,
+    endMs: atMs + 1,
+    value,
+    shown,
+    alike: [],
+    questions: [],
+    expiresMs: Infinity,
+    ...more,
+  };
 }
 
 function violated(writes: Write[], ends: Sight[], more: Partial<Evidence> = {}): string[] {
@@ -106,14 +136,6 @@ describe("a trace", () => {
     expect(violated([a, write(5, [], { removes: ["#1"], outcome: "unknown" })], [sight(9, [])])).toEqual([]);
   });
 
-  it("may be in the history only if a user has rewritten the line that stood in its place", () => {
-    const [rival, other] = ["#2", "#3"].map((line) => [...three, write(6, [], { opened, removes: [line] })]);
-    expect(violated(rival, [sight(9, ["#3"])], { history })).toEqual([]);
-    expect(violated(rival, [sight(9, ["#3"])])).toEqual(LOST);
-    expect(violated(rival, [sight(9, ["#3"])], { history, assigns: "nothing" })).toEqual(LOST);
-    expect(violated(other, [sight(9, ["#2"])], { history })).toEqual(LOST);
-  });
-
   it("may be in the history only if a user has assigned its field", () => {
     const before = [write(0, ["name#1"]), write(0, ["name#2", "city#3"])];
     const kept = { history: new Set(["name#1"]) };
@@ -121,26 +143,32 @@ describe("a trace", () => {
     expect(violated([...before, write(6, [], { removes: ["city#3"] })], [sight(9, ["name#2"])], kept)).toEqual(LOST);
   });
 
-  it("may be in the history if a put has assigned the number that hid it, but not after an update", () => {
-    const [end, kept] = [[sight(9, ["#2", "#3", "#4"])], { history, assigns: "number" } as const];
-    expect(violated([...three, write(6, ["#4"], { opened })], end, kept)).toEqual([]);
-    expect(violated([...three, write(6, ["#4"], { call: "update" })], end, kept)).toEqual(LOST);
+  it("is lost if a sale has sent it into the history, with the number that hid it", () => {
+    const end = [sight(9, ["#2", "#3", "#4"])];
+    expect(violated([...three, write(6, ["#4"], { opened })], end, { history })).toEqual(LOST);
   });
 
   it("must be in the history if a delete has not seen it", () => {
     const writes = [...three, write(6, [], { kind: "delete", opened, removes: ["#2", "#3"] })];
-    expect(violated(writes, [sight(9, [])], { history, assigns: "nothing" })).toEqual([]);
+    expect(violated(writes, [sight(9, [])], { history })).toEqual([]);
     expect(violated(writes, [sight(9, [])])).toEqual(LOST);
   });
 
   it("gives way to a later stocktake, but not to an earlier one or one across a cut", () => {
     const [sold, end] = [write(5, ["sale 0"]), [sight(99, ["stocktake 1"])]];
     const counted = (atMs: number, side: number) => write(atMs, ["stocktake 1"], { kind: "replace", side });
-    const cuts = [{ fromMs: 1, toMs: 20 }];
+    const cuts = [{ side: 0, fromMs: 1, toMs: 20 }];
     expect(violated([sold, counted(9, 0)], end, { cuts })).toEqual([]);
     expect(violated([sold, counted(30, 1)], end, { cuts })).toEqual([]);
     expect(violated([sold, counted(9, 1)], end, { cuts })).toEqual(LOST);
     expect(violated([counted(2, 0), sold], end)).toEqual(LOST);
+  });
+
+  it("gives way to a stocktake at another site while only a third one is cut off", () => {
+    const writes = [write(5, ["sale 0"]), write(9, ["stocktake 1"], { kind: "replace", side: 1 })];
+    const whileCut = (side: number) =>
+      violated(writes, [sight(99, ["stocktake 1"])], { cuts: [{ side, fromMs: 1, toMs: 20 }] });
+    expect([0, 1, 2].map(whileCut)).toEqual([LOST, LOST, []]);
   });
 
   it("does not return without a question", () => {
@@ -153,6 +181,141 @@ describe("a trace", () => {
     expect(violated([a], [sight(9, ["#1"])], { sights: [sight(5, ["#1", "#1"])] })).toEqual(["no-trace-counts-twice"]);
     expect(violated([{ ...a, outcome: "refused" }], [sight(9, ["#1"])])).toEqual(["no-trace-is-invented"]);
   });
+});
+
+describe("an element that two users have changed", () => {
+  const created = write(0, ["e1/#1"]);
+  const changed = (atMs: number, from: string, to?: string) => write(atMs, to ? [to] : [], { removes: [from] });
+  const [ada, bob] = [changed(2, "e1/#1", "e1/#2"), changed(2, "e1/#1", "e1/#3")];
+  const inserted = write(3, ["e2/#4"]);
+  const [list, history] = [{ showsInsertions: true }, new Set(["e1/#2"])];
+  const HIDDEN = ["each-insertion-is-shown"];
+  const between = (shown: string[], hidden: string[]) => [sight(9, shown, { questions: [[hidden, shown]] })];
+
+  it("may hide what lies in it, which is counted", () => {
+    const ends = [between(["e1/#3", "e2/#4"], ["e1/#2", "e2/#4"])];
+    const verdict = judgeDocument(evidenceOf({ writes: [created, ada, bob, inserted], ends, ...list }));
+    expect(verdict).toMatchObject({ violations: [], checked: 3, hidden: 1 });
+  });
+
+  it("hides no other insertion into its list, unless a delete has put the whole document in conflict", () => {
+    const [writes, end] = [[created, ada, bob, inserted], between(["e1/#3"], ["e1/#2", "e2/#4"])];
+    expect(violated(writes, end, list)).toEqual(HIDDEN);
+    expect(violated(writes, end)).toEqual([]);
+    expect(violated([...writes, write(4, [], { kind: "delete" })], end, list)).toEqual([]);
+  });
+
+  it("hides nothing if one user has seen the other's change", () => {
+    const writes = [created, ada, changed(4, "e1/#2", "e1/#3")];
+    expect(violated(writes, between([], ["e1/#3"]), list)).toEqual(HIDDEN);
+  });
+
+  it("stays in conflict when a user rewrites or removes the version that is shown", () => {
+    const [rewritten, removed] = [changed(5, "e1/#3", "e1/#5"), changed(5, "e1/#3")];
+    expect(violated([created, ada, bob, rewritten], between(["e1/#5"], ["e1/#2"]))).toEqual([]);
+    expect(violated([created, ada, bob, rewritten], [sight(9, ["e1/#5"])], { history })).toEqual(LOST);
+    expect(violated([created, ada, bob, removed], [sight(9, [])], { history })).toEqual(LOST);
+  });
+
+  it("may go into the history when a removal equals that of a third user", () => {
+    const writes = [created, ada, bob, changed(2, "e1/#1"), changed(5, "e1/#3")];
+    expect(violated(writes, [sight(9, [])], { history })).toEqual([]);
+    expect(violated(writes, [sight(9, [])])).toEqual(LOST);
+  });
+
+  it("does not return from a removal because a user works on", () => {
+    const ticked = write(2, ["e1/#2"], { saw: ["e1/#1"] });
+    const opened = between(["e1/#1", "e1/#2"], [])[0];
+    const again = write(5, ["e1/#3"], { opened, saw: ["e1/#1", "e1/#2"], removes: ["e1/#2"] });
+    const writes = [created, changed(2, "e1/#1"), ticked, again];
+    expect(violated(writes, between(["e1/#1", "e1/#3"], []))).toEqual([]);
+    expect(violated(writes, [sight(9, ["e1/#1", "e1/#3"])])).toEqual(["no-removed-trace-returns"]);
+  });
+
+  it("may be repeated in a conflicting value, but not in the one that is shown", () => {
+    const typed = ["e1/#2", "e1/#3"].map((word) => write(2, [word], { saw: ["e1/#1"] }));
+    const joined = ["e1/#1", "e1/#2", "e1/#1", "e1/#3"];
+    const TWICE = ["no-trace-counts-twice"];
+    expect(violated([created, ...typed], between(["e1/#1"], joined))).toEqual([]);
+    expect(violated([created, ...typed], between(joined, ["e1/#1"]))).toEqual(TWICE);
+    expect(violated([created], between(["e1/#1"], ["e1/#1", "e1/#1"]))).toEqual(TWICE);
+  });
+});
+
+describe("a move", () => {
+  const [a, b, c, d] = ["a/#1", "b/#2", "c/#3", "d/#4"];
+  const [ofC, ofB, ofA] = ["c-moved#1", "b-moved#2", "a-moved#3"];
+  const created = write(0, [a, b, c]);
+  const first = write(2, [ofC], { left: [c, a, b, ofC] });
+  const rival = write(2, [ofB], { left: [b, a, c, ofB] });
+  const DROPPED = ["a-lone-move-is-kept"];
+
+  it("is kept among the elements that its user saw and that remain", () => {
+    const writes = [created, first, write(2, [d]), write(2, [], { removes: [a] })];
+    expect(violated(writes, [sight(9, [d, c, b, ofC])])).toEqual([]);
+    expect(violated(writes, [sight(9, [b, c, d, ofC])])).toEqual(DROPPED);
+    expect(
+      violated(writes, [
+        sight(9, [b, c, d, ofC], {
+          questions: [
+            [
+              [c, b],
+              [b, c],
+            ],
+          ],
+        }),
+      ]),
+    ).toEqual(DROPPED);
+  });
+
+  it("is judged at each read that includes it", () => {
+    const end = [sight(9, [c, a, b, ofC])];
+    expect(violated([created, first], end, { sights: [sight(5, [a, b, c])] })).toEqual([]);
+    expect(violated([created, first], end, { sights: [sight(5, [a, b, c, ofC])] })).toEqual(DROPPED);
+  });
+
+  it("may give way to a concurrent move, but doubles no element", () => {
+    const writes = [created, first, rival];
+    expect(violated(writes, [sight(9, [b, a, c, ofB, ofC])])).toEqual([]);
+    expect(violated(writes, [sight(9, [c, b, a, c, ofB, ofC])])).toEqual(["no-trace-counts-twice"]);
+  });
+
+  it("gives way to a later move, which is kept in turn", () => {
+    const writes = [created, first, write(5, [ofA], { left: [a, c, b, ofC, ofA] })];
+    expect(violated(writes, [sight(9, [a, c, b, ofC, ofA])])).toEqual([]);
+    expect(violated(writes, [sight(9, [c, a, b, ofC, ofA])])).toEqual(DROPPED);
+  });
+
+  it("may be in a conflicting value if earlier moves have met", () => {
+    const moves = [ofC, ofB, ofA];
+    const writes = [created, first, rival, write(5, [ofA], { left: [b, c, a, ...moves] })];
+    expect(
+      violated(writes, [
+        sight(9, [c, a, b, ...moves], {
+          questions: [
+            [
+              [b, c, a],
+              [c, a, b],
+            ],
+          ],
+        }),
+      ]),
+    ).toEqual([]);
+    expect(violated(writes, [sight(9, [c, a, b, ...moves])])).toEqual(DROPPED);
+  });
+});
+
+it("elements that look alike count once for each write that has taken effect", () => {
+  const ada = write(0, ["#1"], { addsAlike: ["pizza", "paid"] });
+  const bob = write(0, ["#2"], { addsAlike: ["pizza", "unpaid"] });
+  const both = (...alike: string[]) => [sight(9, ["#1", "#2"], { alike })];
+  const onlyAda = [sight(9, ["#1"], { alike: ["pizza", "paid"] })];
+  const MISCOUNTED = ["look-alikes-all-count"];
+  expect(violated([ada, bob], both("pizza", "paid", "pizza", "unpaid"))).toEqual([]);
+  expect(violated([ada, bob], both("pizza", "paid", "unpaid"))).toEqual(MISCOUNTED);
+  expect(violated([ada, bob], both("pizza", "paid", "pizza", "unpaid", "paid"))).toEqual(MISCOUNTED);
+  expect(violated([ada, bob], onlyAda)).toEqual(LOST);
+  expect(violated([ada, { ...bob, outcome: "unknown" }], onlyAda)).toEqual([]);
 });
 
 it("a stock tells its stocktake, and how often each sale counts", () => {

@@ -1,5 +1,5 @@
 // tier: more
-/** The four applications lose nothing (I910, I911), and a seed of theirs can be repeated. */
+/** The applications lose nothing (I910, I911), and a seed of theirs can be repeated. */
 import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../../core/test/primitives.js";
 import { runApplications, TRACES_CHECKED } from "../../../src/applications/run.js";

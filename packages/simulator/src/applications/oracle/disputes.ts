@@ -1,0 +1,19 @@
+/** Finds the elements and lines that may be in conflict. Only what lies inside those may be hidden in a conflicting value. */
+import type { Write } from "./evidence.js";
+import { elementOf } from "./traces.js";
+
+/**
+ * The elements of which two writes have changed the same version. No concurrent changes escape this: the first two of an element have
+ * the same changes behind them, so their users have seen the same traces in it.
+ */
+export function disputedElements(writes: readonly Write[]): Set<string> {
+  const [changedVersions, disputed] = [new Set<string>(), new Set<string>()];
+  for (const { saw, adds, removes } of writes)
+    for (const element of new Set([...adds, ...removes].flatMap((trace) => elementOf(trace) ?? []))) {
+      const seen = saw.filter((trace) => elementOf(trace) === element);
+      const version = [element, ...seen.toSorted()].join();
+      if (changedVersions.has(version)) disputed.add(element);
+      changedVersions.add(version);
+    }
+  return disputed;
+}
