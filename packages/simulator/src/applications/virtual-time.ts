@@ -15,7 +15,7 @@ export function inVirtualTime(
   { timeline, seed, limitMs }: { timeline: Timeline; seed: number; limitMs: number },
   work: () => Promise<void>,
 ): Promise<boolean> {
-  const rng = new Rng(seed).fork("names");
+  const [rng, pauses] = [new Rng(seed).fork("names"), new Rng(seed).fork("pauses")];
   return seeded(seed, async () => {
     const timers = Object.entries({
       setTimeout: (run: () => void, delayMs: number) => ({ cancel: timeline.after(delayMs, run) }),
@@ -27,6 +27,8 @@ export function inVirtualTime(
       ...[globalThis, realTime].flatMap((owner) => timers.map(([name, value]) => replace(owner, name, value))),
       replace(globalThis.performance, "now", () => timeline.nowMs),
       replace(globalThis.Date, "now", () => Math.floor(EPOCH_MS + timeline.nowMs)),
+      // The client draws some names only once in a process. If pauses came from the same source, a thread's first run would differ.
+      replace(Math, "random", () => pauses.float()),
       replace(webcrypto, "getRandomValues", (bytes: Uint8Array) => bytes.map(() => rng.below(256))),
     ];
     try {
