@@ -68,6 +68,7 @@ export function patchAsUpdate<T, Result>(
     transport,
     codec,
     options: defaults,
+    isOfClient: true,
     decoded: (held) => held,
     encoded: () => bytes,
   };

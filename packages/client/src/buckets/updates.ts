@@ -141,6 +141,7 @@ export class BucketUpdate<T> implements Target<T>, Requests {
 export class BucketTouch<T> extends BucketUpdate<T> {
   override readonly sharing: readonly unknown[] = [this];
   override readonly needsOutput = false;
+  readonly isOfClient = true;
 
   override encoded(): Uint8Array {
     return NO_BYTES;

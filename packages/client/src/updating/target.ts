@@ -33,6 +33,8 @@ export interface Target<T> {
   readonly options: Pick<Expiry, "ttl">;
   /** Set if the result of an update is the value that its change returned. That may be a schema's input, and must become its output. */
   readonly needsOutput?: boolean;
+  /** Set if the change is the client's own, for a patch or a touch. Its result may be of any kind. */
+  readonly isOfClient?: boolean;
   decoded(held: Held, deadline: Deadline): T | Promise<T>;
   encoded(value: T, version: string | undefined, deadline: Deadline, source?: Source): Uint8Array | Promise<Uint8Array>;
 }

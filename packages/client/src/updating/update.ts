@@ -5,10 +5,11 @@ import type { PutOptions } from "../buckets/options.js";
 import { accepted, isThenable } from "../buckets/values.js";
 import type { Source } from "../codecs/edits/source.js";
 import { mayReadOtherwise } from "../codecs/merge-aids.js";
-import { KvorumError, ValidationError, type Wait } from "../errors.js";
+import { KvorumError, type Wait } from "../errors.js";
 import type { Key } from "../key.js";
 import { after } from "../waits/after.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
+import { checkResult } from "./result-check.js";
 import type { Caller, Changed, Committed, Held, Requests, Target } from "./target.js";
 
 /** What a change wants the key to hold. */
@@ -54,11 +55,6 @@ export class Update<T, Result = unknown> {
     let source: Source | undefined;
     let initial: Uint8Array | undefined;
     const draftOf = (value: T): Draft<T> | Promise<Draft<T>> => {
-      if (value === undefined)
-        throw new ValidationError(
-          "bad-value",
-          "the update function returned undefined: return the new value, or use delete",
-        );
       // Throws if the change has used up the time.
       deadline.left("change");
       this.#runs = "codec";
@@ -76,7 +72,11 @@ export class Update<T, Result = unknown> {
         if (held === undefined) initial = start?.bytes;
         this.#runs = "change";
         const changed = change(current);
-        return isThenable(changed) ? deadline.within("change", changed).then(draftOf) : draftOf(changed);
+        const checked = (value: T): Draft<T> | Promise<Draft<T>> =>
+          target.isOfClient
+            ? draftOf(value)
+            : after(checkResult(target.codec, start, current, value), () => draftOf(value));
+        return isThenable(changed) ? deadline.within("change", changed).then(checked) : checked(changed);
       });
     this.waitsFor = "change";
     try {

@@ -146,7 +146,7 @@ describe("a codec of plain JavaScript", () => {
     const encode = (value: unknown): unknown => (value === "right" ? Uint8Array.of(7) : wrong);
     for (const { write, read } of await writers({ ...passing, encode })) {
       await write("right");
-      expect(await rejection(write("wrong"))).toMatchObject({
+      expect(await rejection(write(["wrong"]))).toMatchObject({
         code: "bad-value",
         effect: "none",
         message: expect.stringContaining("must return a Uint8Array"),
