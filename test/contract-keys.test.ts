@@ -244,7 +244,7 @@ describe("GET and HEAD", () => {
 
     const none = await http(1).get(targets.none);
     expectProblem(none, 404, "not-found");
-    expect(none.headers["kvorum-context"]).toBeUndefined();
+    contextOf(none);
     expect(none.headers["kvorum-siblings"]).toBeUndefined();
 
     const gone = await http(1).get(targets.gone);
@@ -265,7 +265,7 @@ describe("GET and HEAD", () => {
       expect(reply.status).toBe(404);
       expect(jsonOf<Envelope>(reply).siblings).toEqual([]);
     }
-    expect(jsonOf<Envelope>(await ask(targets.none)).context).toBeNull();
+    expect(jsonOf<Envelope>(await ask(targets.none)).context).toBe(contextOf(await http(1).get(targets.none)));
     expect(jsonOf<Envelope>(await ask(targets.gone)).context).toBe(contextOf(await ask(targets.gone)));
   });
 

@@ -39,8 +39,12 @@ test("risk needs one line when all is well; tombstones are reaped once every own
     json<{ tombstones: { reaped: number } }>(await cluster().node(node).http.get("/v1/cluster")).tombstones.reaped;
   for (const node of [0, 1, 2]) await until("all are reaped", async () => (await tombstones(node)) >= 20);
   for (let i = 0; i < 20; i++) {
-    const reply = await http.get(kv("gone", `k${i}`));
-    expect([reply.status, reply.headers["kvorum-context"]]).toEqual([404, undefined]);
+    for (const node of [0, 1, 2]) {
+      const reply = await cluster()
+        .node(node)
+        .http.get(`${kv("gone", `k${i}`)}?local=true`);
+      expect([reply.status, reply.headers["kvorum-context"]]).toEqual([404, undefined]);
+    }
   }
   const calm = await until("all is well", async () => {
     const view = await risk(1);

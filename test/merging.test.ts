@@ -58,7 +58,8 @@ function patching(bucket: string): Entrance {
   const plain = putting(bucket);
   const put: Entrance["put"] = async (value, context) => {
     const now = await http().get(`${target}&siblings=merge`);
-    if (now.status === 300 || (now.headers["kvorum-context"] ?? null) !== context) return plain.put(value, context);
+    const isCurrent = context === null ? now.status === 404 : now.headers["kvorum-context"] === context;
+    if (now.status === 300 || !isCurrent) return plain.put(value, context);
     const removed = Object.keys(now.status === 200 ? jsonOf<object>(now) : {}).map((name) => [name, null]);
     return contextOf(await patch(target, JSON.stringify({ ...Object.fromEntries(removed), ...(value as object) })));
   };

@@ -3,6 +3,7 @@
  * are ports, so that the same node runs on Node.js and in the simulator (decision 2).
  */
 import type { MayList } from "../access/rights.js";
+import { FOUND_NOTHING } from "../versions/context.js";
 import type { Sibling } from "../versions/sibling.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
@@ -265,6 +266,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket), sort?: string): KeyId {
     const { primitives, identity } = this.#parts.environment;
     return keyIdOf(primitives, identity.partitions, bucket, key, kind, sort);
+  }
+
+  contextOfNothing(id: Uint8Array): Uint8Array {
+    return this.#parts.states.sealContext(this.keyOfId(id), FOUND_NOTHING);
   }
 
   keyOfId(id: Uint8Array): KeyId {

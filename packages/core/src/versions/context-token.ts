@@ -9,7 +9,7 @@ import type { Primitives } from "../base/primitives.js";
 import { scratchFor } from "../base/scratch.js";
 import { readStamp, type Stamp } from "../base/hlc.js";
 import type { CausalContext } from "./context.js";
-import { boundContextVector } from "./context.js";
+import { boundContextVector, FOUND_NOTHING } from "./context.js";
 import { decodeVector, encodeVector } from "./vector-codec.js";
 
 const TOKEN_VERSION = 1;
@@ -23,12 +23,18 @@ export function isCurrentContext(token: Uint8Array): boolean {
   return token.length === 1 && token[0] === 0;
 }
 
-/** With `replacesOwn`, the client library has added the context, and the program has read nothing. */
+/** Whether the token says {@link FOUND_NOTHING}, whose stamp and vector have one byte each. It does not verify the seal. */
+export function isTokenOfNothing(token: Uint8Array): boolean {
+  return token.length === 1 + HASH_BYTES + 2 && token[1 + HASH_BYTES] === FOUND_NOTHING.stamp;
+}
+
+/** Whether the writer has read a version. With `replacesOwn`, the client library has added the context, and the program has read nothing. */
 export function followsRead(write: {
   readonly context: Uint8Array;
   readonly replacesOwn?: boolean | undefined;
 }): boolean {
-  return write.context.length > 0 && write.replacesOwn !== true && !isCurrentContext(write.context);
+  const { context, replacesOwn } = write;
+  return context.length > 0 && replacesOwn !== true && !isCurrentContext(context) && !isTokenOfNothing(context);
 }
 
 /**

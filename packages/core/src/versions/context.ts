@@ -24,6 +24,16 @@ export interface CausalContext {
 /** The context of a write without a preceding read: it replaces nothing. */
 export const EMPTY_CONTEXT: CausalContext = { vector: VersionVector.EMPTY, stamp: NO_STAMP };
 
+/**
+ * The context of a read over HTTP that found no trace of the key (I1130). It replaces nothing either. No version has its stamp,
+ * which tells it from the context of a delete that had nothing to remove.
+ */
+export const FOUND_NOTHING: CausalContext = { vector: VersionVector.EMPTY, stamp: 1 as Stamp };
+
+export function hasFoundNothing({ vector, stamp }: CausalContext): boolean {
+  return stamp === FOUND_NOTHING.stamp && vector.isEmpty;
+}
+
 /** The most bytes that a token needs besides the vector (see context-token.ts). */
 const TOKEN_HEADER_BYTES = 25;
 

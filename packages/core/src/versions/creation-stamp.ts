@@ -11,17 +11,18 @@ const [PLAIN, WITH_RECEIPTS, COMPACT] = [1, 2, 3];
 const [ENTRY, OTHER_REMOVALS] = [1, 16];
 const PLACEHOLDERS = 2;
 
+/**
+ * Stands for the newest stamp that was read, which a creation does not have, so earlier releases read such a record as before.
+ * It is hours after 1970 began, and the rounding of that field leaves it as it is.
+ */
+export const EXPIRES_ALONE: number = 2 ** 35;
+
 /** Never too early: without a record it is the version's own stamp, and a full record may have a later one. */
 export function creationStamp({ changes, stamp }: Pick<Sibling, "changes" | "stamp">): Stamp {
   if (changes === undefined) return stamp;
   try {
-    const reader = new Reader(noText, changes);
-    let format = reader.u8();
-    if (format === WITH_RECEIPTS) {
-      reader.raw(reader.u32());
-      format = reader.u8();
-    }
-    if (format !== PLAIN && format !== COMPACT) return stamp;
+    const reader = atNewest(changes);
+    if (reader === undefined) return stamp;
     const newest = reader.uvarint();
     const flags = reader.u8();
     if ((flags & ENTRY) === 0) return stamp;
@@ -33,6 +34,27 @@ export function creationStamp({ changes, stamp }: Pick<Sibling, "changes" | "sta
     if (error instanceof MalformedError) return stamp;
     throw error;
   }
+}
+
+/** Whether the record is that of a put whose writer had found nothing. */
+export function expiresAlone(changes: Uint8Array): boolean {
+  try {
+    return atNewest(changes)?.uvarint() === EXPIRES_ALONE;
+  } catch (error) {
+    if (error instanceof MalformedError) return false;
+    throw error;
+  }
+}
+
+/** A reader at the record's newest stamp. Undefined for an unknown format. @throws MalformedError */
+function atNewest(changes: Uint8Array): Reader | undefined {
+  const reader = new Reader(noText, changes);
+  let format = reader.u8();
+  if (format === WITH_RECEIPTS) {
+    reader.raw(reader.u32());
+    format = reader.u8();
+  }
+  return format === PLAIN || format === COMPACT ? reader : undefined;
 }
 
 function skipMarks(reader: Reader): void {

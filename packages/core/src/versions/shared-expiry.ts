@@ -4,7 +4,7 @@
  */
 import { stampMs } from "../base/hlc.js";
 import { COPIED_INSTANCE } from "./actor.js";
-import { creationStamp } from "./creation-stamp.js";
+import { creationStamp, expiresAlone } from "./creation-stamp.js";
 import { mayBeJson } from "./media-types.js";
 import { isRestoring } from "./operation.js";
 import type { Sibling } from "./sibling.js";
@@ -31,7 +31,8 @@ export function withSharedExpiry(versions: readonly Sibling[]): readonly Sibling
 /** A key's first update has a change record, and no context. A bucket without records has only contexts. */
 function isEdit(version: Sibling): boolean {
   const { deleted, changes, origin } = version;
-  return !deleted && (changes !== undefined || origin.context) && mayBeJson(version) && !isCopy(version);
+  const hasRead = origin.context || (changes !== undefined && !expiresAlone(changes));
+  return !deleted && hasRead && mayBeJson(version) && !isCopy(version);
 }
 
 /** An undo, and an import into a new key, give every version a record, and the expiry that held for its original. */

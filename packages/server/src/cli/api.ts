@@ -76,8 +76,8 @@ export class KvorumApi {
   }
 
   /**
-   * The causal context of a quorum read, for a write that shall replace all siblings. Undefined if the key was never
-   * written.
+   * The causal context of a quorum read, for a write that shall replace all siblings. Undefined if an earlier release finds no
+   * trace of the key.
    */
   async context(bucket: string, key: Key): Promise<string | undefined> {
     const path = keyPath(bucket, key);

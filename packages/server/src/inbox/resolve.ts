@@ -9,6 +9,7 @@ import {
   conflictStory,
   isHiddenByDelete,
   live,
+  isTokenOfNothing,
   peekContext,
   versionsOf,
   type KeyState,
@@ -69,7 +70,11 @@ export class Unmerged extends Error {
 }
 
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
-  const { context: seen, how, by, batch } = decision;
+  const { how, by, batch } = decision;
+  const table = keys.tableOf(name.bucket);
+  // Without a context, the write of a document would replace a value that was created since (I1130).
+  const isNew = decision.context.length === 0 && table === undefined;
+  const seen = isNew ? keys.node.contextOfNothing(keys.keyOf(name).id) : decision.context;
   if (keys.node.bucketConfig(name.bucket).consistency === "consistent")
     throw refusal(
       `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: write the value instead`,
@@ -83,7 +88,6 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const needsExpiry = "value" in chosen && chosen.expires === undefined;
   const sources = needsExpiry && state === undefined ? await withExpired(keys, name, found, seen, shown) : basis;
   const asked = { ...writeOf(keys, chosen, seen, sources), context: seen };
-  const table = keys.tableOf(name.bucket);
   if (isDocument && (table !== undefined || !("value" in result)))
     throw refusal('"document" needs a "value", and is not for the items of tables');
   const write =
@@ -222,7 +226,8 @@ function writeOf(
   shown: readonly Sibling[],
 ): Omit<KeyWrite, "context"> {
   if ("delete" in result) {
-    if (context.length === 0) throw refusal("a delete needs the context of the versions that were shown");
+    if (context.length === 0 || isTokenOfNothing(context))
+      throw refusal("a delete needs the context of the versions that were shown");
     return { value: undefined };
   }
   const { value, encoding } = result;
@@ -267,7 +272,8 @@ async function changesOf(
   { value, contentType = "", context }: KeyWrite,
 ): Promise<Uint8Array | undefined> {
   const { text } = keys.primitives;
-  const seen = context.length === 0 ? undefined : peekContext(text, context)?.vector;
+  // The coordinator records a creation itself.
+  const seen = context.length === 0 || isTokenOfNothing(context) ? undefined : peekContext(text, context)?.vector;
   if (value === undefined || seen === undefined || keys.keepsLastWrite(bucket)) return undefined;
   const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));
   if (!read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector).dominates(seen)) return undefined;

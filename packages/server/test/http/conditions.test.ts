@@ -72,7 +72,7 @@ test("an available bucket refuses what it cannot honour, and changes nothing (I3
     ask("DELETE", "carts/k", { "if-none-match": "*" }),
   ];
   for (const { status } of await Promise.all(asked)) expect(status).toBe(400);
-  expect((await ask("GET", "carts/k")).headers).not.toHaveProperty("kvorum-context");
+  expect((await ask("GET", "carts/k?local=true")).headers).not.toHaveProperty("kvorum-context");
 });
 
 test.each(["if-match", "if-none-match"])(

@@ -167,6 +167,10 @@ export class FakeNode implements NodeApi {
     oldestTombstoneMs: 12_000,
   };
 
+  contextOfNothing(): Uint8Array {
+    return Uint8Array.of(9);
+  }
+
   keyOf(bucket: string, key: string): KeyId {
     return keyIdOf(testPrimitives, 256, bucket, key);
   }

@@ -139,11 +139,11 @@ test.each(["*/*", "application/json", `${ENVELOPE};q=0`, "application/vnd.kvorum
   },
 );
 
-test("a key that never existed: 404 without a context", async () => {
+test("a key that never existed: 404 with the context of nothing", async () => {
   const answer = await door.ask("GET", "/v1/kv/b/k");
   expect(answer.status).toBe(404);
   expect(answer.headers["content-type"]).toBe("application/problem+json");
-  expect(answer.headers["kvorum-context"]).toBeUndefined();
+  expect(answer.headers["kvorum-context"]).toBe("CQ");
   expect(answer.headers["kvorum-siblings"]).toBeUndefined();
   expect(answer.json()).toMatchObject({ type: "urn:kvorum:not-found", status: 404 });
   expect(answer.json()).not.toHaveProperty("effect");
@@ -160,7 +160,7 @@ test("a missing key with Accept: envelope: 404 with an empty list", async () => 
   const answer = await door.ask("GET", "/v1/kv/b/k", { headers: { accept: ENVELOPE } });
   expect(answer.status).toBe(404);
   expect(answer.headers["content-type"]).toBe(ENVELOPE);
-  expect(answer.json()).toMatchObject({ bucket: "b", key: "k", context: null, siblings: [] });
+  expect(answer.json()).toMatchObject({ bucket: "b", key: "k", context: "CQ", siblings: [] });
   door.node.got = ok(gotTombstone());
   expect((await door.ask("GET", "/v1/kv/b/k", { headers: { accept: ENVELOPE } })).json()["context"]).toBe(CONTEXT);
 });

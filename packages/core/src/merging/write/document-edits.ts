@@ -6,7 +6,7 @@ import { editBytesMax } from "../../base/document-size.js";
 import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
 import { parseDot } from "../../versions/actor.js";
-import type { CausalContext } from "../../versions/context.js";
+import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { newestStamp } from "../../versions/key-state.js";
 import type { Operation } from "../../versions/operation.js";
 import { racedAmong } from "../../versions/reading/conflict.js";
@@ -118,14 +118,16 @@ class Editor {
     if (tooLarge !== undefined) return tooLarge;
 
     const written = { value, contentType };
-    const expiry = seen === undefined ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
+    // A put sets its counters and its expiry, unless it edits what was read.
+    const isBlind = seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context));
+    const expiry = isBlind ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, REPLACING));
     const base = this.#seenBase();
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
     const { isOfRelease03 } = argument;
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, isOfRelease03 })
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, isBlind, isOfRelease03 })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;

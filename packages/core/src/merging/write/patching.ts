@@ -119,14 +119,16 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
   readonly written: Pick<Sibling, "value" | "contentType">;
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
+  /** The writer has found nothing, and puts its value: see `isBlind` and `expiresAlone`. */
+  readonly isPut?: boolean | undefined;
 }
 
 /** The last step alone, for a write of a whole value. */
 export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
-  run({ versions, written, rules, changes, forgotten }, { text, keyedHash, mergeText }) {
-    const options = { text, keyedHash, mergeText, changes };
+  run({ versions, written, rules, changes, forgotten, isPut }, { text, keyedHash, mergeText }) {
+    const options = { text, keyedHash, mergeText, changes, isBlind: isPut, expiresAlone: isPut };
     if (forgotten === undefined) return ok(recordChanges(versions, written, rules, options));
     return ok(recordOfForgottenRead(versions, { ...written, ...forgotten }, rules, options));
   },

@@ -1,5 +1,6 @@
 /** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
 import { equalBytes } from "../../base/bytes.js";
+import { EXPIRES_ALONE } from "../../versions/creation-stamp.js";
 import { mergeForWrite } from "../read/merge.js";
 import { receiptsIn, withFront } from "../record/codec.js";
 import { narrowed } from "./narrowing.js";
@@ -48,7 +49,10 @@ export function encodedRecord(
 ): Uint8Array | undefined {
   const { text, changes } = options;
   if (changes === "paths") forgetValues(root);
-  const newest = versions.reduce((stamp, version) => Math.max(stamp, version.stamp), 0);
+  const newest = versions.reduce(
+    (stamp, version) => Math.max(stamp, version.stamp),
+    options.expiresAlone ? EXPIRES_ALONE : 0,
+  );
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
   const rulesAt = RulesAt.root(rules);

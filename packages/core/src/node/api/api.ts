@@ -120,6 +120,8 @@ export interface NodeApi {
   readonly indexes: IndexReads;
   /** The address of a key. The caller must have checked the names (base/names.ts). `kind`: by default that of the bucket. */
   keyOf(bucket: string, key: string, kind?: KeyKind, sort?: string): KeyId;
+  /** The context of a read that found no trace of the key with this id (I1130). */
+  contextOfNothing(id: Uint8Array): Uint8Array;
   /**
    * The identity of a write for an idempotency key. `attempt` is 1 for the first attempt; undefined means that earlier
    * attempts are possible.

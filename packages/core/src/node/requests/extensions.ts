@@ -1,9 +1,9 @@
 /** Gives a new version its change record, and marks it as a touch (decision 63). */
 import { computedHere, isOffloaded } from "../../base/computation.js";
-import type { Stamp } from "../../base/hlc.js";
+import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/write/patching.js";
 import { withReleases } from "../../merging/record/release-0.2.js";
-import type { CausalContext } from "../../versions/context.js";
+import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";
 import { withSharedExpiry } from "../../versions/shared-expiry.js";
@@ -60,9 +60,10 @@ export function comparisonOf(node: ExtensionParts, write: Extended, held: KeySta
   if (value === undefined) return undefined;
   const read = versionsRead(node, request.key.hash, context, [held], () => node.states.encode(held));
   const { merge = NO_RULES, changes } = node.buckets.configOf(request.key.id);
-  const forgotten = read === undefined ? { context, writer } : undefined;
-  if (forgotten && held.siblings.every(({ dot }) => context.vector.covers(dot))) return undefined;
-  return { versions: read ?? held.siblings, written: { value, contentType }, rules: merge, changes, forgotten };
+  const written = { value, contentType };
+  if (read !== undefined) return { versions: read, written, rules: merge, changes, isPut: hasFoundNothing(context) };
+  const hasSeenAll = held.siblings.every(({ dot }) => context.vector.covers(dot));
+  return hasSeenAll ? undefined : { versions: held.siblings, written, rules: merge, changes, forgotten: { context, writer } };
 }
 
 /** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. `stored` returns the state in this node's record. */
@@ -73,6 +74,8 @@ export function versionsRead(
   held: readonly KeyState[],
   stored: () => Uint8Array | undefined,
 ): readonly Sibling[] | undefined {
+  // The read has returned no version: all that the context covers had expired.
+  if (stamp === NO_STAMP) return [];
   const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
   if (read === undefined) return undefined;
   const nowMs = node.clock.wallMs();

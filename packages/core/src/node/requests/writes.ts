@@ -232,8 +232,9 @@ export class Writes {
       goOn(undefined),
     );
     replica.read(request.key, (held) => {
-      const record = isOver ? undefined : recordOf(held);
-      const input = record && comparisonOf(this.node, order, states.decode(record.body));
+      if (isOver) return;
+      const record = recordOf(held);
+      const input = comparisonOf(this.node, order, record === undefined ? EMPTY_STATE : states.decode(record.body));
       if (input === undefined || !isLongWork(this.node, input)) return goOn("compare");
       giveUp = compute(primitives, RECORD_CHANGES, input, (made) => goOn(made.ok ? made.value : undefined));
     });

@@ -64,7 +64,7 @@ export async function getValue(
   return exitCodes.done;
 }
 
-/** A key that was deleted has a context, too. */
+/** A missing key has a context too, except in a consistent bucket, in a local read and on nodes of 0.4.0. */
 async function getContext(
   cli: Cli,
   api: KvorumApi,

@@ -92,7 +92,7 @@ export function secondsOf(ttl: string): string {
 }
 
 function headerSafe(context: string): string {
-  if (/^[\x21-\x7e]+$/.test(context)) return context;
+  if (/^[\x21-\x7e]*$/.test(context)) return context;
   throw usageError("the context is not valid: a context contains only A-Z a-z 0-9 - _");
 }
 

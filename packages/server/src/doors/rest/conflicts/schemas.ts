@@ -164,7 +164,10 @@ export const conflict = z.object({
   key: z.string(),
   sort,
   table,
-  context: envelope.shape.context,
+  context: z
+    .string()
+    .nullable()
+    .meta({ description: "Send it back with the resolution; null for a key that was never written" }),
   siblings: z.array(sibling).meta({ description: "The oldest first" }),
   since: timestamp.nullable(),
   kind,

@@ -37,7 +37,7 @@ export function actionOfPut({ quorum, headers, conditions }: Write, changes: Wri
     );
   if (!conditions.ifAbsent && headers.context !== CURRENT_CONTEXT) return "update";
   const detail =
-    'rebase=true takes the Kvorum-Context of a read, or none if the read gave none; not "current" or If-None-Match';
+    'rebase=true takes the Kvorum-Context of a read, or none for a new key; not "current" or If-None-Match';
   throw new ProblemError("bad-parameter", detail);
 }
 

@@ -44,7 +44,7 @@ export interface EnvelopeDocument {
   readonly key: string;
   /** In an ordered bucket. */
   readonly sort?: string | undefined;
-  /** Null if the key was never written, and in a consistent bucket. */
+  /** Null in a consistent bucket, and if a local read finds no trace of the key. */
   readonly context: string | null;
   /** Of the value in a consistent bucket: the ETag without its quotes. */
   readonly version?: string | undefined;
@@ -85,7 +85,7 @@ export function envelopeOf({ bucket, key, sort }: KeyNames, got: Got, siblings: 
 
 /** What lists, batches and watches say of a key's state. */
 export interface ItemDocument {
-  /** In an available bucket, if the key was ever written. */
+  /** In an available bucket. */
   readonly context?: string | undefined;
   /** In a consistent bucket, if the key has a value. */
   readonly etag?: string | undefined;

@@ -1,4 +1,5 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
+import { isRegister, ok } from "@kvorum/core";
 import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
@@ -33,7 +34,13 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
     caller: exchange.caller.name,
     hangup: exchange.connection.hangup,
   });
-  return (reply) => node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, reply);
+  return (reply) =>
+    node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, (outcome) => {
+      // A write without a context would overwrite a document that another client has created since (I1130).
+      // A local read is for operators, who learn from the missing context that this node has no trace of the key.
+      const lacksContext = outcome.ok && outcome.value.context.length === 0 && !local && !isRegister(id);
+      reply(lacksContext ? ok({ ...outcome.value, context: node.contextOfNothing(id) }) : outcome);
+    });
 }
 
 export function writing(
@@ -45,7 +52,8 @@ export function writing(
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.door;
   metrics.hotKeys.saw(id, true);
-  const { context, idempotencyKey, attempt, writer } = headers;
+  const { idempotencyKey, attempt, writer } = headers;
+  const context = headers.context === "nothing" ? node.contextOfNothing(id) : headers.context;
   const { w, sloppy, timeoutMs, explain } = quorum;
   const write: PutCommand = {
     kind: "put",

@@ -215,7 +215,8 @@ function readOperation(method: "get" | "head"): OperationDescription {
       "300": { description: "The key has concurrent versions (siblings)", headers: found, ...body(envelope) },
       "304": { description: "If-None-Match matches the key's current version", headers: found },
       "404": {
-        description: "The key has no value. A Kvorum-Context header means that it once had one",
+        description:
+          "The key has no value. Send the Kvorum-Context with the PUT that creates it, so that concurrent creations merge",
         headers: causal,
         ...body(orEnvelope("Problem", PROBLEM_TYPE)),
       },

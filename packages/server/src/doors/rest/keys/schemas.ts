@@ -136,7 +136,7 @@ export const envelope = z.object({
   sort,
   context: z.string().max(limits.contextCharsMax).nullable().meta({
     description:
-      "Send it back as Kvorum-Context with the write that follows this read; null when the key was never seen, and in a consistent bucket",
+      "Send it back as Kvorum-Context with the write that follows this read; null in a consistent bucket, and if a local read finds no trace of the key",
   }),
   version,
   siblings: z.array(sibling),

@@ -11,9 +11,9 @@ import { ProblemError } from "../problem.js";
 export interface WriteHeaders {
   /**
    * The context that the client has received with a read. Empty if it did not read before. `CURRENT_CONTEXT`: the write replaces what a quorum read
-   * returns now.
+   * returns now. "nothing": the header was empty, which says that the read has found nothing.
    */
-  readonly context: Uint8Array;
+  readonly context: Uint8Array | "nothing";
   readonly idempotencyKey: string | undefined;
   /** 1 for the first attempt; undefined if the client does not say. */
   readonly attempt: number | undefined;
@@ -112,10 +112,11 @@ export function isContentType(type: string): boolean {
   return PRINTABLE.test(type);
 }
 
-export function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): Uint8Array {
+export function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): WriteHeaders["context"] {
   if (text === undefined) return NO_CONTEXT;
+  if (text === "") return "nothing";
   if (text === "current") return CURRENT_CONTEXT;
-  if (typeof text === "string" && text !== "" && text.length <= limits.contextCharsMax) {
+  if (typeof text === "string" && text.length <= limits.contextCharsMax) {
     const bytes = Buffer.from(text, "base64url");
     // Node ignores invalid characters. So the text is valid only if encoding the bytes again gives the same text.
     if (bytes.toString("base64url") === text) return bytes;

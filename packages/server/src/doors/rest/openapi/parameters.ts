@@ -249,8 +249,8 @@ export const writeHeaders: readonly Parameter[] = [
     in: "header",
     description:
       "The causal context from the read that this write is based on, or current to replace whatever a quorum " +
-      "read finds now. Without this header, a PUT replaces nothing, and a DELETE removes whatever a quorum " +
-      "read finds now",
+      "read finds now. An empty header says that the read found nothing. Without this header, a PUT replaces " +
+      "nothing (with siblings=document, it replaces the document), and a DELETE removes whatever a quorum read finds now",
     schema: contextSchema,
   },
   {
@@ -345,7 +345,7 @@ export const entityTagHeader: Header = {
 export const contextHeader: Header = {
   description:
     "The causal context to send with your next write. After a write, it covers that write and everything that " +
-    "the write's own context covered. Absent if the key has never been written",
+    "the write's own context covered. A 404 has one too. Absent in a consistent bucket",
   schema: contextSchema,
 };
 
