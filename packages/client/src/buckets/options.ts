@@ -68,7 +68,8 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
   readonly expires?: number | undefined;
   /**
    * The context of the read or write that this one is based on: this write replaces exactly the versions that it covers. Without a context it replaces this
-   * client's own earlier writes of the key, and nothing that others wrote. `null`: it replaces nothing, and becomes a sibling of what is there.
+   * client's own earlier writes of the key, and nothing that others wrote. `null`: it replaces nothing, and becomes a sibling of what is there. After a
+   * read that may find nothing, pass `found?.context ?? null`.
    */
   readonly context?: string | null | undefined;
 }

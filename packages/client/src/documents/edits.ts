@@ -15,7 +15,7 @@ import { readWith } from "../codecs/rounded.js";
 import { strictText } from "../codecs/utf8.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../key.js";
-import { recentRead } from "../merging/recent-reads.js";
+import { recentRead, recordOfCreation } from "../merging/recent-reads.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../read-result.js";
 import type { UpdateLines } from "../updating/update-line.js";
@@ -39,7 +39,7 @@ export class Editing<T> {
   ) {}
 
   async put(value: T, options: PutOptions): Promise<Written> {
-    const { steps, key, deadline } = this;
+    const { steps, deadline } = this;
     const draft = draftOf(options.context);
     const context = writtenContext(options.context);
     const given =
@@ -47,12 +47,7 @@ export class Editing<T> {
         ? this.#encodedAfter(value, context, options)
         : steps.encoded(value, context ?? undefined, deadline, draft && { bytes: draft.seen });
     const seen = given instanceof Promise ? await given : given;
-    // This writer has found nothing, so it replaces nothing.
-    if (context === null || context === "")
-      return writtenOf(
-        options,
-        await steps.transport.put(steps.name, key, seen, writingOf(options, steps.options, JSON_TYPE)),
-      );
+    if (context === null || context === "") return this.#create(seen, options);
     const bytes = draft ? rebased(draft, seen) : seen;
     const read = this.#hasSchema ? (this.#lastRead ?? recentRead(context)?.read) : undefined;
     const only =
@@ -142,6 +137,17 @@ export class Editing<T> {
     if (seen.deletes.length > 0) return send(bytesOf(listOf(stored)));
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
+  }
+
+  /** This writer has found nothing, so it replaces nothing. The record needs the bucket's rules, which any replica tells. */
+  async #create(value: Uint8Array, options: PutOptions): Promise<Written> {
+    const { steps, key, deadline } = this;
+    // A write may succeed where a read fails. Without a record, fewer of its parts merge, but none is lost.
+    const read = await this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
+    const writing = writingOf(options, steps.options, JSON_TYPE);
+    writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE });
+    writing.timeoutMs = deadline.left("write");
+    return writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
   }
 
   #save(bytes: Uint8Array, only: string | undefined, options: PutOptions): Promise<Edited> {

@@ -40,6 +40,18 @@ export function recentRead(context: string | null | undefined): Basis | undefine
   return known?.isWider === true ? undefined : known;
 }
 
+/**
+ * The change record of a put whose writer has found nothing (I1131). `read` tells only the bucket's settings: the key may have got
+ * a value since.
+ */
+export function recordOfCreation(
+  read: ReadResult,
+  written: Pick<MergeVersion, "value" | "contentType">,
+): Uint8Array | undefined {
+  const { merge = NO_RULES, changes } = read.merging;
+  return recordChanges([], written, merge, { ...MERGING, changes, isBlind: true, expiresAlone: true });
+}
+
 /** The change record of a write that has exactly the context of `read`. */
 export function recordOf(
   { read, rules }: Basis,
