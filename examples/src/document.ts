@@ -17,11 +17,15 @@ await twoShops(async (here, there) => {
   await ada.put(key, { title: "Draft", tags: ["new"], body: "Hello\n\nThe end\n" });
 
   const [adas, bobs] = [await ada.get(key), await bob.get(key)];
-  await ada.put(key, { title: "Rings", tags: [], body: "Dear reader\n\nThe end\n" }, { context: adas?.context });
+  await ada.put(
+    key,
+    { title: "Rings", tags: [], body: "Dear reader\n\nThe end\n" },
+    { context: adas?.context ?? null },
+  );
   await bob.put(
     key,
     { title: "Ready", tags: ["new", "paper"], body: "Hello\n\nGoodbye\n" },
-    { context: bobs?.context },
+    { context: bobs?.context ?? null },
   );
 
   try {

@@ -21,8 +21,8 @@ await twoShops(async (here, there) => {
 
   // Both read the same cart. The phone removes the book and wants three pens, and the laptop adds a lamp.
   const [onPhone, onLaptop] = [await phone.get(key), await laptop.get(key)];
-  await phone.put(key, { lines: [line("pen", 3)] }, { context: onPhone?.context });
-  await laptop.put(key, { lines: [line("book"), line("pen"), line("lamp")] }, { context: onLaptop?.context });
+  await phone.put(key, { lines: [line("pen", 3)] }, { context: onPhone?.context ?? null });
+  await laptop.put(key, { lines: [line("book"), line("pen"), line("lamp")] }, { context: onLaptop?.context ?? null });
 
   const merged = await phone.get(key);
   console.log(`${merged?.siblings} versions, merged: ${shown(merged?.value)}`);

@@ -80,8 +80,8 @@ export class Shop {
   async changeCartTwice(name: string, onPhone: Cart, onLaptop: Cart): Promise<void> {
     await this.carts.update(name, (cart) => cart);
     const [phone, laptop] = await Promise.all([this.carts.get(name), this.carts.get(name)]);
-    await this.carts.put(name, added(phone?.value, onPhone), { context: phone?.context });
-    await this.carts.put(name, added(laptop?.value, onLaptop), { context: laptop?.context });
+    await this.carts.put(name, added(phone?.value, onPhone), { context: phone?.context ?? null });
+    await this.carts.put(name, added(laptop?.value, onLaptop), { context: laptop?.context ?? null });
   }
 
   async checkOut(name: string): Promise<Order> {
