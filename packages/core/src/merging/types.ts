@@ -107,6 +107,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
   /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
   readonly isBlind?: boolean | undefined;
+  /** Nor has it looked whether there is a value. Equal lists that such writers create are one list. */
+  readonly hasNoContext?: boolean | undefined;
   /** For a creation: like a put without a record, it does not share the expiry of its siblings (I1131). */
   readonly expiresAlone?: boolean | undefined;
   /** The writer has found no value, and has started from this one. It is the ancestor of concurrent creations. */

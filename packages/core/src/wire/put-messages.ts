@@ -1,7 +1,7 @@
 /** A client's write of one key on its way to a coordinator, and the answer. */
 import { assert } from "../base/assert.js";
 import { equalBytes, MalformedError, type Reader, type Writer } from "../base/bytes.js";
-import { documentActions, type DocumentAction } from "../base/document-action.js";
+import { documentActions, type DocumentAction, type OlderRelease } from "../base/document-action.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
 import {
@@ -53,8 +53,8 @@ export interface DocumentWrite {
   readonly isRemembered?: boolean | undefined;
   /** The initial value, as JSON. The owner records an update against it, or patches it, if the key has no value. */
   readonly initial?: Uint8Array | undefined;
-  /** The writer is a client of release 0.3, which has merged its read as that release does (I927). Only decoding sets it. */
-  readonly isOfRelease03?: boolean | undefined;
+  /** The writer is a client of this release, and has merged its read as that does (I927). Only decoding sets it. */
+  readonly olderRelease?: OlderRelease | undefined;
 }
 
 /**
@@ -127,6 +127,8 @@ const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
  * a frame on which release 0.2 closes the connection. Release 0.3 passes them on, and ignores them.
  */
 const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
+/** A document has no `touch` either. These bytes in its place say that the writer merges as release 0.5 does. Earlier ones pass them on too. */
+const CURRENT_MERGE = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
 /** The flags of the fields that release 0.1 would misunderstand. */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
@@ -161,7 +163,8 @@ export const putMessages = {
     carries: "no-state",
     needs: "write",
     write(writer, message) {
-      const { value, operation, writer: name, touch, patch, ifMatch, ifNoneMatch } = message;
+      const { value, operation, writer: name, patch, ifMatch, ifNoneMatch } = message;
+      const touch = (message.document && mergeMarkOf(message.document)) ?? message.touch;
       const changes = (message.document && laterFieldsOf(message.document)) ?? message.changes;
       const expiry = expiryOf(message);
       writer.blob(message.id);
@@ -227,7 +230,8 @@ export const putMessages = {
       const operation = tag && ageMs !== undefined ? { ...tag, ageMs } : tag;
       const isDocument = reader.remaining > 0 && equalBytes(context, DOCUMENT_CONTEXT);
       const later = isDocument ? laterFieldsIn(changes) : undefined;
-      const document = isDocument ? readDocument(reader, later) : undefined;
+      const isCurrent = isDocument && touch !== undefined && equalBytes(touch, CURRENT_MERGE);
+      const document = isDocument ? readDocument(reader, later, isCurrent) : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -247,7 +251,7 @@ export const putMessages = {
         operation,
         writer,
         changes: later === undefined ? changes : undefined,
-        touch,
+        touch: isCurrent ? undefined : touch,
         patch,
         document,
         hops: countOf(passing),
@@ -345,11 +349,15 @@ function followsMerge(action: DocumentAction): boolean {
   return action !== "patch" && action !== "touch";
 }
 
+export function mergeMarkOf({ action, olderRelease }: DocumentWrite): Uint8Array | undefined {
+  return olderRelease === undefined && followsMerge(action) ? CURRENT_MERGE : undefined;
+}
+
 type LaterFields = Pick<DocumentWrite, "initial" | "isImmediate">;
 
-/** Flags (initial, immediate), and the initial value up to the end. Their presence says that the writer merges as release 0.4 does. */
-export function laterFieldsOf({ action, initial, isImmediate, isOfRelease03 }: DocumentWrite): Uint8Array | undefined {
-  if (initial === undefined && (isOfRelease03 === true || !followsMerge(action))) return undefined;
+/** Flags (initial, immediate), and the initial value up to the end. Their presence says that the writer has release 0.4 or a later one. */
+export function laterFieldsOf({ action, initial, isImmediate, olderRelease }: DocumentWrite): Uint8Array | undefined {
+  if (initial === undefined && (olderRelease === "0.3" || !followsMerge(action))) return undefined;
   const at = DOCUMENT_FIELDS.length;
   const fields = new Uint8Array(at + 1 + (initial?.length ?? 0));
   fields.set(DOCUMENT_FIELDS);
@@ -371,7 +379,7 @@ function laterFieldsIn(changes: Uint8Array | undefined): LaterFields | undefined
 }
 
 /** The context follows. */
-function readDocument(reader: Reader, later: LaterFields | undefined): DocumentWrite {
+function readDocument(reader: Reader, later: LaterFields | undefined, isCurrent: boolean): DocumentWrite {
   const action = documentActions[reader.u8()];
   if (action === undefined) throw new MalformedError("an unknown action on a document");
   const bits = readBits(reader, 4);
@@ -387,7 +395,7 @@ function readDocument(reader: Reader, later: LaterFields | undefined): DocumentW
     isRemembered: hasFlag(bits, 3) && !isPatchOfInitial({ action, ...later }),
     initial: later?.initial,
     isImmediate: later?.isImmediate,
-    isOfRelease03: later === undefined && followsMerge(action),
+    olderRelease: !followsMerge(action) || isCurrent ? undefined : later === undefined ? "0.3" : "0.4",
   };
 }
 

@@ -1,5 +1,5 @@
 /** A key that is written as a document, by the function that its owners run. */
-import type { DocumentAction } from "../../src/base/document-action.js";
+import type { DocumentAction, OlderRelease } from "../../src/base/document-action.js";
 import { copiesOf } from "../../src/merging/copies/copies.js";
 import { historiesOf } from "../../src/merging/copies/history.js";
 import { EDIT_DOCUMENT } from "../../src/merging/write/document-edits.js";
@@ -19,6 +19,7 @@ export interface Editing {
   readonly writer?: string;
   /** Equal for the attempts of one write. */
   readonly receipt?: Uint8Array;
+  readonly olderRelease?: OlderRelease;
   readonly attempt?: "first" | "done";
 }
 
@@ -49,6 +50,7 @@ export class DocumentKey extends Key {
         ifAbsent: false,
         operation: undefined,
         writer,
+        olderRelease: how.olderRelease,
       },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },

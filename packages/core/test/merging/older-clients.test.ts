@@ -8,8 +8,8 @@ import { bytesOf, hashing } from "./support.js";
 
 function updateAsRelease03(site: Site, change: (value: Site["value"]) => unknown): Site {
   const { versions, context } = site.read();
-  const options = { ...hashing, isOfRelease03: true };
-  const value = structuredClone(showDocument(asReadBy(versions, hashing), site.rules, hashing)?.value);
+  const options = { ...hashing, olderRelease: "0.3" as const };
+  const value = structuredClone(showDocument(asReadBy("0.3", versions, hashing), site.rules, hashing)?.value);
   change(value);
   const written = { value: bytesOf(JSON.stringify(value)), contentType: "application/json" };
   for (const version of besideConflicts(versions, written, site.rules, options)) site.store(version, context, 1);

@@ -23,6 +23,7 @@ import { keysOf, mergedOrder } from "./orders.js";
 import { carriedBy, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
+import { sameMarks } from "../record/marks.js";
 import { leafOf, type ChangeNode, type Entry, type Question } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
 import type { PathRule } from "../values/rules.js";
@@ -73,10 +74,10 @@ export class Walk {
   merge(path: MergePath, taking: readonly Side[], isSifted = false): Outcome {
     const sides = this.#dropSuperseded(path, taking, isSifted);
     const [first] = sides as [Side];
-    if (sides.length === 1) return this.#takeOnly(path, first, taking);
+    if (sides.length === 1) return this.#take(path, sides);
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value, this.#unequal));
     // Under a sum, equal numbers may hide changes: 10 became 9 twice.
-    if (isEqual && !path.trail.rules.maySum) return this.#equal(sides);
+    if (isEqual && !path.trail.rules.maySum) return this.#take(path, sides);
     const contest = { path, sides, isEqual, isSifted };
     return this.#mergeByParts(contest) ?? this.#mergeAsOneValue(contest);
   }
@@ -99,9 +100,17 @@ export class Walk {
     return rules.maySum && sides.length > 1 && !isSifted ? withCarriedSums(sides, rules.rule) : sides;
   }
 
-  #takeOnly({ trail: { rules } }: MergePath, { at }: Side, all: readonly Side[]): Outcome {
+  /** The value that these sides all have. The entries above it will be joined with those of the other sides, so it may need one of its own. */
+  #take({ trail, sides: all }: MergePath, sides: readonly Side[]): Outcome {
+    const { at } = sides.at(-1) as Side;
+    if (!this.options.isRecorded) return plain(at.value, undefined);
+    const node = sides.length === 1 ? at.node : joinEqual(sides);
+    const isAlike = sides.every((side) => sameMarks(side.at.above.entry.marks, at.above.entry.marks));
     const others = all.map((side) => side.at);
-    return plain(at.value, this.options.isRecorded ? takenAmong(at, others, rules.has("sum")) : undefined);
+    return plain(
+      at.value,
+      isAlike ? takenAmong(new Cursor(at.value, node, at.above), others, trail.rules.has("sum")) : node,
+    );
   }
 
   /**
@@ -141,7 +150,7 @@ export class Walk {
       return this.#made(rule === "count" ? String(sum.value) : sum.value, sides, { tally: sum.tally });
     if (!isEqual) return undefined;
     const isInDoubt = isCounter && (carriesUnknown(sides) || this.#mayHideChanges(path, sides));
-    return isInDoubt ? this.#ask(path, sides, "unknown") : this.#equal(sides);
+    return isInDoubt ? this.#ask(path, sides, "unknown") : this.#take(path, sides);
   }
 
   /** Step 5. A side that still has the ancestor's value has not changed the path, even if its record cannot tell. */

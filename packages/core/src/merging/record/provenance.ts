@@ -33,7 +33,7 @@ export interface Run extends Origin {
 }
 
 export interface Provenance {
-  /** 2 for a list that release 0.5 or a later one has written. Only then are `firstBorn` and `reordered` stored. */
+  /** 2 if release 0.5 or a later one has written it. Only that has `firstBorn` and `reordered`. Siblings of revision 1 merge as they always did. */
   readonly revision: 1 | 2;
   /** The writes that have set the first value, or an upper bound of them unless `isExact`. */
   readonly since: Marks;

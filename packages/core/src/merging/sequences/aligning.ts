@@ -7,21 +7,33 @@
  *
  * The two pens of write 3 are one element. Each of the others is unknown to the other version, and so an insertion.
  */
-import { coversAll, NO_MARKS, OWN, sameMarks } from "../record/marks.js";
+import { NO_MARKS, OWN, sameMarks } from "../record/marks.js";
 import { originOf, tagOf } from "../record/provenance.js";
 import { canonicalJson } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
 import { identityIn, possibleShapes } from "../values/shapes.js";
 import { reorderingOf } from "./keyed-lists.js";
 import { insertionOf, itemOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
+import { knows } from "./slots.js";
 
-/** One element in all versions. */
-interface Element {
-  readonly index: number;
-  /** As the first version that has it does. */
+/** An item, and the version that has it. */
+interface Member {
   readonly item: Item;
   readonly version: VersionSequence;
 }
+
+/** One element in all versions. Invariant: it has at most one member of each. */
+interface Element {
+  readonly index: number;
+  readonly members: Member[];
+}
+
+/** What shows that two items with one id are one element. The best evidence comes first, because several elements may have that id. */
+const EVIDENCE: readonly ((a: Member, b: Member) => boolean)[] = [
+  (a, b) => a.item.key === b.item.key && sameMarks(insertionOf(a.item), insertionOf(b.item)),
+  (a, b) => sameMarks(insertionOf(a.item), insertionOf(b.item)),
+  (a, b) => knows(a.version, b.item, b.version) && knows(b.version, a.item, a.version),
+];
 
 /** Whether each item tells when it was inserted. */
 export function isDated({ revision, items }: Sequence): boolean {
@@ -51,23 +63,16 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
         taken.add(element);
       }
     };
-    const byId = (fits: (item: Item, element: Element) => boolean): void =>
-      match((item) => byLabel.get(labelOf(item))?.find((element) => !taken.has(element) && fits(item, element)));
-    const haveOneBirth = (item: Item, element: Element): boolean =>
-      sameMarks(insertionOf(item), insertionOf(element.item));
-
-    // The best evidence first, because several elements may have one id.
     match((item) => (hasOwnTag(item) ? byTag.get(tagOf(item)) : undefined));
-    byId((item, element) => haveOneBirth(item, element) && item.key === element.item.key);
-    byId(haveOneBirth);
-    byId(
-      (item, element) =>
-        coversAll(version.clock, insertionOf(element.item)) && coversAll(element.version.clock, insertionOf(item)),
-    );
+    for (const isSame of EVIDENCE) {
+      const fits = (item: Item, element: Element): boolean =>
+        !taken.has(element) && element.members.some((other) => isSame({ item, version }, other));
+      match((item) => byLabel.get(labelOf(item))?.find((element) => fits(item, element)));
+    }
     return items.map((item) => {
-      const element = found.get(item) ?? { index: count++, item, version };
+      const element = found.get(item) ?? { index: count++, members: [] };
       if (hasOwnTag(item)) byTag.set(tagOf(item), element);
-      if (element.item === item && byLabel.get(labelOf(item))?.push(element) === undefined)
+      if (element.members.push({ item, version }) === 1 && byLabel.get(labelOf(item))?.push(element) === undefined)
         byLabel.set(labelOf(item), [element]);
       const past = { firstBorn: insertionOf(item), changed: marksOf(item, version), disputed: item.disputed };
       return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past });

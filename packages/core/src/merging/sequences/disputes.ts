@@ -40,7 +40,7 @@ export interface DisputedWrite {
 }
 
 /** Each rival costs a copy of the document. Beyond this many, the oldest are joined. */
-const RIVALS_MAX = 7;
+const RIVALS_MAX = 5;
 /** Bounds the search for the ancestor of a disputed item. */
 const PAIRS_MAX = 100_000;
 
@@ -69,6 +69,7 @@ class DisputedEdit {
   readonly #became: ReadonlyMap<Item | undefined, Item>;
   /** The items that the write has inserted or replaced. */
   readonly #written: readonly Item[];
+  readonly #writtenKeys: ReadonlySet<string>;
   /** The identities of the disputed items that it has replaced. */
   readonly #replaced: ReadonlySet<string>;
   #former: readonly Content[] | undefined;
@@ -81,6 +82,7 @@ class DisputedEdit {
     const before = (at: number): Item | undefined => shown.sequence.items[places[at] as number];
     this.#became = new Map(items.map((item, at) => [before(at), item]));
     this.#written = items.filter(({ key }, at) => key !== before(at)?.key);
+    this.#writtenKeys = new Set(keysOfItems(this.#written));
     const disputed = [...shown.disputes.values()].flat();
     this.#replaced = new Set(disputed.filter((item) => (this.#became.get(item) ?? item).key !== item.key).map(idOf));
   }
@@ -142,21 +144,43 @@ class DisputedEdit {
     return (disputes.get(place) ?? []).filter(({ key }) => !shown.has(key) && key.trim() !== "");
   }
 
-  /** The write must have added the rival's items as they are, or have rewritten this place so that it has their changes. */
+  /** The write must have added the rival's items as they are, or have put their changes into the items that it was shown there. */
   #hasChangesOf(rival: Disputing, place: number): boolean {
-    const { kind, rules, mayClose } = this.write;
     const wanted = this.#wanted(rival, place);
-    if (!mayClose || wanted.length === 0 || this.#written.length * wanted.length > PAIRS_MAX) return false;
-    const missing = wanted.filter(({ key }) => !this.#written.some((item) => item.key === key));
+    if (!this.write.mayClose || wanted.length === 0) return false;
+    const missing = wanted.filter(({ key }) => !this.#writtenKeys.has(key));
+    if (missing.length === 0) return true;
     const [shown = [], left] = [this.shown.disputes.get(place), this.#leftAt(place)];
-    if (missing.length === 0 || (left.length > 0 && haveSameKeys(shown, left))) return missing.length === 0;
+    if (this.#written.length === 0 || (left.length > 0 && haveSameKeys(shown, left))) return false;
+    if (missing.length * this.shown.sequence.items.length > PAIRS_MAX) return false;
 
-    const now = [...new Set([...left, ...this.#written])];
-    const before = missing.map((item) => this.#ancestorOf(item, shown));
-    if (kind === "text") return hasChangesOfRival([textOf([...new Set(before)]), textOf(missing), textOf(now)], rules);
-    return missing.every(({ value }, at) =>
-      now.some((item) => hasChangesOfRival([before[at]?.value, value, item.value], rules.below({ id: value }))),
-    );
+    if (this.write.kind === "text") {
+      const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
+      const [rivalText, written] = [textOf(missing), textOf([...new Set([...left, ...this.#written])])];
+      // A rival with fewer lines has also removed some, which the words do not show.
+      const hasAll =
+        (rival.disputes.get(place)?.length ?? 0) >= left.length && this.#has(undefined, rivalText, written);
+      return hasAll || this.#bringsOver(textOf(ancestors), rivalText, [textOf(shown), written]);
+    }
+    return missing.every((item) => {
+      const before = shown.find((each) => idOf(each) === idOf(item)) ?? (shown.length === 1 ? shown[0] : undefined);
+      const after = before && this.#became.get(before);
+      if (before === undefined || after === undefined || after.key === before.key) return false;
+      return this.#bringsOver(this.#ancestorOf(item, shown)?.value, item.value, [before.value, after.value]);
+    });
+  }
+
+  /**
+   * The conflict's ancestor may be that of another of its disputes, and then hide some of the rival's changes. So it counts only if this
+   * write has brought changes over, which shows that its writer has looked at the rival.
+   */
+  #bringsOver(ancestor: Json | undefined, rival: Json, [before, after]: readonly [Json, Json]): boolean {
+    return [ancestor, undefined].some((since) => this.#has(since, rival, after) && !this.#has(since, rival, before));
+  }
+
+  #has(ancestor: Json | undefined, rival: Json, written: Json): boolean {
+    const { kind, rules } = this.write;
+    return hasChangesOfRival([ancestor, rival, written], kind === "text" ? rules : rules.below({ id: rival }));
   }
 
   /** The most similar item that the ancestor had, and that has since been changed. If that is not known, the shown items stand in. */
@@ -166,8 +190,8 @@ class DisputedEdit {
       const agreed = new Set(keysOfItems(this.shown.sequence.items.filter(({ disputed }) => disputed.length === 0)));
       this.#former = contentsOf(ancestor).filter(({ key }) => !agreed.has(key));
     }
-    const choices = ancestor === undefined ? shown : this.#former;
-    return choices.reduce<Content | undefined>(
+    const isKnown = ancestor !== undefined && !this.#former.some(({ key }) => key === item.key);
+    return (isKnown ? this.#former : shown).reduce<Content | undefined>(
       (best, each) => (best === undefined || likeness(item, each) > likeness(item, best) ? each : best),
       undefined,
     );

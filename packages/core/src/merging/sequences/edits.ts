@@ -97,7 +97,7 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
   }
   const [before, after] = kind === "text" ? [lineEndOf(old.items), lineEndOf(next)] : [];
   const lineEnds = before === after || before === undefined || after === undefined ? old.lineEnds : OWN;
-  return { ...old, revision: kind === "list" ? 2 : 1, lineEnds, gone: gone.slice(-GONE_MAX), items, places, placed };
+  return { ...old, revision: 2, lineEnds, gone: gone.slice(-GONE_MAX), items, places, placed };
 }
 
 /** As {@link matched}. `length` includes the end, which stays in its place. */

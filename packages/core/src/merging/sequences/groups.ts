@@ -36,7 +36,7 @@ export function sequenceGroups<S extends Sided>(
     const group = groups.find((each) => [...each.values()].every((other) => haveOneStart(sequence, other)));
     if (group?.set(side, sequence) === undefined) groups.push(new Map([[side, sequence]]));
   }
-  return withDatedInOne(groups, sorted, trail).filter(({ size }) => size > 1);
+  return (rule === "text" ? groups : withDatedInOne(groups, sorted, trail)).filter(({ size }) => size > 1);
 }
 
 /** Lists whose items tell when they were inserted need no common start, and can also be merged with lists that have ids. */

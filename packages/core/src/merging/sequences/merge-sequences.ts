@@ -50,9 +50,11 @@ export function mergeSequences(
     dropEqualRuns(near, versions);
     if (areRivals(near, versions)) for (const slot of near) slot.isDisputed = true;
   }
-  // The lines of one write belong together, but each element of a list stands for itself.
-  if (revision === 1) widenDisputes(slots, versions);
-  return variantsOf(partsOf(slots, versions), versions, kind, revision);
+  // Neighbouring lines belong together, but each element of a list stands for itself.
+  const isByBlocks = kind === "text" || revision === 1;
+  if (isByBlocks) widenDisputes(slots, versions);
+  if (revision === 2) for (const slot of slots) if (slot.isDisputed) catchUp(slot);
+  return variantsOf(partsOf(slots, versions, isByBlocks), versions, kind, revision);
 }
 
 /** Whether concurrent writes have given the item the same content. A count of 10 may then have become 9 twice. */
@@ -61,13 +63,23 @@ function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
   return !isDisputed && changed.some((marks) => !sameMarks(marks, changed[0] ?? marks));
 }
 
-/** Neighbouring disputed slots make one dispute, also if removed items lie between them. */
-function partsOf(slots: readonly Slot[], versions: readonly VersionSequence[]): Part[] {
+/** A version may take part in the dispute about a neighbouring line, and have an outdated state of this one. Its alternative gets the newest. */
+function catchUp(slot: Slot): void {
+  const newest = slot.items[Math.max(...slot.standing)];
+  slot.items = slot.items.map((item, at) => (item === undefined || slot.standing.includes(at) ? item : newest));
+}
+
+/** With `isByBlocks`, neighbouring disputed slots make one dispute, also if removed items lie between them. */
+function partsOf(slots: readonly Slot[], versions: readonly VersionSequence[], isByBlocks: boolean): Part[] {
   const parts: Part[] = [];
   for (let at = 0, end; at < slots.length; at = end) {
     const { item, isDisputed } = slots[at] as Slot;
     end = at + 1;
-    while (isDisputed && (slots[end]?.isDisputed === true || (end < slots.length && slots[end]?.item === undefined)))
+    while (
+      isByBlocks &&
+      isDisputed &&
+      (slots[end]?.isDisputed === true || (end < slots.length && slots[end]?.item === undefined))
+    )
       end++;
     const disputed = slots.slice(at, end).filter((slot) => slot.isDisputed);
     const alternatives = isDisputed ? alternativesIn(disputed, versions) : [];

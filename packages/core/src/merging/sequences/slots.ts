@@ -9,9 +9,9 @@
  * Bob has seen `c` and lacks it, so he has removed it. Ada and Cy lack `x` because they have not seen it.
  */
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
-import { interleaved } from "../values/shapes.js";
 import { itemsByPlace } from "./moves.js";
-import { idOf, insertionOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
+import { orderOf } from "./order.js";
+import { insertionOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
 
 /** One identity in all versions. The numbers are places in the list of versions. */
 export interface Slot {
@@ -50,37 +50,6 @@ export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefine
     slots.push(slotOf(id, items, versions));
   }
   return slots.at(-1)?.items.every((item, at) => item === versions[at]?.items.at(-1)) === true ? slots : undefined;
-}
-
-/** The places that moved elements have left are still in it, so that an insertion beside one stays where it was made. */
-function orderOf(versions: readonly VersionSequence[]): readonly string[] {
-  // The first order prevails. Versions disagree about it only if one has reordered the list while its elements had ids.
-  const isAhead = ({ reordered }: Sequence): boolean => versions.some(({ clock }) => !coversAll(clock, reordered));
-  const hasRivals = versions.some(({ isCarried }) => isCarried);
-  const [ahead, others] = [versions.filter(isAhead), versions.filter((each) => !isAhead(each))];
-  if (!hasRivals) return interleaved([...ahead, ...others].map(({ items }) => items.map(idOf)));
-  return orderWithRivals([...others, ...ahead].map(({ items }) => new Map(items.map((item) => [idOf(item), item]))));
-}
-
-/** Rivals stay together, so that a later insertion stands before or behind all of them. */
-function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly string[] {
-  const orders = byId.map((items) => [...items.keys()]);
-  const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
-  const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
-  // The candidate that is shown keeps the order in which it was written.
-  const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
-  // Each version's insertions are placed as if it had the rivals of its own disputed items.
-  const withRivals = (ids: readonly string[], place: number): string[] => {
-    const around = new Map<string, string[]>();
-    let [before, last]: [string[], string[] | undefined] = [[], undefined];
-    for (const id of old) {
-      if (!isDisputed(id)) [before, last] = [[], undefined];
-      else if (byId[place]?.has(id) !== true) (last ?? before).push(id);
-      else around.set(id, (last = [...before.splice(0), id]));
-    }
-    return ids.flatMap((id) => around.get(id) ?? id);
-  };
-  return interleaved([old, ...orders.map(withRivals)]);
 }
 
 /** The last change of an item. To carry it counts as none. */

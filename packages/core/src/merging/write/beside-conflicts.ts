@@ -2,6 +2,7 @@
  * Writes a JSON value while its questions stay open (I603, decision 84). The write makes one version for each candidate,
  * and each replaces all that was read. So the space depends on the candidates, and not on the number of writes.
  */
+import type { OlderRelease } from "../../base/document-action.js";
 import { applyAnswers } from "../values/answers.js";
 import { printJson, type Json } from "../values/json.js";
 import { mergeForWrite } from "../read/merge.js";
@@ -25,8 +26,8 @@ type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
 export interface BesideOptions extends RecordOptions, Meaning {
   /** The bytes of the other versions. */
   readonly encode?: (value: Json) => Uint8Array;
-  /** The writer was shown the merge of release 0.3, so its value is compared with that. */
-  readonly isOfRelease03?: boolean | undefined;
+  /** The writer was shown the merge of this release, so its value is compared with that. */
+  readonly olderRelease?: OlderRelease | undefined;
 }
 
 /** The versions that replace `read`, with their records. The last is `written`; the others lack its changes. */
@@ -44,11 +45,11 @@ export function besideConflicts(
     const { value, contentType } = written;
     return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
   }
-  if (options.isOfRelease03 === true) {
-    const { value, decided } = movedFromOlderMerge(versions, after.value, rules, options);
+  if (options.olderRelease !== undefined) {
+    const { value, decided } = movedFromOlderMerge(options.olderRelease, versions, after.value, rules, options);
     const bytes = value === after.value ? written.value : bytesOfText(printJson(value, after.source), text);
     const decides = (question: OpenPath): boolean => decided.has(question.path) || options.decides?.(question) === true;
-    return besideConflicts(read, { ...written, value: bytes }, rules, { ...options, decides, isOfRelease03: false });
+    return besideConflicts(read, { ...written, value: bytes }, rules, { ...options, decides, olderRelease: undefined });
   }
 
   const trail = Trail.root(RulesAt.root(rules), options);

@@ -6,9 +6,9 @@ import { unionOf } from "../record/marks.js";
 import { leafOf, type ChangeNode, type MarkedCandidate, type Question } from "../record/record.js";
 import { ORDER, type Trail } from "../record/trail.js";
 import { sequenceOfElements } from "../sequences/keyed-lists.js";
-import { provenanceOf } from "../sequences/sequence.js";
+import { provenanceOf, type Item, type Sequence } from "../sequences/sequence.js";
 import { isJsonList, type Json } from "../values/json.js";
-import { interleaved, partsIn, putTogether, stepTo, takeApart } from "../values/shapes.js";
+import { interleaved, partsIn, putTogether, stepTo, takeApart, type Shape } from "../values/shapes.js";
 
 export type Choice = (question: Question) => MarkedCandidate | undefined;
 
@@ -44,8 +44,10 @@ export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json 
   const { value, node, forParts } = draft;
   if (node?.open !== "below" || node.shape === undefined) return node;
   const { shape, children } = node;
-  if (isJsonList(value) && isJsonList(written) && takeApart([value, written], trail.rules.rule)?.shape !== shape)
-    return { ...leafOf(joinWholes([draft], false)), open: "here", question: questionOfList(trail, draft) };
+  if (isJsonList(value) && isJsonList(written) && takeApart([value, written], trail.rules.rule)?.shape !== shape) {
+    const question = questionOfList(trail, draft);
+    return question === undefined ? node : { ...leafOf(joinWholes([draft], false)), open: "here", question };
+  }
   const next = partsIn(written, shape);
   for (const [key, part] of partsIn(value, shape) ?? []) {
     const below = typeof part === "object" ? trail.below(stepTo(shape, key, part)) : undefined;
@@ -56,18 +58,39 @@ export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json 
   return node;
 }
 
-/** Its newest candidate has the newest of each conflict in the list, the one before has the second newest, and so on. */
-function questionOfList(trail: Trail, { value: draft, node, above }: Cursor): Question {
-  const questions = questionsIn(node);
+/**
+ * Its newest candidate has the newest of each conflict in the list, the one before has the second newest, and so on. They all have the
+ * order that is shown, because a list without ids has no conflicts about its order. Undefined if there was no other.
+ */
+function questionOfList(trail: Trail, draft: Cursor): Question | undefined {
+  const { shape, children } = draft.node as ChangeNode & { readonly shape: Shape };
+  const sequence = sequenceOfElements(trail, draft) as Sequence;
+  const elements = Array.from(partsIn(draft.value, shape) ?? [], ([key, value], at) => {
+    const below = trail.below(stepTo(shape, key, value));
+    const node = children?.get(below.token);
+    return { below, node, item: sequence.items[at] as Item, questions: questionsIn(node) };
+  });
+  const questions = elements.flatMap((element) => element.questions);
   const length = questions.reduce((most, { candidates }) => Math.max(most, candidates.length), 0);
+  if (length === 0) return undefined;
   const candidates = Array.from({ length }, (_, age): MarkedCandidate => {
-    const value = withCandidates(trail, draft, node, (each) => each.candidates.at(-1 - age) ?? each.candidates.at(-1));
+    const pick = (each: Question): MarkedCandidate =>
+      (each.candidates.at(-1 - age) ?? each.candidates.at(-1)) as MarkedCandidate;
+    const items = elements.flatMap(({ below, node, item, questions: own }) => {
+      const value = withCandidates(below, item.value, node, pick);
+      const disputed = unionOf(own.map((each) => pick(each).marks));
+      return value === undefined ? [] : { ...item, value, disputed };
+    });
     const parts = questions.flatMap((each) => each.candidates.at(-1 - age) ?? []);
-    const newest = parts.reduce((a, b) => (b.stamp > a.stamp ? b : a));
-    const [marks, origin] = [unionOf(parts.map((each) => each.marks)), unionOf(parts.map((each) => each.origin))];
-    const sequence = age === 0 ? sequenceOfElements(trail, new Cursor(value, node, above)) : undefined;
-    const provenance = sequence && provenanceOf(sequence);
-    return { ...newest, value, marks, origin, provenance, group: undefined, parts: undefined };
+    return {
+      ...parts.reduce((a, b) => (b.stamp > a.stamp ? b : a)),
+      value: items.map(({ value }) => value),
+      marks: unionOf(parts.map(({ marks }) => marks)),
+      origin: unionOf(parts.map(({ origin }) => origin)),
+      provenance: provenanceOf({ ...sequence, items: [...items, ...sequence.items.slice(-1)] }),
+      group: sequence,
+      parts: undefined,
+    };
   });
   const place = { path: trail.pointer, steps: trail.steps };
   return { ...place, kind: "conflict", ancestor: undefined, candidates: candidates.reverse(), totals: [] };

@@ -18,7 +18,7 @@ import type { RecordOptions } from "../types.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
 import { stepTo, takeApart } from "../values/shapes.js";
 
-export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind" | "changes">;
+export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind" | "hasNoContext" | "changes">;
 
 /** Each later write copies these entries. Further lists of one write get none, so their concurrent creation is a conflict. */
 const LISTS_MAX = 32;
@@ -89,8 +89,8 @@ function isAppended(trail: Trail, list: readonly Json[], { isIncremented }: Coun
 }
 
 /** Puts of one list count as attempts of one write. So two sites can store the same defaults, and then edit them. */
-function nameOf(list: readonly Json[], { isBlind, changes }: Counting): number {
-  return isBlind === true && changes !== "paths" ? hashOf(canonicalJson(list)) : 0;
+function nameOf(list: readonly Json[], { hasNoContext, changes }: Counting): number {
+  return hasNoContext === true && changes !== "paths" ? hashOf(canonicalJson(list)) : 0;
 }
 
 /** The tally of a put that has read nothing, and so sets the counters at and below this path. */

@@ -1,7 +1,7 @@
 /** The writes of a document, as one function on its versions (decision 84). */
 import type { TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
-import type { DocumentAction } from "../../base/document-action.js";
+import type { DocumentAction, OlderRelease } from "../../base/document-action.js";
 import { editBytesMax } from "../../base/document-size.js";
 import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
@@ -37,7 +37,7 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   /** See `DocumentWrite` for these three. */
   readonly only?: string | undefined;
   readonly initial?: Uint8Array | undefined;
-  readonly isOfRelease03?: boolean | undefined;
+  readonly olderRelease?: OlderRelease | undefined;
   readonly operation: Operation | undefined;
 }
 
@@ -57,7 +57,7 @@ interface Base {
 const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
 
 /** A put without a context sets its counters, and resolves every conflict. */
-const REPLACING = { isBlind: true, decides: (): boolean => true };
+const REPLACING = { isBlind: true, hasNoContext: true, decides: (): boolean => true };
 
 export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
 const NO_DOCUMENT = fail("unpatchable", "a document is JSON, and this key has another kind of value");
@@ -125,9 +125,9 @@ class Editor {
     const base = this.#seenBase();
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
-    const { isOfRelease03 } = argument;
+    const { olderRelease } = argument;
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, isBlind, isOfRelease03 })
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, isBlind, olderRelease })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
@@ -207,14 +207,15 @@ class Editor {
     const value = applyAnswers(draft, answers);
     if (value === undefined) return fail("bad-parameter", "a resolution cannot remove the whole document: delete it");
     const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
-    const { isOfRelease03 } = this.input.argument;
+    const { olderRelease } = this.input.argument;
     const decides = ({ path, order }: OpenPath): boolean => asked.has(path) && !(endsDeletes && path === "" && order);
-    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides, isOfRelease03 }));
+    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides, olderRelease }));
   }
 
   /** A resolution names the conflicts of its writer's merge. */
   #asWriterReads(versions: readonly Sibling[]): readonly Sibling[] {
-    return this.input.argument.isOfRelease03 === true ? asReadBy(versions, this.#options) : versions;
+    const { olderRelease } = this.input.argument;
+    return olderRelease === undefined ? versions : asReadBy(olderRelease, versions, this.#options);
   }
 
   #afterForgottenRead(written: Written, context: CausalContext): NewVersion {

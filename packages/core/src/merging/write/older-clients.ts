@@ -9,6 +9,8 @@
  *
  * The merge knows nothing of releases. To learn what the client has shown, it gets the records without what that release skips.
  */
+import type { OlderRelease } from "../../base/document-action.js";
+import { asRevision1 } from "../record/provenance.js";
 import { mergeForWrite } from "../read/merge.js";
 import { carriedBy } from "../record/carried.js";
 import { decodeRecord, withFront, withoutAnnex } from "../record/codec.js";
@@ -22,15 +24,24 @@ import { RulesAt, type MergeRules } from "../values/rules.js";
 import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
 
-/** Versions that this release merges as release 0.3 merges those given. */
-export function asReadBy<V extends MergeVersion>(versions: readonly V[], { text }: Hashing): V[] {
+/** Versions that this release merges as that one merges those given, except that all insertions stay which merely look alike. */
+export function asReadBy<V extends MergeVersion>(
+  release: OlderRelease,
+  versions: readonly V[],
+  { text }: Hashing,
+): V[] {
   return versions.map((version) => {
     const record = decodeRecord(version, text);
     if (record === undefined) return version;
-    const root = withEntries(record, withoutEditsBesideConflict);
+    const root = withEntries(record, release === "0.3" ? withoutEditsBesideConflict : withoutRevision2);
     const encoding = { newest: version.stamp, valueBytes: version.value.length, text };
-    return withoutAnnex({ ...version, changes: withFront(root, encodedWhole(root, encoding), [], encoding) });
+    const read = { ...version, changes: withFront(root, encodedWhole(root, encoding), [], encoding) };
+    return release === "0.3" ? withoutAnnex(read) : read;
   });
+}
+
+function withoutRevision2(entry: Entry): Entry {
+  return { ...entry, provenance: entry.provenance && asRevision1(entry.provenance) };
 }
 
 function withoutEditsBesideConflict(entry: Entry): Entry {
@@ -41,12 +52,16 @@ function withoutEditsBesideConflict(entry: Entry): Entry {
 
 /** What a client of this release would have written, and the paths at which the writer has resolved a conflict that it was shown. */
 export function movedFromOlderMerge(
+  release: OlderRelease,
   versions: readonly MergeVersion[],
   written: Json,
   rules: MergeRules,
   options: Omit<MergeOptions, "decide"> & Meaning,
 ): { readonly value: Json; readonly decided: ReadonlySet<string> } {
-  const [then, now] = [shownFor(asReadBy(versions, options), rules, options), shownFor(versions, rules, options)];
+  const [then, now] = [
+    shownFor(asReadBy(release, versions, options), rules, options),
+    shownFor(versions, rules, options),
+  ];
   const root = Trail.root(RulesAt.root(rules), options);
   const answers = then.questions.flatMap((question) => {
     if (question.order !== undefined) return [];

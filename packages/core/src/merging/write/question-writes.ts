@@ -145,7 +145,8 @@ function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean
 
 /** Such an edit often leaves what an older candidate has, and says nothing about a third. */
 function onlyRemoves(shown: Json | undefined, next: Json): boolean {
-  return !matched(keysOfItems(contentsOf(shown)), keysOfItems(contentsOf(next))).includes(-1);
+  const keys = keysOfItems(contentsOf(next));
+  return matched(keysOfItems(contentsOf(shown)), keys).every((place, at) => place >= 0 || keys[at] === "");
 }
 
 function withAllChanges({ ancestor, candidates }: Question, rule: PathRule | undefined): Decimal | undefined {

@@ -11,16 +11,7 @@ import { checksumOf } from "../record/checksum.js";
 import { amountIn, Cursor, isCountable } from "../record/cursor.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
 import { ABSENT, NO_EARLIER, boundOf, copyOf, leafOf } from "../record/record.js";
-import type {
-  ChangeNode,
-  Copy,
-  Earlier,
-  Kept,
-  KeptValue,
-  MarkedCandidate,
-  Question,
-  Tally,
-} from "../record/record.js";
+import type { ChangeNode, Copy, Earlier, Kept, KeptValue, MarkedCandidate, Question, Tally } from "../record/record.js";
 import { withName } from "../record/provenance.js";
 import { recordBytesMax } from "../record/room.js";
 import { seal } from "../record/sealing.js";
@@ -124,7 +115,11 @@ export class Recorder {
         ? { base: OWN, totals: question.totals }
         : undefined);
     const isAssigned = old.isWhole || this.options.isIncremented?.(trail.steps) === false;
-    const provenance = isAssigned ? undefined : isOpen ? carried?.provenance : provenanceAfter(trail, old, next, rule);
+    const provenance = isAssigned
+      ? undefined
+      : question
+        ? carried?.provenance
+        : provenanceAfter(trail, old, next, rule);
     const node = leafOf({
       marks: OWN,
       removals,

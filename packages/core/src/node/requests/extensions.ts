@@ -63,7 +63,9 @@ export function comparisonOf(node: ExtensionParts, write: Extended, held: KeySta
   const written = { value, contentType };
   if (read !== undefined) return { versions: read, written, rules: merge, changes, isPut: hasFoundNothing(context) };
   const hasSeenAll = held.siblings.every(({ dot }) => context.vector.covers(dot));
-  return hasSeenAll ? undefined : { versions: held.siblings, written, rules: merge, changes, forgotten: { context, writer } };
+  return hasSeenAll
+    ? undefined
+    : { versions: held.siblings, written, rules: merge, changes, forgotten: { context, writer } };
 }
 
 /** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. `stored` returns the state in this node's record. */

@@ -89,7 +89,7 @@ function patchPlan(command: PutCommand, bucket: BucketConfig): Outcome<PatchPlan
 
 function documentPlan(command: PutCommand, document: DocumentWrite, bucket: BucketConfig): Outcome<DocumentPlan> {
   const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer, operation, context, sloppy } = command;
-  const { action, r, read, only, initial, isOfRelease03, hasLost, isImmediate, isRemembered = false } = document;
+  const { action, r, read, only, initial, olderRelease, hasLost, isImmediate, isRemembered = false } = document;
   if (value === undefined || command.patch !== undefined)
     return fail("bad-parameter", "a write of a document has a value, and says itself whether that is a patch");
   if (isRemembered && action !== "update") return NOT_AN_UPDATE;
@@ -110,7 +110,7 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       writer,
       only,
       initial,
-      isOfRelease03,
+      olderRelease,
       operation: operation && { id: operation.id, check: operation.check },
     },
     patch: patch?.value,
