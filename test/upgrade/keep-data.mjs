@@ -8,12 +8,14 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { features } from "./keep-features.mjs";
+import { narrow } from "./keep-narrow.mjs";
 import { sites } from "./keep-sites.mjs";
 import { runRelease, WRITTEN_AT } from "./run-release.mjs";
 
 const [checkout, release] = process.argv.slice(2);
 if (release === undefined) throw new Error("usage: node test/upgrade/keep-data.mjs CHECKOUT NAME");
 const server = resolve(checkout, "packages/server");
+const packageUrl = pathToFileURL(join(server, "dist/index.js")).href;
 const tools = runRelease(() => join(server, "bin/kvorum.js"));
 const { scratch, cwd, start, call, until, node, kvorum, httpOf, peerOf } = tools;
 const CENTURY = 100 * 365 * 86_400;
@@ -88,7 +90,7 @@ async function single(engine) {
 
 async function embedded() {
   const program = `
-    const { open, text } = await import(${JSON.stringify(pathToFileURL(join(server, "dist/index.js")).href)});
+    const { open, text } = await import(${JSON.stringify(packageUrl)});
     const kv = await open({ data: "embedded" });
     for (const [bucket, settings] of Object.entries(${JSON.stringify(BUCKETS)})) await kv.configure(bucket, settings);
     const carts = kv.bucket("carts", { codec: text() });
@@ -158,5 +160,6 @@ const singles = [await single("log"), await single("lmdb")];
 const contents = { writtenAt: WRITTEN_AT, singles, embedded: await embedded(), ...(await cluster()) };
 if (kvorum("start", "--help").includes("--dynamodb")) contents.features = await features({ ...tools, contextOf });
 if (/^ +link /m.test(kvorum("--help"))) contents.sites = await sites(tools);
+if (kvorum("token", "--help").includes("--grants")) contents.narrow = await narrow(tools, packageUrl);
 writeFileSync(join(cwd, "contents.json"), JSON.stringify({ ...contents, endedAt: tools.nowMs() }));
 tools.pack(new URL(`stored/${release}.tar.gz`, import.meta.url));

@@ -1,9 +1,9 @@
 /** Runs the nodes and commands of a release in a temporary folder, for the scripts that store what it writes. */
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -63,6 +63,9 @@ export function runRelease(programIn) {
   }
 
   function pack(archive) {
+    // The bytes of these files mean nothing. They are random, and would be most of the archive.
+    const reserves = readdirSync(cwd, { recursive: true }).filter((path) => basename(path) === "RESERVE");
+    for (const path of reserves) writeFileSync(join(cwd, path), Buffer.alloc(statSync(join(cwd, path)).size));
     const plain = ["--owner=0", "--group=0", "--numeric-owner", "--sort=name", "--hard-dereference"];
     execFileSync("tar", ["-czf", fileURLToPath(archive), ...plain, "-C", cwd, "."]);
   }

@@ -17,8 +17,8 @@ export async function send(site, method, path, value, headers) {
 }
 
 /** The document with its open questions; undefined if it is missing. */
-export async function documentAt(site, key) {
-  const found = await send(site, "GET", `kv/${key}?siblings=document`, undefined, { accept: ENVELOPE });
+export async function documentAt(site, key, headers) {
+  const found = await send(site, "GET", `kv/${key}?siblings=document`, undefined, { accept: ENVELOPE, ...headers });
   const questionOf = ({ path, kind, ancestor, candidates }) => ({
     path,
     kind,

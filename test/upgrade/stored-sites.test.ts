@@ -1,21 +1,10 @@
 // tier: more
 /** The links, journals and open questions of each release open whole, from folders and from a backup (I210). */
-import { once } from "node:events";
-import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import { pipeline } from "node:stream";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
 import { contentAt, documentAt, edit, namedWrites } from "./sites.mjs";
-import { clockAt, nodeOn, releases, started, succeeds, unpack } from "./stored.js";
-
-/** Lets the address that the shop has stored lead to a member. */
-async function forward(address, { http, options }) {
-  const server = createServer((socket) => pipeline(socket, connect(options.httpPort, http.host), socket, () => {}));
-  const [host, port] = address.split(":");
-  await once(server.listen(Number(port), host), "listening");
-  onTestFinished(() => void server.close());
-}
+import { clockAt, forward, nodeOn, releases, started, succeeds, unpack } from "./stored.js";
 
 /** Neither retry takes effect, although only the journal knows of its first attempt. */
 async function expectContent(office, { content, firstTicket }) {

@@ -1,8 +1,11 @@
 /** The archives in `stored/`, which keep-data.mjs made with each release, and how their contents are compared. */
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { expect, onTestFinished } from "vitest";
 import { Clocks } from "../support/clocks.js";
 import type { ClusterView } from "../support/cluster.js";
@@ -32,6 +35,8 @@ export interface Stored {
   };
   /** From 0.3.0 on: see keep-sites.mjs. */
   readonly sites: object;
+  /** From 0.4.0 on: see keep-narrow.mjs. */
+  readonly narrow: object;
   readonly singles: readonly { readonly folder: string; readonly engine: string; readonly content: Content }[];
   readonly embedded: { readonly folder: string; readonly content: Content };
   readonly cluster: {
@@ -80,6 +85,14 @@ export function clockAt(wallMs: number): (name: string) => Pick<NodeOptions, "en
     clocks.prepare(name, offsetMs);
     return { env };
   };
+}
+
+/** Lets the address that a linked site has stored lead to a member. */
+export async function forward(address: string, { http, options }: KvorumNode): Promise<void> {
+  const server = createServer((socket) => pipeline(socket, connect(options.httpPort, http.host), socket, () => {}));
+  const [host, port] = address.split(":");
+  await once(server.listen(Number(port), host), "listening");
+  onTestFinished(() => void server.close());
 }
 
 export async function succeeds(cwd: string, ...args: readonly string[]): Promise<string> {

@@ -1,3 +1,6 @@
+/** The releases whose readings `takeOutRacedDelete` and `withAllEdits` correct. */
+export const BEFORE_04 = ["cddfcbf4", "e7eaa80e"];
+
 /**
  * Each result of a release that a later one has corrected on purpose, and that docs/reference/behavior-changes.md lists. `corrected/` has
  * what is read instead, so that this stays the same too.
@@ -13,7 +16,7 @@ export const corrections = [
     what: "An element that was appended to a list followed the last one when another writer moved that to the front.",
     applies: ({ bucket, key }) => bucket.startsWith("uuids") && key === "k10",
   },
-  ...["cddfcbf4", "e7eaa80e"].map((release) => ({
+  ...BEFORE_04.map((release) => ({
     release,
     what: "Edits expired one by one. Here a value that was put without a read may stand beside them, with its own expiry.",
     applies: (history, reading) => reading === history.later && mayHaveBlindSibling(history),

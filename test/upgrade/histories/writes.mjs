@@ -11,15 +11,12 @@ const timeout = 2_000;
 /** A history has writes that both members see, then writes at each while the other is down, and then again some that both see. */
 export const phases = ["before", "left", "right", "after"];
 
-function stepCounts(dice) {
-  // Without a write before, the two sides create the key concurrently.
-  return {
-    before: dice.pick([0, 1, 1, 2]),
-    left: dice.pick([1, 1, 2, 3]),
-    right: dice.pick([1, 1, 2, 3]),
-    after: dice.pick([0, 0, 0, 1]),
-  };
-}
+/** The numbers of steps to choose from. Without a write before, the two sides create the key concurrently. */
+const STEPS = { before: [0, 1, 1, 2], left: [1, 1, 2, 3], right: [1, 1, 2, 3], after: [0, 0, 0, 1] };
+const WAYS = ["update", "update", "update", "update", "form", "form", "patch", "patch", "put", "rare"];
+
+const stepCounts = (dice, steps = {}) =>
+  Object.fromEntries(phases.map((phase) => [phase, dice.pick(steps[phase] ?? STEPS[phase])]));
 
 export class KeyHistory {
   story = [];
@@ -30,14 +27,14 @@ export class KeyHistory {
 
   constructor(bucket, key, seed) {
     Object.assign(this, { bucket, key, dice: diceOf(seed), kind: buckets[bucket] });
-    this.counts = stepCounts(this.dice);
+    this.counts = stepCounts(this.dice, this.kind.steps);
     this.hasTtls = this.dice.below(5) === 0;
   }
 
   /** `site`: `{ client, kv }`, a release's module and its connection to the member that is up. */
   async play(phase, site) {
     for (let step = 0; step < this.counts[phase]; step++) {
-      const told = await this.#step(site).catch((error) => {
+      const told = await this.#step(phase, site).catch((error) => {
         // Such as a merge that needs a person, or a write that needs both members.
         if (error.effect !== "none" && !["quorum-not-met", "timeout"].includes(error.code)) throw error;
         return `refused: ${error.code}`;
@@ -46,26 +43,28 @@ export class KeyHistory {
     }
   }
 
-  #edited(document) {
+  #edited(document, phase) {
     const { dice, kind } = this;
     if (document?.f === undefined) return { ...document, f: kind.first(dice) };
-    return dice.below(5) === 0 ? { ...document, note: dice.below(3) } : { ...document, f: kind.edit(document.f, dice) };
+    return dice.below(5) === 0
+      ? { ...document, note: dice.below(3) }
+      : { ...document, f: kind.edit(document.f, dice, phase) };
   }
 
-  async #step({ client, kv }) {
+  async #step(phase, { client, kv }) {
     const { bucket, key, dice, kind } = this;
     const keys = kv.bucket(bucket, { codec: client.json(), resolve: client.resolvers.threeWay(), timeout });
-    const documents = dice.below(2) === 0 ? kv.documents?.(bucket, { timeout }) : undefined;
+    const documents = kind.usesDocuments || dice.below(2) === 0 ? kv.documents?.(bucket, { timeout }) : undefined;
     const [api, name] = documents ? [documents, "documents"] : [keys, "bucket"];
     const options = this.hasTtls ? { ttl: dice.pick([0, ...TTLS]) } : {};
     const told = (call, value) => `${name}.${call} ${JSON.stringify(value)}${options.ttl ? ` ttl ${options.ttl}` : ""}`;
-    const how = dice.pick(["update", "update", "update", "update", "form", "form", "patch", "patch", "put", "rare"]);
+    const how = dice.pick(kind.ways?.(phase) ?? WAYS);
     const form = this.#form;
     const read = await api.get(key);
     this.#form = read;
 
     if (how === "form" && form !== undefined) {
-      const value = this.#edited(form.value);
+      const value = this.#edited(form.value, phase);
       await api.put(key, value, { ...options, context: form.context });
       return told("put from the previous read", value);
     }
@@ -79,18 +78,18 @@ export class KeyHistory {
       await api.put(key, value, options);
       return told("put without a context", value);
     }
-    if (how === "rare") return await this.#rareStep(api, read);
-    return told("update", (await api.update(key, (value) => this.#edited(value), options)).value);
+    if (how === "rare") return await this.#rareStep(phase, api, read);
+    return told("update", (await api.update(key, (value) => this.#edited(value, phase), options)).value);
   }
 
-  async #rareStep(api, read) {
+  async #rareStep(phase, api, read) {
     const { key, dice } = this;
     const how = dice.pick(["delete", "touch", "import"]);
     if (how !== "import" && read === undefined) return "nothing";
     if (how === "delete") await api.delete(key, { context: read.context });
     if (how === "touch") await api.touch(key, dice.pick(TTLS));
     if (how !== "import") return how;
-    this.imports.push({ key, value: this.#edited(read?.value) });
+    this.imports.push({ key, value: this.#edited(read?.value, phase) });
     return `import at the end ${JSON.stringify(this.imports.at(-1).value)}`;
   }
 }

@@ -13,7 +13,7 @@ export const FRAME_MAGIC = 0x4b56; // "KV"
 /** How an answer over HTTP begins. */
 const HTTP_MAGIC = 0x4854; // "HT"
 /** The version of the packages, for messages about other releases. `npm run release` sets it. */
-export const RELEASE = "0.4.0";
+export const RELEASE = "0.5.0";
 /** Becomes one higher with the first change of any message after a release (decision 47). */
 export const PROTOCOL_VERSION = 4;
 /** The kind of `refused`. It is the same in all versions, so that any release can tell any other why they cannot work together. */
