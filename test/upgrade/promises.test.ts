@@ -11,7 +11,7 @@ import { isLong } from "../../packages/core/test/counts.js";
 import { answersOf } from "./face/answers.js";
 import { commandsOf } from "./face/commands.js";
 import { typesOf } from "./face/types.js";
-import { releases, useRelease } from "./releases.js";
+import { releases, runsAll, useRelease } from "./releases.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const run = async (command: string, args: readonly string[], cwd: string): Promise<string> => {
@@ -44,7 +44,8 @@ it("no exported name or type, flag, setting, route, field, exit code or metric o
   expect(gone).toEqual([]);
 });
 
-describe.each(releases)("the programs of %s", (release) => {
+// The two builds of 0.1.0 have nearly the same programs.
+describe.each(releases.filter((release) => isLong || release !== "e6a9945"))("the programs of %s", (release) => {
   const { programs } = useRelease(release);
   let cluster: LocalCluster;
   beforeAll(async () => {
@@ -61,8 +62,7 @@ describe.each(releases)("the programs of %s", (release) => {
 
   const hasMerging = !["b8fd16d", "e6a9945"].includes(release);
   // The examples and smoke.mjs differ little between releases. All are compiled, but a short run runs only the first and the last.
-  const runsAll = isLong || release === releases[0] || release === releases.at(-1);
-  it.runIf(runsAll).each([
+  it.runIf(runsAll(release)).each([
     ["shopping-cart.js", hasMerging ? "1 version: 3 pen, 1 lamp, 1 ink" : "1 version: book, lamp, pen, ink"],
     ["stock-count.js", "1 version after the write-back"],
     ["account-balance.js", "2 balances, the latest: 7500 cents"],
@@ -74,7 +74,7 @@ describe.each(releases)("the programs of %s", (release) => {
   });
 
   it("compile and run: the fake, an embedded node, a cluster, and what later releases have changed", async () => {
-    if (runsAll) expect(await run(process.execPath, ["smoke.mjs", "1"], programs)).toContain("works on Node");
+    if (runsAll(release)) expect(await run(process.execPath, ["smoke.mjs", "1"], programs)).toContain("works on Node");
     expect(await run(process.execPath, ["uses.js", join(programs, "data")], programs)).toBe("end\n");
   });
 });

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliDecompressSync } from "node:zlib";
 import { afterAll } from "vitest";
+import { isLong } from "../../packages/core/test/counts.js";
 import type { Cluster } from "../support/cluster.js";
 
 /** A row of `versions.json`. */
@@ -23,6 +24,9 @@ export const releases = versions.flatMap(({ release }) => release ?? []);
 export const FIRST_RELEASE = "b8fd16d";
 /** The releases whose members can be in one cluster with today's. */
 export const rollingReleases = versions.flatMap(({ release, protocol }) => (protocol >= 3 ? (release ?? []) : []));
+
+/** Whether all tests of a release run. Those between the first and the last have only a part in a short run, which so takes no longer with each release. */
+export const runsAll = (release: string): boolean => isLong || release === releases[0] || release === releases.at(-1);
 
 /** The way from the other releases: stops all members, and then starts them with today's. */
 export async function upgradeAllAtOnce(cluster: Cluster): Promise<void> {

@@ -7,6 +7,7 @@ import { describe, expect, it } from "vitest";
 import type { ClusterView } from "../support/cluster.js";
 import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
+import { runsAll } from "./releases.js";
 import {
   byDot,
   clockAt,
@@ -33,23 +34,29 @@ const checksums = (cwd: string): string =>
   execFileSync("sh", ["-c", "find backup-* -type f | sort | xargs sha256sum"], { cwd, encoding: "utf8" });
 
 describe.each(releases)("what %s stored", (release) => {
-  it.each(["log", "lmdb"])("a folder of the engine %s starts, also a second time", async (engine) => {
-    const { root, singles } = unpack(release);
-    const { folder, content } = singles.find((each) => each.engine === engine) as (typeof singles)[number];
-    const node = await nodeOn(join(root, folder), { flags: ["--engine", engine] });
-    await node.start();
-    await expectContent(node, content);
-    const { conflicts } = await node.http.json<{ conflicts: readonly { key: string }[] }>("/v1/conflicts");
-    expect(conflicts.map(({ key }) => key).toSorted()).toEqual(["mixed", "siblings"]);
-    await node.kill();
-    node.log.length = 0;
-    await node.start();
-    expect(node.log.join("\n")).not.toContain("migrat");
-    await expectContent(node, content);
-    await expectContextWorks(node, content);
-  });
+  // A short run opens a folder and a backup of every release, and the rest only of the first and the last.
+  const isWhole = runsAll(release);
 
-  it("a folder of open() opens", async () => {
+  it.each(isWhole ? ["log", "lmdb"] : ["log"])(
+    "a folder of the engine %s starts, also a second time",
+    async (engine) => {
+      const { root, singles } = unpack(release);
+      const { folder, content } = singles.find((each) => each.engine === engine) as (typeof singles)[number];
+      const node = await nodeOn(join(root, folder), { flags: ["--engine", engine] });
+      await node.start();
+      await expectContent(node, content);
+      const { conflicts } = await node.http.json<{ conflicts: readonly { key: string }[] }>("/v1/conflicts");
+      expect(conflicts.map(({ key }) => key).toSorted()).toEqual(["mixed", "siblings"]);
+      await node.kill();
+      node.log.length = 0;
+      await node.start();
+      expect(node.log.join("\n")).not.toContain("migrat");
+      await expectContent(node, content);
+      await expectContextWorks(node, content);
+    },
+  );
+
+  it.runIf(isWhole)("a folder of open() opens", async () => {
     const { root, embedded } = unpack(release);
     const data = join(root, embedded.folder);
     const kv = await open({ data });
@@ -61,7 +68,7 @@ describe.each(releases)("what %s stored", (release) => {
     await expectContextWorks(node, embedded.content);
   });
 
-  it("a stopped cluster starts with its members and their shares, and delivers its hints", async () => {
+  it.runIf(isWhole)("a stopped cluster starts with its members and their shares, and delivers its hints", async () => {
     const { root, cluster, writtenAt } = unpack(release);
     // An hour later, so that no hint has expired. Nothing but hints can bring the last member what it missed.
     const clock = clockAt(writtenAt + 3_600_000);
@@ -97,23 +104,26 @@ describe.each(releases)("what %s stored", (release) => {
     await expectContextWorks(last, cluster.content);
   });
 
-  it("the backups of single members pass check, are restored as a cluster, and stay as they were", async () => {
-    const { root, backups } = unpack(release);
-    const before = checksums(root);
-    for (const folder of backups.folders.slice(0, 2)) {
-      expect(await succeeds(root, "check", "--data", folder)).toContain("no damage");
-    }
-    await Promise.all(
-      backups.folders.map((folder) =>
-        succeeds(root, "restore", folder, "--data", `new-${folder}`, "--new-cluster", "x"),
-      ),
-    );
-    const joining = await succeeds(root, "restore", backups.folders[0] as string, "--data", "joining", "--json");
-    expect(JSON.parse(joining)).toMatchObject({ name: "n1", mode: "member" });
-    expect(checksums(root)).toBe(before);
-    const [first] = await started(backups.folders.map((folder) => join(root, `new-${folder}`)));
-    await expectContent(first, backups.content);
-  });
+  it.runIf(isWhole)(
+    "the backups of single members pass check, are restored as a cluster, and stay as they were",
+    async () => {
+      const { root, backups } = unpack(release);
+      const before = checksums(root);
+      for (const folder of backups.folders.slice(0, 2)) {
+        expect(await succeeds(root, "check", "--data", folder)).toContain("no damage");
+      }
+      await Promise.all(
+        backups.folders.map((folder) =>
+          succeeds(root, "restore", folder, "--data", `new-${folder}`, "--new-cluster", "x"),
+        ),
+      );
+      const joining = await succeeds(root, "restore", backups.folders[0] as string, "--data", "joining", "--json");
+      expect(JSON.parse(joining)).toMatchObject({ name: "n1", mode: "member" });
+      expect(checksums(root)).toBe(before);
+      const [first] = await started(backups.folders.map((folder) => join(root, `new-${folder}`)));
+      await expectContent(first, backups.content);
+    },
+  );
 });
 
 // The first release backed up single members only.
@@ -122,7 +132,7 @@ it.each(releases.filter((release) => release !== "b8fd16d"))(
   async (release) => {
     const { root, backups } = unpack(release);
     expect(backups.places.map(({ key }) => key !== undefined)).toEqual([false, true]);
-    for (const { place, key } of backups.places) {
+    for (const { place, key } of backups.places.slice(runsAll(release) ? 0 : -1)) {
       await succeeds(root, "restore", "--from", place, "--data", `new-${place}`, ...(key ? ["--key", key] : []));
       const nodes = await started(backups.folders.map((_, at) => join(root, `new-${place}`, `n${at + 1}`)));
       await expectContent(nodes[0], backups.content);

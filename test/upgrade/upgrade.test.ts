@@ -17,7 +17,7 @@ import { kvorum } from "../support/program.js";
 import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
 import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
-import { FIRST_RELEASE, releases, rollingReleases, upgradeAllAtOnce, useRelease } from "./releases.js";
+import { FIRST_RELEASE, releases, rollingReleases, runsAll, upgradeAllAtOnce, useRelease } from "./releases.js";
 import { inRounds, keyWrites, tableWrites } from "./retried-writes.js";
 import { nodeOn } from "./stored.js";
 
@@ -119,7 +119,7 @@ function keepTransferring(client: Client, kvorum: today.Kvorum): () => Promise<n
   };
 }
 
-describe.each(rollingReleases)("a cluster of %s", (releaseName) => {
+describe.each(rollingReleases.filter(runsAll))("a cluster of %s", (releaseName) => {
   const release = useRelease(releaseName);
   // With tokens, because then members also prove to each other who they are.
   const cluster = useCluster({
@@ -181,7 +181,7 @@ describe.each(rollingReleases)("a cluster of %s", (releaseName) => {
   });
 });
 
-describe.each(rollingReleases)("a cluster of %s with a table", (releaseName) => {
+describe.each(rollingReleases.filter(runsAll))("a cluster of %s with a table", (releaseName) => {
   const cluster = useCluster({ count: 4, program: useRelease(releaseName).program, hasDynamodb: true });
 
   it("I574: serves ranges, lists, indexes and retries while the operator goes on after each `ready`", async () => {
