@@ -7,13 +7,13 @@ import { documentOf, found, officeContent, signedIn, statusOf } from "./narrow.m
 import { send } from "./sites.mjs";
 import { clockAt, forward, nodeOn, releases, succeeds, unpack } from "./stored.js";
 
-/** Starts the office, and compares all that it holds. The release's token, grant and cursor still work. */
+/** Starts the office, and compares all that it holds. The release's token and cursor still work. */
 async function startedOffice(data, clock, { token, grant, cursor, content }) {
   const node = await nodeOn(data, { name: "n5", flags: ["--auth"], ...clock("n5") });
   await node.start();
   const office = { url: node.http.url, token };
   const read = await until("the indexes are built", () => officeContent(office, { ...office, token: grant }));
-  expect(read).toMatchObject(content);
+  expect(JSON.parse(JSON.stringify(read))).toMatchObject(content);
   expect((await found(office, "goods/byStock", { cursor })).names).toEqual(content.byStock.slice(1));
 
   // A write takes the merged value of the stored siblings out of the index.
@@ -49,6 +49,9 @@ describe.each(from04)("what %s stored", (release) => {
   it("a backup that builds on an earlier one is restored with all that it had", async () => {
     const { root, narrow, endedAt } = unpack(release);
     await succeeds(root, "restore", "--from", narrow.place, "--data", "restored");
-    await startedOffice(join(root, "restored", "n5"), clockAt(endedAt), narrow);
+    // Backups have no grant keys, so the administrator reads in the user's place.
+    const withoutGrant = { ...narrow, grant: narrow.token, content: { ...narrow.content, granted: {} } };
+    const { office } = await startedOffice(join(root, "restored", "n5"), clockAt(endedAt), withoutGrant);
+    expect(await statusOf({ ...office, token: narrow.grant }, "GET", "kv/notes/red%2Fplan")).toBe(401);
   });
 });
