@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `bash test/checker.sh NAME` prints the path of a program that tests need. Where it is missing, it is installed for the tests alone,
 # into node_modules: the programs of Kubernetes, SeaweedFS, OpenTofu and actionlint from conda-forge, by micromamba, nginx and promtool from Debian's packages,
-# other runtimes from their makers' npm packages, and a generator of clients from PyPI. Ends with another code than 0 if that fails.
+# other runtimes and Keyv 6 from their makers' npm packages, and a generator of clients from PyPI. Ends with another code than 0 if that fails.
 set -euo pipefail
 name=$1
 command -v "$name" && exit 0
@@ -21,6 +21,12 @@ if [[ ! -x $tools/$name ]]; then
     timeout 600 npm install --prefix "$work" --ignore-scripts --no-audit --include=optional --loglevel=error "$name@$1" >&2
     mkdir -p usr/bin && mv "$(find node_modules/@* -type f -name "$name" ! -path '*musl*' | sort | head -1)" usr/bin/
   }
+  # A folder whose index.mjs exports the package. `npm ci` would warn that it asks for a newer Node.js.
+  library_from_npm() {
+    mkdir -p "usr/bin/$name"
+    timeout 600 npm install --prefix "$work/usr/bin/$name" --ignore-scripts --no-audit --loglevel=error "$1@$2" >&2
+    echo "export * from \"$1\";" >"usr/bin/$name/index.mjs"
+  }
   # A virtual environment cannot be moved. The link to its program is made last, so it shows that the environment is complete.
   from_pypi() {
     python3 -m venv --clear --without-pip "$tools/$name.venv"
@@ -31,6 +37,7 @@ if [[ ! -x $tools/$name ]]; then
     bun) from_npm 1.5.0 ;;
     deno) from_npm 2.9.6 ;;
     workerd) from_npm 1.20261217.1 ;;
+    keyv6) library_from_npm keyv 6.2.0 ;;
     openapi-python-client) from_pypi 0.29.1 ;;
     helm) from_conda kubernetes-helm ;;
     kubectl) from_conda kubernetes-client ;;
@@ -42,6 +49,7 @@ if [[ ! -x $tools/$name ]]; then
     promtool) from_debian prometheus ;;
     nginx) from_debian nginx ;;
   esac
-  mv usr/*bin/"$name" "$tools/"
+  # Another test file may have installed the same folder meanwhile.
+  mv usr/*bin/"$name" "$tools/" || [[ -x $tools/$name ]]
 fi
 realpath "$tools/$name"

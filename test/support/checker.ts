@@ -8,6 +8,7 @@ type Name =
   | "bun"
   | "deno"
   | "workerd"
+  | "keyv6"
   | "openapi-python-client"
   | "helm"
   | "nginx"
@@ -20,7 +21,7 @@ type Name =
   | "terraform-provider-aws";
 type Checker = (args: readonly string[], input?: string) => SpawnSyncReturns<string>;
 
-/** Finds or installs the program, and returns its path: for a provider of OpenTofu, the folder of plugins. If it cannot be had, skips the test, with the reason. */
+/** Finds or installs the program, and returns its path: for a provider of OpenTofu, the folder of plugins, and for a library, one with `index.mjs`. If it cannot be had, skips the test, with the reason. */
 export function installed(name: Name, { skip }: TestContext): string {
   const script = fileURLToPath(new URL("../checker.sh", import.meta.url));
   const { status, stdout, stderr } = spawnSync("bash", [script, name], { encoding: "utf8" });

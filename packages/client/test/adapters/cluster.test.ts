@@ -8,12 +8,12 @@ import { RawClient } from "@kvorum/client/internal";
 import { KeyvKvorum } from "@kvorum/client/keyv";
 import { kvorumDriver } from "@kvorum/client/unstorage";
 import { Keyv } from "keyv";
-import { Keyv as Keyv6 } from "keyv6";
 import { createStorage } from "unstorage";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { linked } from "../linked.js";
 import { collect, fake } from "../typed/support.js";
+import { loadKeyv6 } from "./keyv6.js";
 
 const storageOn = (client, more = {}) => createStorage({ driver: kvorumDriver({ client, bucket: "b", ...more }) });
 const keyvOn = (client, settings = {}) => new Keyv({ store: new KeyvKvorum({ client, bucket: "b" }), ...settings });
@@ -29,7 +29,8 @@ test.each([
   expect(await collect(client.bucket("b", { codec: bytes() }).keys({ pageSize: 1_000 }))).toHaveLength(5_000);
 });
 
-test("a refusal is neither a miss nor a success, and ends a long list of keys", async () => {
+test("a refusal is neither a miss nor a success, and ends a long list of keys", async (context) => {
+  const Keyv6 = await loadKeyv6(context);
   let requests = 0;
   const client = await linked(() => Promise.reject(new KvorumError("forbidden", `refusal ${++requests}`)));
   const [five, six, storage] = [keyvOn(client), new Keyv6(new KeyvKvorum({ client })), storageOn(client)];
@@ -111,7 +112,8 @@ test("a listener that throws does not end the watch", async () => {
   }
 });
 
-test("Keyv: clear spares other namespaces, also without key prefixes, and version 6 can read the keys of 5", async () => {
+test("Keyv: clear spares other namespaces, also without key prefixes, and version 6 can read the keys of 5", async (context) => {
+  const Keyv6 = await loadKeyv6(context);
   const client = await fake();
   const bare = (namespace: string) => keyvOn(client, { namespace, useKeyPrefix: false });
   await Promise.all([bare("one").set("a", 1), bare("two").set("b", 2), keyvOn(client).set("c", 3)]);

@@ -1,3 +1,4 @@
+// tier: more
 /** Each adapter and its library's own store get the same random options and calls, and must answer alike (SPEC, I531). */
 import { promisify } from "node:util";
 import { KvorumStore } from "@kvorum/client/express-session";
@@ -6,15 +7,15 @@ import { kvorumDriver } from "@kvorum/client/unstorage";
 import { Rng } from "@kvorum/core";
 import session from "express-session";
 import { Keyv } from "keyv";
-import { Keyv as Keyv6 } from "keyv6";
 import { createStorage, prefixStorage, restoreSnapshot, snapshot } from "unstorage";
 import memoryDriver from "unstorage/drivers/memory";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, type TestContext } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { Kvorum } from "../../src/kvorum.js";
 import { systemClock } from "../../src/system-clock.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { collect } from "../typed/support.js";
+import { loadKeyv6 } from "./keyv6.js";
 
 type Pick = <T>(...choices: T[]) => T;
 /** Sets a library up, with its own store if there are no `options`, and returns its calls. They draw their arguments with `pick`. */
@@ -28,7 +29,7 @@ const reversed = (text: string): string => Array.from(text).reverse().join("");
 const [stringify, parse] = [(data: unknown) => ` ${JSON.stringify(data)}`, JSON.parse];
 
 const keyv =
-  (version: 5 | 6): Library =>
+  (version: 5 | 6, Cache: typeof Keyv): Library =>
   (pick, options) => {
     const form =
       version === 5
@@ -43,8 +44,7 @@ const keyv =
     const flags = { useKeyPrefix: pick(true, false), checkExpired: pick(true, false), throwOnErrors: true };
     const settings = { ...form, ...flags, namespace: pick(undefined, "n", "a:b"), ttl: pick(...TIMES) };
     const map = new Map();
-    const open = () =>
-      new (version === 5 ? Keyv : Keyv6)({ ...settings, store: options ? new KeyvKvorum(options) : map });
+    const open = () => new Cache({ ...settings, store: options ? new KeyvKvorum(options) : map });
     let cache = open();
     const key = () => pick("a", "b", "a:c", ":d", "é /?%", "__proto__");
     const value = () => pick(...VALUES, undefined, Buffer.of(0, 255));
@@ -140,27 +140,32 @@ function picker(seed: number): Pick {
   return (...choices) => choices[rng.pick([...choices.keys()])];
 }
 
-test.each(Object.entries({ "Keyv 5": keyv(5), "Keyv 6": keyv(6), unstorage, "express-session": sessions }))(
-  "%s",
-  async (_, library) => {
-    let nowMs = Date.now();
-    const now = Date.now;
-    Date.now = () => nowMs;
-    onTestFinished(() => void (Date.now = now));
-    const node = await startMemoryNode({ ...systemClock, wallMs: () => nowMs, monotonicMs: () => nowMs });
-    onTestFinished(() => node.close());
-    const client = Kvorum.over(node, { timeout: 120_000 });
-    for (let seed = 1; seed <= count(12, 300); seed++) {
-      const pick = picker(seed + 1_000_000);
-      const bucket = `seed-${seed}`;
-      const kind = pick({ conflicts: "siblings" }, { conflicts: "lww" }, { consistency: "consistent" });
-      await client.configure(bucket, { ...kind, ...pick({}, {}, { ordered: true }) });
-      const [ours, theirs] = [library(picker(seed), { client, bucket }), library(picker(seed))];
-      for (let step = 1; step <= 60; step++) {
-        nowMs += pick(0, 0, 0, 500);
-        const name = pick(...Object.keys(ours));
-        expect(await ours[name](), `seed ${seed}, step ${step}: ${name}`).toEqual(await theirs[name]());
-      }
+const libraries = {
+  "Keyv 5": async () => keyv(5, Keyv),
+  "Keyv 6": async (context: TestContext) => keyv(6, await loadKeyv6(context)),
+  unstorage: async () => unstorage,
+  "express-session": async () => sessions,
+};
+
+test.for(Object.entries(libraries))("%s", async ([, load], context) => {
+  const library = await load(context);
+  let nowMs = Date.now();
+  const now = Date.now;
+  Date.now = () => nowMs;
+  onTestFinished(() => void (Date.now = now));
+  const node = await startMemoryNode({ ...systemClock, wallMs: () => nowMs, monotonicMs: () => nowMs });
+  onTestFinished(() => node.close());
+  const client = Kvorum.over(node, { timeout: 120_000 });
+  for (let seed = 1; seed <= count(12, 300); seed++) {
+    const pick = picker(seed + 1_000_000);
+    const bucket = `seed-${seed}`;
+    const kind = pick({ conflicts: "siblings" }, { conflicts: "lww" }, { consistency: "consistent" });
+    await client.configure(bucket, { ...kind, ...pick({}, {}, { ordered: true }) });
+    const [ours, theirs] = [library(picker(seed), { client, bucket }), library(picker(seed))];
+    for (let step = 1; step <= 60; step++) {
+      nowMs += pick(0, 0, 0, 500);
+      const name = pick(...Object.keys(ours));
+      expect(await ours[name](), `seed ${seed}, step ${step}: ${name}`).toEqual(await theirs[name]());
     }
-  },
-);
+  }
+});

@@ -1,10 +1,11 @@
+// tier: more
 /** Several Keyv in one bucket are kept apart, or refused with the cause (SPEC, I983). */
 import { text } from "@kvorum/client";
 import { KeyvKvorum } from "@kvorum/client/keyv";
 import { Keyv } from "keyv";
-import { Keyv as Keyv6 } from "keyv6";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { collect, fake } from "../typed/support.js";
+import { loadKeyv6 } from "./keyv6.js";
 
 let warned;
 beforeEach(() => void (warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {})));
@@ -48,7 +49,8 @@ test("Keyv 5 that share a store keep their prefixed keys, and may not clear", as
   await expect(bare.set("k", 3)).rejects.toThrow("share one KeyvKvorum");
 });
 
-test("a Keyv 6 cannot take a store that has another namespace", async () => {
+test("a Keyv 6 cannot take a store that has another namespace", async (context) => {
+  const Keyv6 = await loadKeyv6(context);
   const store = new KeyvKvorum({ client: await fake() });
   const one = new Keyv6({ store, namespace: "one" });
   await one.set("k", 1);
@@ -56,10 +58,11 @@ test("a Keyv 6 cannot take a store that has another namespace", async () => {
   expect(await one.get("k")).toBe(1);
 });
 
-test.each([
-  [5, Keyv, "a:b"],
-  [6, Keyv6, "a::b"],
-])("Keyv %i: a namespace may change, be shared, and begin like another", async (_, Cache, nested) => {
+test.for([
+  [5, "a:b"],
+  [6, "a::b"],
+])("Keyv %i: a namespace may change, be shared, and begin like another", async ([version, nested], context) => {
+  const Cache = version === 5 ? Keyv : await loadKeyv6(context);
   const client = await fake();
   const store = new KeyvKvorum({ client });
   const outer = new Cache({ store, namespace: "first" });

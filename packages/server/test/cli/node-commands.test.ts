@@ -334,7 +334,7 @@ describe("kvorum dev", () => {
     const process = dev(["--nodes", "2", "--dynamodb", "127.0.0.1:8000", "--insecure"]);
     await vi.waitFor(() => expect(process.out).toMatch(/:8000 pid .*\n.*:8010 pid .*\nready\n$/), 60_000);
     expect(argsOf("n2").args.join(" ")).toContain("--insecure --dynamodb-provided encryption,recovery");
-    expect(process.err).toContain("does not encrypt or back up anything");
+    expect(process.err).toMatch(/^data in .*\nDynamoDB tables accept encryption and recovery .* no effect here\n/);
     process.signals.send();
     await process.done;
   });

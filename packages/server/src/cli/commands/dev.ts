@@ -65,6 +65,7 @@ const ADMIN_TOKEN = join("n1", "admin-token");
 const TOKEN_BYTES = 26;
 /** So that definitions of tables which were written for production apply unchanged. */
 const ALL_PROVIDED = ["--dynamodb-provided", "encryption,recovery"];
+const ALL_PROVIDED_NOTE = "DynamoDB tables accept encryption and recovery settings, which have no effect here";
 
 /** Settings that `dev` passes on to every node. It chooses the others itself, such as names and ports. */
 const handedOn = settingNames.filter((name) => settingOf(name).own !== true);
@@ -114,14 +115,9 @@ export function addDevCommand(program: Command, cli: Cli): void {
     if (shortage !== undefined) cli.say(shortage);
     const args = handedOnArgs(dev);
     if (options.insecure === true) args.push("--insecure");
-    if (!args.includes("--dynamodb-provided") && !cli.io.env[environmentName("dynamodb-provided")]) {
-      args.push(...ALL_PROVIDED);
-      cli.say(
-        `the DynamoDB API accepts encryption and recovery settings for tables (${ALL_PROVIDED.join(" ")}), but ` +
-          "this development cluster does not encrypt or back up anything",
-      );
-    }
-    cli.exit = await runDev(cli, options, args);
+    const providesAll = !args.includes("--dynamodb-provided") && !cli.io.env[environmentName("dynamodb-provided")];
+    if (providesAll) args.push(...ALL_PROVIDED);
+    cli.exit = await runDev(cli, options, args, providesAll);
   });
 }
 
@@ -180,7 +176,7 @@ function handedOnArgs(dev: Command): string[] {
   return args;
 }
 
-async function runDev(cli: Cli, options: DevOptions, args: readonly string[]): Promise<ExitCode> {
+async function runDev(cli: Cli, options: DevOptions, args: readonly string[], providesAll: boolean): Promise<ExitCode> {
   const stop = new StopRequest(cli.io);
   // `npm start` passes SIGTERM on to a shell, and that ends without telling this process.
   if (cli.io.env["npm_lifecycle_event"] === "start") stop.whenParentEnds();
@@ -198,7 +194,7 @@ async function runDev(cli: Cli, options: DevOptions, args: readonly string[]): P
         cli.say(line.startsWith('{"time":') ? line : `${plan.name} | ${printable(line)}`);
       nodes.push(new ChildNode(plan, command, say));
     }
-    return await watch(cli, nodes, { data, stop, again: plansOf(options, data, args, true) });
+    return await watch(cli, nodes, { data, stop, again: plansOf(options, data, args, true), providesAll });
   } finally {
     await stopAll(cli, nodes);
     stop.dispose();
@@ -254,10 +250,13 @@ interface Watching {
   readonly stop: StopRequest;
   /** How each node is started again: also with an empty folder it then joins the others, instead of founding a cluster. */
   readonly again: readonly ChildNodePlan[];
+  /** Whether `dev` has added {@link ALL_PROVIDED} by itself. */
+  readonly providesAll: boolean;
 }
 
 /** Runs until the command is told to stop, or until the last node has ended. */
-async function watch(cli: Cli, nodes: readonly ChildNode[], { data, stop, again }: Watching): Promise<ExitCode> {
+async function watch(cli: Cli, nodes: readonly ChildNode[], watching: Watching): Promise<ExitCode> {
+  const { data, stop, again, providesAll } = watching;
   const allReady = Promise.all(nodes.map(({ ready }) => ready)).then(() => untilServing(cli, nodes, data));
   const firstEnd = Promise.race(nodes.map((node) => node.ended.then((end) => ({ node, end }))));
   const slow = setTimeout(() => cli.say("still waiting for every node to be ready"), SLOW_START_MS);
@@ -274,6 +273,7 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], { data, stop, again 
     ({ plan, pid }) => `${plan.name} http://${plan.http} peer ${plan.peer} dynamodb http://${plan.dynamodb} pid ${pid}`,
   );
   await cli.print(`${lines.join("\n")}\n`);
+  if (providesAll) cli.say(ALL_PROVIDED_NOTE);
   cli.say(`console http://${addresses[0]?.http}/`);
   const token = join(data, ADMIN_TOKEN);
   if (existsSync(token))
@@ -300,7 +300,7 @@ async function untilServing(cli: Cli, nodes: readonly ChildNode[], data: string)
 async function untilStopped(
   cli: Cli,
   nodes: readonly ChildNode[],
-  { stop, again }: Omit<Watching, "data">,
+  { stop, again }: Pick<Watching, "stop" | "again">,
 ): Promise<ExitCode> {
   let stopping = false;
   const ends = nodes.map(async ({ plan, ended }, index) => {

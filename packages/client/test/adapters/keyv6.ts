@@ -1,0 +1,10 @@
+/** Version 6 of Keyv, which `npm ci` does not install: it asks for a newer Node.js than Kvorum does. */
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { TestContext } from "vitest";
+import { installed } from "../../../../test/support/checker.js";
+
+export async function loadKeyv6(context: TestContext) {
+  const entry = pathToFileURL(join(installed("keyv6", context), "index.mjs")).href;
+  return (await import(/* @vite-ignore */ entry)).Keyv;
+}
