@@ -118,7 +118,7 @@ it("versions get records after the upgrade, and then it stays outside", async ()
   }
   await second.stop();
   for (const args of [second.args, restoring(first.name)])
-    expect((await run(release.program, ...args)).stderr).toMatch(/has format 6, .*reads up to 3/);
+    expect((await run(release.program, ...args)).stderr).toMatch(/has format 7, .*reads up to 3/);
 
   for (const { name } of restored) expect((await run(undefined, ...restoring(name))).code).toBe(0);
   await Promise.all(restored.map((node) => node.start()));

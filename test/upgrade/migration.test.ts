@@ -115,7 +115,7 @@ it("a folder on which the earlier release runs is refused, and stays as it is", 
   lock(`${boot} 1`);
   const { code, stderr } = await kvorum(["check", "--data", data, "--migrate"]);
   expect([code, stderr]).toEqual([0, expect.stringContaining("is migrated")]);
-  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([6, ["FORMAT", "log"]]);
+  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([7, ["FORMAT", "log"]]);
 });
 
 it("a backup of a stopped folder of format 2 is restored, and reinstate opens such a folder", async () => {

@@ -110,7 +110,7 @@ it("open() waits for the build; backups and restores leave the order out, and 0.
   for (const args of [node.args, restoring("place"), restoring("stopped")])
     expect((await kvorum(args, { cwd: folder, program: release.program })).stderr).toMatch(
       // It reads the catalogue of a backup first, and refuses that already.
-      args.includes("place") ? /has format 3, .*reads up to 2/ : /has format 6, .*reads up to 4/,
+      args.includes("place") ? /has format 3, .*reads up to 2/ : /has format 7, .*reads up to 4/,
     );
   for (const from of ["place", "source"]) {
     await succeeds(folder, ...restoring(from));

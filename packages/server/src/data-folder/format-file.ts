@@ -19,12 +19,12 @@ export function isFormatLeftover(name: string): boolean {
 }
 
 /** The format that this version reads and writes. */
-export const FORMAT = 6;
+export const FORMAT = 7;
 export const FORMAT_OF_RELEASE_02 = 4;
 /** The format of the first release. Folders from this one on are migrated. */
 const OLDEST = 2;
 
-/** Whether the records of a folder must be converted. Formats 4 to 6 only add to format 3. */
+/** Whether the records of a folder must be converted. Formats 4 to 7 only add to format 3. */
 export function needsConversion(format: number): boolean {
   return format === OLDEST;
 }

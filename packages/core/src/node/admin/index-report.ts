@@ -3,7 +3,7 @@ import { fail, ok, type Outcome } from "../../base/failure.js";
 import { bucketProblem } from "../../base/names.js";
 import { all, waitFor, type Task } from "../../base/task.js";
 import type { IndexView } from "../api/bucket-indexes.js";
-import type { IndexReads } from "../api/ranges.js";
+import { peerIdOf, type IndexReads } from "../api/ranges.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { allNames, type Members } from "./ask-members.js";
 import { INDEXES_TOPIC, type DoorReports } from "./door-reports.js";
@@ -29,14 +29,17 @@ export function* indexReport(
   const askMs = Math.min(ASK_MS, timeoutMs);
   const readiness = ({ name, definition }: ConfiguredIndex): Task<Outcome<boolean>> =>
     waitFor(`the owners to tell whether ${name} is built`, (done) =>
-      options.indexes.isReady(bucket, definition.id, askMs, done),
+      options.indexes.isReady(bucket, peerIdOf(definition), askMs, done),
     );
   const [reports, answers] = yield* all([
     options.doorReports.gather(INDEXES_TOPIC + bucket, askMs),
     all(named.map(readiness)),
   ]);
   const views = named.map(({ name, paths, local = false, definition }, at): IndexView => {
-    const members = allNames(options).map((node) => ({ node, progress: shareIn(reports.get(node), definition.id) }));
+    const members = allNames(options).map((node) => ({
+      node,
+      progress: shareIn(reports.get(node), peerIdOf(definition)),
+    }));
     const shares = members.flatMap(({ progress }) => progress ?? []);
     const progress = shares.reduce((sum, share) => sum + share, 0) / Math.max(1, shares.length);
     const answer = answers[at] as Outcome<boolean>;

@@ -161,6 +161,8 @@ export type IndexedValue = Pick<Sibling, "value" | "contentType">;
 export interface IndexDefinition {
   /** Unique in its bucket, and never used again for another function. */
   readonly id: string;
+  /** Its name in queries and between members, if that is not `id`: members of two releases may index by different functions (I1015). */
+  readonly peerId?: string;
   /** A node is ready without it: no client can query it yet, or its clients wait for the build. */
   readonly isHidden?: boolean;
   /**
@@ -174,6 +176,10 @@ export interface IndexDefinition {
    * with a sum. Undefined if all have the same index keys. It is the same function for all indexes of a bucket, is pure, and must not throw.
    */
   mergedOf?(hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined;
+}
+
+export function peerIdOf({ id, peerId }: IndexDefinition): string {
+  return peerId ?? id;
 }
 
 /** Derives a bucket's indexes from its settings, which are gossiped facts. Each member asks it again and again. */

@@ -8,7 +8,7 @@ import { cursorBehind, restAt } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { FindQuery, FoundPage } from "../api/bucket-indexes.js";
 import { EACH, indexNameProblem, namesOfPaths } from "../api/index-settings.js";
-import type { IndexQuery, ItemPage } from "../api/ranges.js";
+import { peerIdOf, type IndexQuery, type ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
@@ -66,7 +66,7 @@ export class Finds {
     if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
     // `IndexQuery.key` only chooses the owners, which also have the items of other keys.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
-    const query = { bucket, index: index.definition.id, key, equal, ...boundsOfFilter(asked), reverse, limit };
+    const query = { bucket, index: peerIdOf(index.definition), key, equal, ...boundsOfFilter(asked), reverse, limit };
     // The name has the paths and not the index's id, so that a cursor outlives a change of the merge rules.
     const list = ["find", bucket, index.paths, equal, asked.prefix ?? null, reverse] as const;
     const plan = this.indexes.plan(query, kind);

@@ -19,15 +19,16 @@ import {
 } from "../../ordering/span.js";
 import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
-import type {
-  IndexDefinition,
-  IndexesOf,
-  IndexPlace,
-  IndexQuery,
-  IndexReads,
-  ItemPage,
-  KeyCandidates,
-  OwnIndexEntries,
+import {
+  peerIdOf,
+  type IndexDefinition,
+  type IndexesOf,
+  type IndexPlace,
+  type IndexQuery,
+  type IndexReads,
+  type ItemPage,
+  type KeyCandidates,
+  type OwnIndexEntries,
 } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import { shownValues } from "../order/indexed-values.js";
@@ -151,7 +152,7 @@ export class Indexes implements IndexReads {
   }
 
   #definitionOf({ bucket, index }: IndexQuery): IndexDefinition | undefined {
-    return this.parts.indexesOf(bucket).find(({ id }) => id === index);
+    return this.parts.indexesOf(bucket).find((definition) => peerIdOf(definition) === index);
   }
 
   #round(read: PageRead, query: IndexQuery, source: Source<Candidate>, number: number): void {

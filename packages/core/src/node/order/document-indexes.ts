@@ -16,7 +16,12 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  * Raise it when a release merges the same versions to another value, or computes other index keys. Every index then gets
  * a new id and is built again, because a write could not remove the entries that the earlier release has stored.
  */
-const MERGE_VERSION = 1;
+const MERGE_VERSION = 2;
+/**
+ * The version in the id by which members ask each other. It stays when the merge changes, so that finds work during a rolling
+ * upgrade: another release's entries are candidates like any others. Raise it only when the same value gets other index keys.
+ */
+const PEER_VERSION = 1;
 const PLACE_IN_LIST = /^(?:0|[1-9]\d*)$/;
 const NO_KEYS: readonly never[] = [];
 
@@ -51,9 +56,11 @@ export function documentIndexes(
   const byId = new Map<string, IndexDefinition>();
   const definitions = new Map<string, IndexDefinition>();
   for (const [name, index] of named) {
-    const terms =
-      JSON.stringify([MERGE_VERSION, release02?.certainFrom, release02?.until]) + termsOfIndex(index, bucket);
-    const id = primitives.hash64(bytesOfText(terms, primitives.text)).toString(16);
+    const idAt = (version: number): string => {
+      const terms = JSON.stringify([version, release02?.certainFrom, release02?.until]) + termsOfIndex(index, bucket);
+      return primitives.hash64(bytesOfText(terms, primitives.text)).toString(16);
+    };
+    const [id, peerId] = [idAt(MERGE_VERSION), idAt(PEER_VERSION)];
     const [paths, isLocal] = [namesOfPaths(index), index.local === true];
     const keysOf: IndexDefinition["keysOf"] = (value, key, onCut) => {
       const json = documentIn(value, primitives.text);
@@ -66,7 +73,7 @@ export function documentIndexes(
       }
       return keys;
     };
-    if (!byId.has(id)) byId.set(id, { id, isHidden: true, keysOf, mergedOf });
+    if (!byId.has(id)) byId.set(id, { id, peerId, isHidden: true, keysOf, mergedOf });
     definitions.set(name, byId.get(id) as IndexDefinition);
   }
   return definitions;

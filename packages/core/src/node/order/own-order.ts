@@ -4,7 +4,7 @@ import { without } from "../../ordering/spaces.js";
 import type { Span } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
 import { decodeRecord } from "../../replication/record.js";
-import type { OrderProgress } from "../api/ranges.js";
+import { peerIdOf, type OrderProgress } from "../api/ranges.js";
 import type { Environment } from "../environment.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import type { Replica } from "../replica/replica.js";
@@ -48,12 +48,13 @@ export class OwnOrder {
 
   /** Undefined if this node does not know the index. */
   indexOf(bucket: string, index: string): Build | undefined {
-    return this.#options.builds.of(bucket).kept.find(({ definition }) => definition.id === index)?.build;
+    return this.#options.builds.of(bucket).kept.find(({ definition }) => peerIdOf(definition) === index)?.build;
   }
 
-  /** How much of each index of the bucket is built, by their ids. */
+  /** How much of each index of the bucket is built, by the ids that all members know. */
   sharesOf(bucket: string): Record<string, number> {
-    return Object.fromEntries(this.#options.builds.of(bucket).kept.map(({ build }) => [build.index, build.share]));
+    const { kept } = this.#options.builds.of(bucket);
+    return Object.fromEntries(kept.map(({ definition, build }) => [peerIdOf(definition), build.share]));
   }
 
   get unfinished(): Build[] {

@@ -87,6 +87,12 @@ test("I1003: a rule that reaches an index builds it again, and other changes kee
   expect([ids(), withN(library, 1)]).toEqual([before, ["k"]]);
 });
 
+test("I1015: an index of release 0.4 is built again, and members still ask for it by its id of then", () => {
+  const { id, peerId } = documentIndexes(testPrimitives, { indexes: { byN } }).get("byN") ?? {};
+  expect(peerId).toBe("187ae8b1788018f7");
+  expect(id).not.toBe(peerId);
+});
+
 test("I1003: the rules that count are those at, above and below the top-level fields", () => {
   const indexes = { deep: { paths: ["/a/b"] }, listed: { paths: ["/*/n"] } };
   const rebuiltBy = (path: string): string[] => indexesToBuild({ indexes }, { indexes, merge: { [path]: "newest" } });
