@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
 import { ask, balancesOf, featuresOf, order, transfer } from "./features.mjs";
+import { runsAll } from "./releases.js";
 import { clockAt, releases, started, succeeds, unpack } from "./stored.js";
 
 /** Starts the members at the time of their end, so that streams and receipts have not expired. */
@@ -48,17 +49,20 @@ describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(rele
     await expectTableGoesOn(node, features.content);
   });
 
-  it("a backup that was taken during transactions is restored with all that it had", async () => {
-    const { root, features, endedAt } = unpack(release);
-    await succeeds(root, "restore", "--from", features.backup.place, "--data", "restored");
-    const folders = features.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
-    const node = await doorsOf(folders, endedAt);
-    // Contexts, ETags and the account in ARNs belong to one cluster, and a restored cluster is a new one.
-    const content = JSON.stringify(features.content, (name, value) =>
-      /^(context|etag|.*Arn)$/.test(name) ? undefined : value,
-    );
-    expect(await featuresOf(node)).toMatchObject(JSON.parse(content));
-    await expectWholeTransfers(node, features.backup.moved);
-    await expectTableGoesOn(node, features.content);
-  });
+  it.runIf(runsAll(release))(
+    "a backup that was taken during transactions is restored with all that it had",
+    async () => {
+      const { root, features, endedAt } = unpack(release);
+      await succeeds(root, "restore", "--from", features.backup.place, "--data", "restored");
+      const folders = features.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
+      const node = await doorsOf(folders, endedAt);
+      // Contexts, ETags and the account in ARNs belong to one cluster, and a restored cluster is a new one.
+      const content = JSON.stringify(features.content, (name, value) =>
+        /^(context|etag|.*Arn)$/.test(name) ? undefined : value,
+      );
+      expect(await featuresOf(node)).toMatchObject(JSON.parse(content));
+      await expectWholeTransfers(node, features.backup.moved);
+      await expectTableGoesOn(node, features.content);
+    },
+  );
 });

@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
+import { runsAll } from "./releases.js";
 import { contentAt, documentAt, edit, namedWrites } from "./sites.mjs";
 import { clockAt, forward, nodeOn, releases, started, succeeds, unpack } from "./stored.js";
 
@@ -42,12 +43,15 @@ describe.each(withLinks)("what %s stored", (release) => {
     await bothRead("shelf/title", { value: { title: "Biro", price: 3 }, questions: [] });
   });
 
-  it("the backup of a linked site is restored with its questions, its journal and its link", async () => {
-    const { root, sites, endedAt } = unpack(release);
-    await succeeds(root, "restore", "--from", sites.place, "--data", "restored");
-    const folders = sites.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
-    const [{ http }] = await started(folders, clockAt(endedAt));
-    await expectContent(http.url, sites);
-    expect(await http.json("/v1/links")).toMatchObject({ links: [{ name: "shop", buckets: ["shelf"] }] });
-  });
+  it.runIf(runsAll(release))(
+    "the backup of a linked site is restored with its questions, its journal and its link",
+    async () => {
+      const { root, sites, endedAt } = unpack(release);
+      await succeeds(root, "restore", "--from", sites.place, "--data", "restored");
+      const folders = sites.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
+      const [{ http }] = await started(folders, clockAt(endedAt));
+      await expectContent(http.url, sites);
+      expect(await http.json("/v1/links")).toMatchObject({ links: [{ name: "shop", buckets: ["shelf"] }] });
+    },
+  );
 });

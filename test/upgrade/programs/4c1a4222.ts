@@ -49,7 +49,7 @@ assert.deepEqual((await lists.get("shopping"))?.value, { items: ["figs", "tea", 
 await lists.delete("shopping", { context });
 const [question] = (await lists.get("shopping"))!.questions;
 assert.equal(question?.path, "");
-assert.ok(question.candidates.some((candidate) => candidate.writer !== undefined));
+assert.equal(question.candidates[0]?.value, undefined);
 
 await kv.configure("chores", { ordered: true, indexes: { byDone: { paths: ["/done"], local: true } } });
 const chores = kv.documents<{ done: boolean }>("chores");
@@ -92,9 +92,13 @@ try {
       ttl: "15m",
       allow: [{ bucket: "carts", key: "ada", rights: ["read", "write"] }],
     });
-  const user = await connect([url], { token, timeout: "1m" });
-  assert.deepEqual((await user.documents("carts").patch("ada", { pen: 1 })).value, { pen: 1 });
-  await assert.rejects(user.documents("carts").get("bob"), { code: "forbidden" });
+  const user = await connect([url], { token, name: "ada", timeout: "1m" });
+  const carts = user.documents("carts");
+  const read = await carts.patch("ada", { pen: 1 });
+  for (const pen of [2, 3]) await carts.put("ada", { pen }, { context: read.context, idempotencyKey: `pen ${pen}` });
+  const writers = (await carts.get("ada"))?.questions[0]?.candidates.map(({ writer }) => writer);
+  assert.deepEqual(writers, ["ada", "ada"]);
+  await assert.rejects(carts.get("bob"), { code: "forbidden" });
   await user.close();
 } finally {
   await cluster.close();
