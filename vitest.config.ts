@@ -28,6 +28,8 @@ const computing = {
     "--max-inlined-bytecode-size-cumulative=300",
     "--single-threaded-gc",
     "--max-semi-space-size=32",
+    // Many tests do on purpose what the client warns of. This only stops the printing: tests still get each warning.
+    "--disable-warning=KvorumWarning",
   ],
 };
 
