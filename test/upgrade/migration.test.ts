@@ -40,7 +40,7 @@ async function completed(data: string, engine: string, content: Content): Promis
   await node.start();
   await expectContent(node, content);
   await node.kill();
-  expect(formatOf(data)).toBe(6);
+  expect(formatOf(data)).toBe(7);
   return Number(/is migrated.*"records":(\d+)/.exec(node.log.join("\n"))?.[1] ?? 0);
 }
 
@@ -67,10 +67,10 @@ describe.each(["log", "lmdb"])("with the engine %s", (engine) => {
         const { converted, held } = await migrate(data, engine);
         expect(held).toEqual(whole.held);
         // Earlier releases must refuse a folder that is half converted.
-        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [6] : [])]).toContain(
+        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [7] : [])]).toContain(
           format,
         );
-        expect(formatOf(data)).toBe(6);
+        expect(formatOf(data)).toBe(7);
         left.add(converted);
         if (code !== null) return expect(code).toBe(0);
       }
