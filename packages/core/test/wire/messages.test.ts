@@ -7,7 +7,7 @@ import { BASE_PROTOCOL } from "../../src/wire/descriptor.js";
 import { messagesOfClients } from "../../src/wire/messages-of-clients.js";
 import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
-import { laterFieldsOf } from "../../src/wire/put-messages.js";
+import { laterFieldsOf, mergeMarkOf } from "../../src/wire/put-messages.js";
 import { testPrimitives } from "../primitives.js";
 import { anyMessage, messagesByKind } from "./arbitrary/messages.js";
 
@@ -47,7 +47,13 @@ function withoutLastFields(message) {
   // This leaves a put with a context that every coordinator refuses.
   if (message.kind === "put" && message.document)
     return [
-      { ...message, document: undefined, changes: laterFieldsOf(message.document), context: Uint8Array.of(0xff, 0xfe) },
+      {
+        ...message,
+        document: undefined,
+        changes: laterFieldsOf(message.document),
+        touch: mergeMarkOf(message.document),
+        context: Uint8Array.of(0xff, 0xfe),
+      },
     ];
   const lacking = {
     credential: undefined,

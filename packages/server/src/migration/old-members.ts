@@ -9,9 +9,9 @@ import {
   copyOf,
   FRAME_HEADER_BYTES,
   FRAME_MAGIC,
+  MEMBERS_PROTOCOL,
   OLD_MEMBERS_STEPS,
   oldMembersIn,
-  PROTOCOL_VERSION,
   Writer,
   type Primitives,
 } from "@kvorum/core";
@@ -62,7 +62,7 @@ async function refuseRunning(
   );
 }
 
-/** Release 0.1 answers in frames of protocol 1. Release 0.2 answers as later ones do, but refuses a frame of this release's protocol. */
+/** Release 0.1 answers in frames of protocol 1. Release 0.2 answers as later ones do, but refuses a frame of protocol 4. */
 async function runsOldRelease(probing: Probing, address: string, cluster: string | undefined): Promise<boolean> {
   const target = parseAddress(address);
   if (target === undefined || target.port === 0) return false;
@@ -81,8 +81,8 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
     if (cluster !== undefined && BigInt(`0x${cluster}`) !== answer.clusterId) return false;
     if (answer.protocol < GREETING_PROTOCOL) return true;
     // Only the refusal of a protocol carries that protocol's number.
-    const second = await greet(probing, target, context, PROTOCOL_VERSION);
-    return typeof second === "object" && second.protocol === PROTOCOL_VERSION;
+    const second = await greet(probing, target, context, MEMBERS_PROTOCOL);
+    return typeof second === "object" && second.protocol === MEMBERS_PROTOCOL;
   }
   return false;
 }

@@ -8,7 +8,7 @@ import { Faults } from "../../ports/faults.js";
 import { heldBack } from "../../ports/no-network.js";
 import type { Address, Link, NetworkHandler } from "../../ports/network.js";
 import type { Losses } from "../../ports/storage.js";
-import { NO_CLUSTER, PROTOCOL_VERSION } from "../../wire/frame.js";
+import { MEMBERS_PROTOCOL, NO_CLUSTER } from "../../wire/frame.js";
 import type { Certified, Remote } from "../../wire/handshake.js";
 import type { Envelope, Hello, Proof, Message } from "../../wire/messages.js";
 import type { RefusalKind } from "../../wire/refusal.js";
@@ -65,7 +65,7 @@ export class Starter implements NetworkHandler {
 
   /** The greeting that opens a connection to the address `to`, or answers the greeting `to`. */
   hello(to?: Address | Hello): Hello {
-    const protocol = typeof to === "object" && to.role !== "member" ? undefined : PROTOCOL_VERSION;
+    const protocol = typeof to === "object" && to.role !== "member" ? undefined : MEMBERS_PROTOCOL;
     const who = { kind: "hello", name: this.#options.name, process: this.#process, protocol } as const;
     if (this.#identity === undefined) {
       const credential = typeof to === "string" ? this.#credentials.joinToken : undefined;

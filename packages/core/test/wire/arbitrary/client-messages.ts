@@ -139,15 +139,15 @@ export const clientMessages = {
               isImmediate: optional(fc.constant(true)),
               only: optional(fc.string()),
               initial: optional(bytes()),
-              isOfRelease03: fc.boolean(),
+              olderRelease: optional(fc.constantFrom("0.3" as const, "0.4" as const)),
             })
             // Release 0.3 knows no initial value, and the bytes of a patch or a touch do not name their writer's release.
             .map((each) => ({
               ...each,
               isRemembered: each.isRemembered && each.action !== "patch",
-              isImmediate: each.action === "update" && !each.isOfRelease03 ? each.isImmediate : undefined,
-              isOfRelease03:
-                each.isOfRelease03 && each.initial === undefined && each.action !== "patch" && each.action !== "touch",
+              isImmediate: each.action === "update" && each.olderRelease !== "0.3" ? each.isImmediate : undefined,
+              initial: each.olderRelease === "0.3" ? undefined : each.initial,
+              olderRelease: each.action === "patch" || each.action === "touch" ? undefined : each.olderRelease,
             })),
         ),
         hops: byte7,
@@ -155,7 +155,7 @@ export const clientMessages = {
       // A delete has no content type; a write that says nothing of its expiry has no such field.
       .map(({ expiry, own, ...put }) => ({ ...put, ...expiry, ...own }))
       .map(({ writer, ...put }) => (writer === undefined ? put : { ...put, writer }))
-      .map((put) => (put.document === undefined ? put : { ...put, changes: undefined }))
+      .map((put) => (put.document === undefined ? put : { ...put, changes: undefined, touch: undefined }))
       .map((put) =>
         (put.patch ?? put.ifMatch ?? put.ifNoneMatch ?? put.keepsValue) === undefined
           ? put
