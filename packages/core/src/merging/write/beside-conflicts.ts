@@ -15,7 +15,7 @@ import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "..
 import { Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
-import { movedFromOlderMerge } from "./older-clients.js";
+import { translated } from "./older-clients.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { inSameOrder } from "../values/shapes.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
@@ -46,10 +46,10 @@ export function besideConflicts(
     return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
   }
   if (options.olderRelease !== undefined) {
-    const { value, decided } = movedFromOlderMerge(options.olderRelease, versions, after.value, rules, options);
+    const { versions: base, value, decided } = translated(options.olderRelease, versions, after.value, rules, options);
     const bytes = value === after.value ? written.value : bytesOfText(printJson(value, after.source), text);
     const decides = (question: OpenPath): boolean => decided.has(question.path) || options.decides?.(question) === true;
-    return besideConflicts(read, { ...written, value: bytes }, rules, { ...options, decides, olderRelease: undefined });
+    return besideConflicts(base, { ...written, value: bytes }, rules, { ...options, decides, olderRelease: undefined });
   }
 
   const trail = Trail.root(RulesAt.root(rules), options);

@@ -50,19 +50,30 @@ function withoutEditsBesideConflict(entry: Entry): Entry {
   return { ...entry, tally: undefined, earlier: [first, { ...second, since: first.since }] };
 }
 
-/** What a client of this release would have written, and the paths at which the writer has resolved a conflict that it was shown. */
-export function movedFromOlderMerge(
+/** The write that a client of this release would have made. */
+export interface Translated {
+  /** The versions on which it builds. */
+  readonly versions: readonly MergeVersion[];
+  readonly value: Json;
+  /** The paths at which the writer has resolved a conflict that it was shown. */
+  readonly decided: ReadonlySet<string>;
+}
+
+export function translated(
   release: OlderRelease,
   versions: readonly MergeVersion[],
   written: Json,
   rules: MergeRules,
   options: Omit<MergeOptions, "decide"> & Meaning,
-): { readonly value: Json; readonly decided: ReadonlySet<string> } {
-  const [then, now] = [
-    shownFor(asReadBy(release, versions, options), rules, options),
-    shownFor(versions, rules, options),
-  ];
+): Translated {
+  const asRead = asReadBy(release, versions, options);
+  const [then, now] = [shownFor(asRead, rules, options), shownFor(versions, rules, options)];
   const root = Trail.root(RulesAt.root(rules), options);
+  const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
+  // An edit that cannot be undone again has met an item that the two merges show differently. Applied to the other, it would double that.
+  const fits = (): boolean => sameJson(now.value, rebased(root, [written, then.value], moved, () => true));
+  if (release === "0.4" && moved !== written && !fits()) return { versions: asRead, value: written, decided: new Set() };
+
   const answers = then.questions.flatMap((question) => {
     if (question.order !== undefined) return [];
     const trail = question.steps.reduce((at, step) => at.below(step), root);
@@ -72,9 +83,8 @@ export function movedFromOlderMerge(
     const { carried } = afterWrite(trail, trail.rules.rule, question, value, intent);
     return carried.length === 0 ? [{ ...question, value }] : [];
   });
-  const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
   const value = moved === written ? written : (applyAnswers(moved, answers) as Json);
-  return { value, decided: new Set(answers.map(({ path }) => path)) };
+  return { versions, value, decided: new Set(answers.map(({ path }) => path)) };
 }
 
 function shownFor(
