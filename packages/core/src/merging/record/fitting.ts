@@ -8,8 +8,9 @@ import { encodeRecord, type Encoding } from "./codec.js";
 import { compactNodesMax } from "./compact.js";
 import { earlierBytes, keepDetails, type Detailed } from "./details.js";
 import { keptOf, MARKS_MAX, shortenMarks, withEarlier, withoutValues } from "./forgetting.js";
+import { assertEntry } from "./invariants.js";
 import { OWN, type Marks } from "./marks.js";
-import { NO_EARLIER, type ChangeNode, type Entry } from "./record.js";
+import { eachEntry, NO_EARLIER, type ChangeNode, type Entry } from "./record.js";
 import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from "./room.js";
 
 /** Stamps are written as distances. In a large record these stay the same for hours, so that its versions differ in few bytes. */
@@ -24,6 +25,7 @@ export interface Fitting extends Encoding {
 
 /** Encodes the record, which it changes. */
 export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
+  eachEntry(root, assertEntry);
   const { valueBytes, newest } = asked;
   const fitting =
     valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };

@@ -10,25 +10,56 @@ import { formatDot } from "../../versions/actor.js";
 import { checksumOf } from "./checksum.js";
 import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
 
-/** Invariant: no two items of a sequence have the same `born` and `index`, and neither changes while the item stays in its place. */
+/**
+ * The identity and the last changes of one item: an element of a list, or a line of a text.
+ *
+ * Invariant: no two items of a sequence have the same `born` and `index`, and neither changes while the item stays in
+ * its place. invariants.ts asserts the invariants that are marked "asserted".
+ */
 export interface Origin {
-  /** The write that put it into this place, by inserting or moving it. None for an item of the first value. */
+  /**
+   * The write that put it into this place, by inserting or moving it.
+   *
+   * Invariant: it is empty for an item of the first value. Like all marks of an item, it is sorted by actor (asserted).
+   */
   readonly born: Marks;
+  /**
+   * Its number among the items that `born` has placed, or among those of the first value.
+   *
+   * Invariant: it is not negative (asserted), and insertions and removals around the item do not change it.
+   */
   readonly index: number;
-  /** With the index, it makes the item's {@link tagOf tag}. The same for all attempts of the write that inserted it; 0 if that has none. */
+  /**
+   * Added to the index, it gives the item's {@link tagOf tag}. If it is 0, a hash of `born` is used instead.
+   *
+   * Invariant: all attempts of one write give their items the same names, and a move keeps the tag.
+   */
   readonly name: number;
-  /** Only if the element is older than its place, because it was moved or had an id before: the write that inserted it. */
+  /**
+   * The write that inserted the element, if that is not `born`.
+   *
+   * Invariant: it is set only if the element is older than its place, because it was moved or had an id before.
+   */
   readonly firstBorn: Marks | undefined;
-  /** The last write that replaced it, if any did. */
+  /** The last write that replaced its content, or none. Invariant: a move does not change it. */
   readonly changed: Marks;
-  /** The last write that removed lines just before it, or decided about them. */
+  /**
+   * The last write that removed lines just before this item, or resolved a conflict there. Removed lines leave no items
+   * behind, so this is their only trace. Invariant: a move clears it, because it belongs to the place.
+   */
   readonly gap: Marks;
-  /** Only for a disputed item of a carried candidate: the writes that have set it. `changed` is then the write that carries it. */
+  /**
+   * The writes that have set an item which is in conflict.
+   *
+   * Invariant: in a stored record, only the items of a carried candidate have it. `changed` is then the write that
+   * carries the item.
+   */
   readonly disputed: Marks;
 }
 
-/** Items that differ only in their rising index. */
+/** Consecutive items that differ only in their index, which rises by one from each to the next. */
 export interface Run extends Origin {
+  /** Invariant: at least 1 (asserted). */
   readonly count: number;
 }
 
@@ -42,9 +73,15 @@ export interface Provenance {
   readonly lineEnds: Marks;
   /** The last writes that have reordered the elements of the first value, while these had ids. */
   readonly reordered: Marks;
-  /** The {@link tagOf tags} of the items that were removed last, the newest last. */
+  /**
+   * The {@link tagOf tags} of the items that were removed last, the newest last. Invariant: at most {@link GONE_MAX}
+   * (asserted).
+   */
   readonly gone: readonly number[];
-  /** They end with one item more than the value has. It stands for the end, so its index is the length of the first value. */
+  /**
+   * Invariant: they have one item more than the value. The last item marks the end of the sequence, and its index is
+   * the length of the first value.
+   */
   readonly runs: readonly Run[];
 }
 
@@ -52,7 +89,10 @@ export function originOf(born: Marks, index: number): Origin {
   return { born, index, name: 0, firstBorn: undefined, changed: NO_MARKS, gap: NO_MARKS, disputed: NO_MARKS };
 }
 
-/** Enough for a cart or a note during a split. A side that removes more forgets, and the item of a second attempt can then return. */
+/**
+ * Enough for a cart or a note during a network partition. If a version removes more items, it forgets the oldest, and
+ * such an item can come back if its insertion was retried elsewhere.
+ */
 export const GONE_MAX = 32;
 
 /** An item keeps its tag when it is moved. The items that two attempts of one write have inserted under different dots share one. */
@@ -101,7 +141,7 @@ export function itemCount({ runs }: Provenance): number {
   return runs.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** For copies, whose events have other names. The items keep their tags. */
+/** For copies, whose dots are renamed (copies/renaming.ts). The items keep their tags. */
 export function withMarks(provenance: Provenance, change: (marks: Marks) => Marks): Provenance {
   const runs = provenance.runs.map((run) => ({
     ...run,
@@ -117,8 +157,9 @@ export function withMarks(provenance: Provenance, change: (marks: Marks) => Mark
 }
 
 /**
- * What release 0.4 reads. To that, a move is a removal and an insertion. It takes an item for removed by each version that lacks
- * it and has seen `changed`, so `changed` must not be older than the item's place.
+ * The provenance as release 0.4 reads it, which sees a move as a removal and an insertion. That release considers an
+ * item removed by any version that lacks it and has seen `changed`, so `changed` must not be older than the item's
+ * place.
  */
 export function asRevision1(provenance: Provenance): Provenance {
   const runs = provenance.runs.map((run) => {
