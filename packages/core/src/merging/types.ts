@@ -1,4 +1,12 @@
-/** What a merge takes and returns. */
+/**
+ * What a merge takes and returns. The code of the merge uses these terms:
+ *
+ * - A question, or an open path, is an unresolved conflict, and a candidate is one of its conflicting values.
+ * - A decision is a write that resolves a conflict. Any other write carries the candidates over (record/carried.ts).
+ * - A side is one path in one of the versions that are merged (read/merge-path.ts).
+ * - Marks are the dots of the writes that have last changed a path (record/marks.ts).
+ * - A stamp is the time of a write, from a hybrid logical clock.
+ */
 import type { Stamp } from "../base/hlc.js";
 import type { Primitives } from "../base/primitives.js";
 import type { Dot } from "../versions/actor.js";
@@ -7,16 +15,16 @@ import type { Json } from "./values/json.js";
 import type { Step } from "./values/paths.js";
 import type { ChangesSetting } from "./values/rules.js";
 
-/** A `Sibling` is one. */
+/** What a merge needs to know of a version. A `Sibling` satisfies this interface. */
 export interface MergeVersion {
   readonly dot: Dot;
   readonly clock: VersionVector;
   readonly stamp: Stamp;
   readonly contentType: string;
   readonly value: Uint8Array;
-  /** The version's change record. A damaged one counts as none. */
+  /** The version's change record. A damaged record is ignored. */
   readonly changes?: Uint8Array | undefined;
-  /** Tombstones take no part in a merge: the value stays. */
+  /** A merge ignores tombstones, so a value survives a concurrent delete. */
   readonly deleted?: boolean;
   /** `context`: whether the writer had read something. */
   readonly origin?: { readonly context: boolean; readonly writer?: string };
@@ -29,19 +37,19 @@ export interface MergeVersion {
 /** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */
 export type MergeText = (ancestor: string, texts: readonly string[]) => string | undefined;
 
-/** What stands at a path. `value` is undefined if nothing does. */
+/** The value at a path, which is undefined if the path is absent. The wrapper tells "absent" from "not known". */
 export interface Held {
   readonly value: Json | undefined;
 }
 
 export interface Candidate extends Held {
-  /** The places of the versions that have this value, in the list that was merged. */
+  /** The indexes of the versions that have this value, in the list that was merged. */
   readonly versions: readonly number[];
   /** When the value was set, or if that is not recorded, when its version was written. */
   readonly stamp: Stamp;
-  /** In a linked bucket: the site at which it was set then. */
+  /** In a linked bucket: the site at which it was set. */
   readonly site?: string;
-  /** The name of the client that set it then, if that is known. */
+  /** The name of the client that set it, if that is known. */
   readonly writer?: string;
 }
 
@@ -74,7 +82,7 @@ export type Hashing = Pick<Primitives, "text" | "keyedHash">;
 export interface MergeOptions extends Hashing {
   /** Without it, texts that several versions changed are conflicts. */
   readonly mergeText?: MergeText | undefined;
-  /** Is asked about each path that would stay open. Undefined leaves it open. */
+  /** Is called for each conflict, and may return the value that resolves it. Undefined leaves it open. */
   readonly decide?: ((open: OpenPath) => Held | undefined) | undefined;
 }
 
@@ -107,12 +115,18 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
   /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
   readonly isBlind?: boolean | undefined;
-  /** Nor has it looked whether there is a value. Equal lists that such writers create are one list. */
+  /**
+   * The writer has not even checked whether the key has a value. If such writers create equal lists, the merge keeps
+   * one of them, instead of joining them.
+   */
   readonly hasNoContext?: boolean | undefined;
   /** For a creation: like a put without a record, it does not share the expiry of its siblings (I1131). */
   readonly expiresAlone?: boolean | undefined;
   /** The writer has found no value, and has started from this one. It is the ancestor of concurrent creations. */
   readonly initial?: Json | undefined;
-  /** Whether a write can have no further attempt than those that were read. Then its receipt may be dropped. */
+  /**
+   * Whether all attempts of the write with this dot are among the versions that were read. Its receipt may then be
+   * dropped.
+   */
   readonly isSettled?: ((dot: Dot) => boolean) | undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * The part of a change record that releases before 0.4 skip (docs/formats/changes.md): the writers of its entries, and the provenance
- * of lists and texts. A write of such a release drops it, so it is never out of date.
+ * The annex is the part of a change record that releases before 0.4 skip (docs/formats/changes.md). It has the names of
+ * the entries' writers, and the provenance of lists and texts. A write by such a release drops the whole annex, so an
+ * annex can be missing, but never out of date.
  */
 import { MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
 import type { MergeVersion } from "../types.js";
@@ -13,7 +14,7 @@ import { NO_RECEIPTS } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
 import { ORDER } from "./trail.js";
 
-/** It ends the annex. A receipt ends with a digit. */
+/** The last byte of an annex. A receipt ends with an ASCII digit, so this byte tells whether there is an annex. */
 const FORMAT = 1;
 /** A receipt of size 0, at which a search of the receipts stops. */
 const HEAD_BYTES = 2;
@@ -26,7 +27,10 @@ const INDEX = 16;
 const COUNT = 32;
 const NAME = 64;
 
-/** The path of the additions to the provenance before it. No record has this token, so release 0.4 skips them. */
+/**
+ * Revision 2 stores its additional fields as a second provenance, under this path. No record has such a token, so
+ * release 0.4 skips it.
+ */
 const REVISION_2 = "+2";
 
 /** The writer of the entries whose stamps are up to `stamp`, and above that of the span before. */
@@ -35,7 +39,10 @@ export interface WriterSpan {
   readonly writer: string | undefined;
 }
 
-/** Empty if there is nothing to say. What exceeds `room` bytes is left out, which can only make a merge ask more. */
+/**
+ * Empty if there is nothing to store. What exceeds `room` bytes is left out, the longest provenances first. That can
+ * cause a needless conflict, but never a wrong merge.
+ */
 export function encodeAnnex(
   root: ChangeNode,
   writers: readonly WriterSpan[],
@@ -43,7 +50,8 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
-  // An empty annex tells that a move was recorded by this release or a later one (orders.ts).
+  // A record with a reordered list gets an annex even if that is empty, because its presence shows that release 0.4 or
+  // a later one has recorded the move (`moversFirst` in read/orders.ts).
   if (found.length + writers.length === 0 && !hasMove(root)) return NO_RECEIPTS;
   const writer = new Writer(text, 64);
   writer.u16(0);
@@ -70,7 +78,7 @@ export function annexBytes(front: Uint8Array): number {
   return size >= HEAD_BYTES + TAIL_BYTES && size <= front.length ? size : 0;
 }
 
-/** None if the annex is damaged. */
+/** The writers that the annex names; none if it is damaged. */
 export function writersIn(annex: Uint8Array, text: TextCodec): readonly WriterSpan[] {
   try {
     return annex.length === 0 ? [] : readSpans(readerOf(annex, text));
@@ -95,7 +103,8 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
     const read = readProvenance(reader, decoder);
     if (node?.entry === undefined) continue;
     const provenance = isAddition ? node.entry.provenance && withAdditions(node.entry.provenance, read) : read;
-    // Identities have no stand-ins, so they start again when the clock has lost one of their writes.
+    // An identity must be an exact dot, and an upper bound will not do. So if the clock has lost one of these writes,
+    // the provenance is dropped, and the next write starts a new one.
     node.entry = { ...node.entry, provenance: forgotten === decoder.forgotten ? provenance : undefined };
   }
 }
@@ -154,7 +163,10 @@ function readSpans(reader: Reader): WriterSpan[] {
   return spans;
 }
 
-/** What revision 1 lacks, in the form of a provenance. Each run adds to the run whose number is its index. */
+/**
+ * The fields that revision 1 lacks, packed into a provenance of that revision. The `index` of each run is the number of
+ * the run to which it belongs.
+ */
 function additionsOf({ reordered, runs: all }: Provenance): Provenance {
   const runs = all.flatMap(({ firstBorn, changed }, at) =>
     firstBorn === undefined ? [] : { ...originOf(firstBorn, at), changed, count: 1 },

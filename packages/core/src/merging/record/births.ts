@@ -1,20 +1,28 @@
 /**
- * A path's birth is the write that created it. A version that has not seen this write cannot have removed the path, so
- * records may forget the names of removed paths, as an observed-remove set without tombstones does (I626).
+ * A path's birth is the write that created it. A version that has not seen that write cannot have removed the path. So
+ * a record may forget which paths were removed, as an observed-remove set without tombstones does (I626).
+ *
+ *     Ada   { "k": 1 }   /k was born in write A5
+ *     Bob   { }          the record has forgotten its removals, so it may have removed /k
+ *
+ * If Bob's clock does not cover A5, he never had `/k`, and the merge keeps it without a conflict.
  */
 import { OWN, sameMarks, type Marks } from "./marks.js";
 import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type Entry, type Kept } from "./record.js";
 
-/** Release 0.2 takes it for an earlier value that is not known. */
+/** A birth is stored as an earlier value with an empty text. Release 0.2 reads that as a value that is not known. */
 const BIRTH: Kept = { kind: "plain", json: "" };
-/** A value with so many removed parts is a collection, whose record will come to forget some. */
+/** A value with this many removed children is treated as a collection, whose record will eventually forget removals. */
 const REMOVED_PARTS_MIN = 4;
 
 export function isBirth(kept: Kept): boolean {
   return kept.kind === "plain" && kept.json === "";
 }
 
-/** Undefined if it is not known. To create a path again is no birth: a concurrent removal may mean the earlier value. */
+/**
+ * The write that created the entry's path; undefined if that is not known. Creating a path again after its removal does
+ * not count, because a concurrent version may have removed the path's earlier value.
+ */
 export function birthOf({ marks, removals, isAbsent, earlier }: Entry): Marks | undefined {
   const last = earlier.at(-1);
   if (last === undefined || isBirth(last.kept)) return last?.since;
@@ -28,15 +36,16 @@ export function bornAt(since: Marks | undefined): readonly Earlier[] {
   return since === undefined ? NO_EARLIER : [{ since, kept: BIRTH, at: undefined }];
 }
 
-/** The same for a merged path. */
+/** The earlier values of a merged path: only its birth, and only if all versions agree on that. */
 export function commonBirth(cursors: readonly { readonly entry: Entry }[]): readonly Earlier[] {
   const [first, ...others] = cursors.map(({ entry }) => birthOf(entry));
   return first && others.every((other) => other && sameMarks(first, other)) ? bornAt(first) : NO_EARLIER;
 }
 
 /**
- * For the parts of one value: passes a birth on to the node that a write has made. It takes the place of the second earlier
- * value, if there is one, only in a collection.
+ * Returns a function that copies the birth of a child of `parent` from its `old` node to the `node` that a write has
+ * made for it. An entry has only two places for earlier values. If both are taken, the birth replaces the second only
+ * in a collection, where it is more useful.
  */
 export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, old?: ChangeNode) => ChangeNode {
   let isCollection: boolean | undefined;
@@ -45,7 +54,7 @@ export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, 
     const birth = entry?.marks === OWN && old?.entry !== undefined ? birthOf(old.entry) : undefined;
     if (entry === undefined || birth === undefined || node.children !== undefined || birthOf(entry)) return node;
     const [first, second] = entry.earlier;
-    // A second earlier value would make a decision look like a carried candidate.
+    // The entry of a resolved conflict must not get a second earlier value, or it would look like a carried candidate.
     if (first?.kept.kind === "open" || parent?.shape === "[]") return node;
     if (second !== undefined && !(isCollection ??= hasLostParts(parent as ChangeNode))) return node;
     return leafOf({ ...entry, earlier: [...entry.earlier.slice(0, 1), ...bornAt(birth)] });

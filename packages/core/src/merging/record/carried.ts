@@ -1,6 +1,14 @@
 /**
- * A write that leaves a question open carries each candidate over into a new version (decision 84). The entry has the
- * new version's dot, so that no other version of the write supersedes it, and the candidate's own stamp.
+ * A write that leaves a conflict open replaces the versions that it has read, so it must carry each conflicting value
+ * (a candidate) over into a new version (decision 84). The entry at the conflict has the new version's dot, so that no
+ * other version of the same write supersedes it, and it keeps the candidate's original stamp.
+ *
+ *     B1 and C1 have changed /price from 2 to 3 and 4. A write of /name then makes two versions:
+ *
+ *     /price is 3   marks: its own dot   earlier: "open" since B1, and the ancestor 2 with the origin B1
+ *     /price is 4   marks: its own dot   earlier: "open" since C1, and the ancestor 2 with the origin C1
+ *
+ * A write that resolves the conflict (a decision) has only the first earlier value: "open" since B1, C1.
  */
 import type { Json } from "../values/json.js";
 import type { OpenPath } from "../types.js";
@@ -10,15 +18,15 @@ import { eachEntry, type ChangeNode, type Entry, type Kept, type MarkedCandidate
 export interface Carried {
   /** The writes that have set the candidate, or have edited it since. */
   readonly since: Marks;
-  /** Those that have set it. */
+  /** Only the writes that have set it. */
   readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
-  /** Of the question; `open` if it is not known. */
+  /** The ancestor of the conflict; `open` if it is not known. */
   readonly ancestor: Kept;
 }
 
-/** A cursor is one. */
+/** The part of a `Cursor` that is needed here. That class imports this file. */
 interface At {
   readonly node: ChangeNode | undefined;
   readonly ownMarks: Marks;
@@ -28,7 +36,10 @@ export const CANDIDATE_MARKS_MAX = 8;
 
 const OPEN: Kept = { kind: "open" };
 
-/** No decision has a second earlier value. Release 0.2 never looks at this one, and sees decisions that differ. */
+/**
+ * The entry of a carried candidate. Its second earlier value distinguishes it from a decision. Release 0.2 ignores that
+ * value, and so sees several decisions that differ, which is a conflict too.
+ */
 export function carriedEntry(
   { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
   value: Json | undefined,
@@ -46,8 +57,9 @@ export function carriedEntry(
 }
 
 /**
- * For a version that leaves the decision to another of its write. It has the draft's candidate, and gets the marks of that
- * alone: those of many versions would be shortened to its own dot, which the decision does not cover.
+ * The entry for a conflict that another version of the same write resolves. This version just holds the candidate of
+ * the draft. If the marks of all candidates are many, it gets only the marks of that one: a long list would be
+ * shortened to the version's own dot, which the resolving version does not cover, and the conflict would return.
  */
 export function leftEntry(joined: Entry, { candidates }: Question): Entry {
   const drafted = candidates.findLast(({ value }) => value !== undefined);
@@ -55,6 +67,7 @@ export function leftEntry(joined: Entry, { candidates }: Question): Entry {
   return { ...joined, marks: drafted.marks, removals: drafted.marks };
 }
 
+/** The inverse of {@link carriedEntry}. Undefined if the entry does not carry a candidate. */
 export function carriedBy(entry: Entry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
@@ -63,7 +76,7 @@ export function carriedBy(entry: Entry | undefined): Carried | undefined {
   return { since: first.since, origin: second.since, setter, kind, ancestor: second.kept };
 }
 
-/** Whether the entry carries a candidate that was edited beside its question. */
+/** Whether the entry carries a candidate that was edited while its conflict was open. */
 export function isEditedCandidate(entry: Entry | undefined): boolean {
   const carried = carriedBy(entry);
   return carried !== undefined && !sameMarks(carried.since, carried.origin);
@@ -81,7 +94,7 @@ export function carriesAny({ node }: Pick<At, "node">): boolean {
   return isFound;
 }
 
-/** Like the cursor's marks, but to carry a candidate counts as no change. */
+/** Like `Cursor.marks`, but a write that has only carried a candidate does not count as a change. */
 export function marksOfChanges(at: At): Marks {
   const all = [carriedBy(at.node?.entry)?.since ?? at.ownMarks];
   const add = (entry: Entry): unknown => all.push(carriedBy(entry)?.since ?? unionOf([entry.marks, entry.removals]));

@@ -11,7 +11,10 @@ import { eachEntry, type ChangeNode } from "./record.js";
 import { annexBytesMax } from "./room.js";
 
 const FORMAT = 1;
-/** Receipts stand in front of the record, and outside its checksum, so that they can be searched and copied without being decoded. The annex follows them. */
+/**
+ * Receipts are stored before the record and outside its checksum, so that they can be searched and copied without
+ * decoding the record. The receipts and the annex that follows them are called the front.
+ */
 const WITH_RECEIPTS = 2;
 const COMPACT = 3;
 const RECEIPTS_AT = 5;
@@ -28,7 +31,7 @@ export interface Encoding {
   readonly text: TextCodec;
 }
 
-/** Release 0.2 takes a compact record for none. */
+/** Encodes the tree, without the front. Release 0.2 cannot read the compact format, and ignores such a record. */
 export function encodeRecord(
   root: ChangeNode,
   { newest, valueBytes, text }: Encoding,
@@ -93,7 +96,7 @@ export function withoutAnnex<V extends MergeVersion>(version: V): V {
   return { ...version, changes: inFrontOf(changes.subarray(RECEIPTS_AT + receipts.length + length), [receipts]) };
 }
 
-/** Whether one of these versions contains the increment with this name. */
+/** Whether one of these versions has already applied the increment with this name. */
 export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], name: Uint8Array): boolean {
   return versions.some(({ changes }) => hasName(receiptsIn(changes), name));
 }

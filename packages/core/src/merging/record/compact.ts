@@ -1,4 +1,10 @@
-/** The compact format of a record, for writes of many small fields: equal nodes and entries are written once. */
+/**
+ * The compact format of a record, for writes that change many small fields: equal nodes and equal entries are written
+ * only once. If one write changes the fields `a`, `b` and `c` from 0 to 1:
+ *
+ *     format 1   a: entry, b: entry, c: entry      the same entry three times
+ *     compact    entry: a, b, c                    one group, with three tokens
+ */
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { Writer, type Reader, type TextCodec } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
@@ -12,7 +18,7 @@ import { DIGEST_BYTES } from "./sealing.js";
 const REPEATS = 2;
 const DIGEST_TOKEN = /^#[\w-]{10}[AEIMQUYcgkosw048]$/;
 
-/** A node whose equal children are grouped. Equal nodes have one id, and so have equal entries. */
+/** A node whose equal children are grouped. Equal nodes have the same `id`, and equal entries the same `entryId`. */
 interface Grouped {
   readonly id: number;
   readonly node: ChangeNode;
@@ -61,7 +67,8 @@ function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
     const { tally } = entry;
     scratch.reset();
     encoder.entry(entry, false);
-    // Receipts stand outside the record, in the order of their entries. So those entries equal no other.
+    // Receipts are stored outside the tree, and are handed out in the order in which entries are decoded. So an entry
+    // with receipts must never be shared.
     const isAlone = tally?.receipt !== undefined || tally?.totals.some(({ receipts }) => receipts.length > 0) === true;
     const key = isAlone ? `#${entries.size}` : encodeBase64url(scratch.view());
     return entries.get(key) ?? entries.set(key, entries.size + 1).size;
@@ -112,7 +119,10 @@ export function readCompact(reader: Reader, decoder: Decoder, valueBytes: number
   return read(0);
 }
 
-/** Groups within groups multiply, so a faulty record could fill the memory. `bytes`: of the value and the nodes together. */
+/**
+ * The most nodes to which a record may expand. Nested groups multiply, so a small faulty record could otherwise fill
+ * the memory. `bytes`: the size of the value plus that of the encoded nodes.
+ */
 export function compactNodesMax(bytes: number): number {
   return bytes + 65_536;
 }

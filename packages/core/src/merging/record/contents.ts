@@ -30,23 +30,29 @@ export function contentOf(version: Pick<MergeVersion, "value" | "contentType">, 
   return { kind: "bytes", reason: parsed.reason };
 }
 
-/** A version without a record may have changed anything. If its writer had seen nothing, it has created everything. */
+/**
+ * The version's record. If it has none, this makes one up, which says that the write may have changed anything, or that
+ * it has created everything if its writer had seen nothing.
+ */
 export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
   const stored = decodeRecord(version, text);
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];
-  // If it is not known whether its counters were set or added to, they count for no sum, and a merge asks.
+  // If it is not known whether the write has set its counters or added to them (release-0.2.ts), it does not count as a
+  // creation. A merge then reports a conflict instead of guessing a sum.
   const isCreation = isFirst(version) && version.release02 !== "possibly";
   const root = isCreation ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
   if (isBlindPut(version)) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
   return root;
 }
 
+/** Whether the version's writer had seen no other write of the key. */
 export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
   return dot.n === 1 && origin?.context !== true && clock.before(dot).isEmpty;
 }
 
+/** Whether the version is a copy (copies/copies.ts) of one that {@link isFirst}. */
 export function isCopyOfFirst(version: MergeVersion, text: TextCodec): boolean {
   const { entry, children } = recordOf(version, text);
   const last = entry?.earlier[0]?.since.at(-1);
@@ -58,7 +64,7 @@ export function mayBeShortened(clock: VersionVector): boolean {
   return vectorBytes(clock) > sharedLimits.vectorBytesMax / 2;
 }
 
-/** Each with its line end. */
+/** The lines of a text, each with its line ending. */
 export function linesOf(text: string): string[] {
   return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 }

@@ -1,4 +1,12 @@
-/** One path in one value, with what the value's record says about it. */
+/**
+ * One path in one version: its value, and what the version's record says about it. Most paths have no entry, so a
+ * cursor also keeps what it has inherited from the entries above.
+ *
+ *     record   ""  marks A1      /address/city  marks B1
+ *
+ *     cursor at /name      ownMarks A1   marks A1
+ *     cursor at /address   ownMarks A1   marks A1, B1
+ */
 import { isJsonList, isJsonNumber, isJsonObject, parseJson, type Json } from "../values/json.js";
 import { addDecimals, decimalIn, isAddable, type Decimal } from "../values/decimal.js";
 import type { PathRule } from "../values/rules.js";
@@ -11,11 +19,11 @@ import { boundOf, eachEntry, leafOf, type ChangeNode, type Entry, type Tally } f
 
 /** What the entries above a path say about it. */
 export interface Above {
-  /** The nearest of them. */
+  /** The nearest entry above the path. */
   readonly entry: Entry;
   /** Covers the removals of the paths below it. */
   readonly removals: Marks;
-  /** Covers the removal of the path itself, where `removals` do not. */
+  /** Set if the parent's removals are shallow. Then this, and not `removals`, covers a removal of the path itself. */
   readonly gone?: Marks;
 }
 
@@ -64,7 +72,7 @@ export class Cursor {
     return stamp;
   }
 
-  /** What this path says about its parts. */
+  /** What the children of this path inherit. */
   get forParts(): Above {
     const own = this.node?.entry;
     const { entry, removals, gone } = this.above;
@@ -74,12 +82,15 @@ export class Cursor {
     return { entry: own, removals: unionOf([removals, own.marks]), gone: all };
   }
 
-  /** The cursor for taking the value apart in this shape. Entries of another shape count as one bound. */
+  /**
+   * A cursor with which the value can be split in this shape. If the record has split it in another shape, its children
+   * do not match these parts, and are replaced by one upper bound.
+   */
   shaped(shape: Shape): Cursor {
     return this.node?.children === undefined || this.node.shape === shape ? this : this.bounded(this.marks);
   }
 
-  /** The same value, of whose parts it is known only that they were not changed after `marks`. */
+  /** A cursor for the same value, whose record says only that nothing in it has changed after `marks`. */
   bounded(marks: Marks): Cursor {
     return new Cursor(this.value, leafOf(boundOf(marks, marks, this.stamp)), this.above);
   }
@@ -104,7 +115,7 @@ export class Cursor {
   }
 }
 
-/** What the entries above say about a path that has a value, as an entry of its own. */
+/** An entry for a path that has a value and no entry, which says what the path has inherited so far. */
 export function entryFrom({ entry }: Above): Entry {
   const { marks, stamp, earlier } = entry;
   const isCreated = earlier[0]?.kept.kind === "absent";

@@ -37,13 +37,15 @@ export class Decoder {
   readonly #own: Marks;
   readonly #newest: number;
   #past: Marks | undefined;
-  /** How often a list named a dot that the version's clock does not cover. */
+  /**
+   * How many lists of marks had a dot that the version's clock does not cover, and so were replaced by upper bounds.
+   */
   forgotten = 0;
 
   constructor(
     private readonly reader: Reader,
     private readonly version: MergeVersion,
-    /** Those that no total has taken yet. */
+    /** The receipts of the totals that are not decoded yet. */
     private receipts: Uint8Array,
     newest = reader.uvarint(),
   ) {
@@ -96,7 +98,8 @@ export class Decoder {
     const marks = [this.#dot(undefined)];
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (this.#isCovered) return marks;
-    // The clock was shortened, so no later clock would cover these marks. The version's own dot is an upper bound too.
+    // The version's clock was pruned, so no later clock would ever cover these marks, and the path would always look
+    // changed. Use an upper bound instead: stand-ins if there are any, and otherwise the version's own dot.
     this.forgotten++;
     return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.#own;
   }

@@ -1,4 +1,11 @@
-/** Chooses the earlier values and the removed paths that a full record keeps. */
+/**
+ * Chooses which details a full record keeps: earlier values, and the entries of removed paths. If there is space for
+ * only two of these three, which have the same size, the oldest is dropped:
+ *
+ *     /a   changed by this write   keeps its earlier value
+ *     /b   changed yesterday       keeps its earlier value
+ *     /c   changed last year       keeps only its marks
+ */
 import { withLastValue, type Place } from "./forgetting.js";
 import { OWN_STAMP } from "./marks.js";
 import type { Copy, Entry, Kept } from "./record.js";
@@ -6,11 +13,11 @@ import type { Copy, Entry, Kept } from "./record.js";
 export interface Detailed extends Place {
   /** Its entry without details; undefined if there is nothing to choose. */
   outline: Entry | undefined;
-  /** Whether the whole entry is a detail. */
+  /** Whether the path was removed, which makes its whole entry a detail. */
   isRemoved: boolean;
 }
 
-/** The usual sizes in format 1. The caller measures the result. */
+/** Typical sizes in format 1. Estimates are enough, because the caller measures the result and tries again. */
 const DOT_BYTES = 3;
 const ENTRY_BYTES = 10;
 const SEALED_BYTES = 10;
@@ -46,7 +53,8 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   };
   add(own, room, withLastValue);
   add(own, room);
-  // A last value judges a writer that has no record, and costs little. The rest only shows the ancestor of a conflict.
+  // The last earlier value comes first: it is cheap, and shows whether a concurrent writer without a record has changed
+  // the path. The other details only serve to show the ancestor of a conflict.
   add(old, used + (room - spare - used) / 4, withLastValue);
   add(present, used + (room - spare - used) / 2, withLastValue);
   add(present, room - spare);

@@ -18,7 +18,7 @@ import { OWN, OWN_PAST, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import { NO_RECEIPTS, withReceipt } from "./receipts.js";
 import type { ChangeNode, Copy, Earlier, Entry, Kept, Tally } from "./record.js";
 
-/** What the encoder has seen on its way, which spares others a walk through the record. */
+/** What the encoder measures as it goes, so that fitting.ts need not walk through the record again. */
 export interface Measures {
   /** For each node, parents first: the bytes that it takes without its children. */
   readonly sizes: number[];
@@ -26,7 +26,7 @@ export interface Measures {
   marksMax: number;
 }
 
-/** Its dot and amount are filled in by the reader. */
+/** The receipt of the write's own increment, with zeros for its dot and its amount. The decoder fills those in. */
 export function ownReceiptOf({ receipt }: Tally): Uint8Array {
   return receipt === undefined ? NO_RECEIPTS : withReceipt(NO_RECEIPTS, receipt, 0, 0);
 }
@@ -54,7 +54,7 @@ export class Encoder {
     if (hasChildren) children.forEach(this.#child);
   }
 
-  /** With the flags of its node. */
+  /** Writes the flags of a node, and then its entry, if it has one. */
   entry(entry: Entry | undefined, hasChildren: boolean): void {
     const flags = (entry === undefined ? 0 : flagsOf(entry)) | (hasChildren ? CHILDREN : 0);
     this.writer.u8(flags);

@@ -1,6 +1,14 @@
 /**
- * Keeps a record within its limit (I275, I625). Its outline comes first: which write has last changed each path that has a
- * value. The room that is left goes to details, the newest first: earlier values, and the names of removed paths.
+ * Keeps a record within its size limit (I275, I625). The outline has priority: which write has last changed each path
+ * that has a value. The remaining space goes to details, the newest first: earlier values, and the names of removed
+ * paths. For example, 100 writes each replace one of 100 short fields:
+ *
+ *     value     1,191 bytes, so the record may take 1,703
+ *     outline   all 100 fields keep an entry that names their write
+ *     details   about a quarter of them also keep their earlier value
+ *
+ * If even the outline is too large, its oldest entries are folded into their parents (forgetting.ts).
+ * docs/formats/changes.md, "Size", has the exact order.
  */
 import { sharedLimits } from "../../base/limits.js";
 import { carriedBy } from "./carried.js";
@@ -13,7 +21,10 @@ import { OWN, type Marks } from "./marks.js";
 import { eachEntry, NO_EARLIER, type ChangeNode, type Entry } from "./record.js";
 import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from "./room.js";
 
-/** Stamps are written as distances. In a large record these stay the same for hours, so that its versions differ in few bytes. */
+/**
+ * Stamps are encoded as distances from `newest`. For a large value, `newest` is rounded up, so that it stays the same
+ * for hours and successive records differ in only a few bytes.
+ */
 const STEADY = { valueBytes: 16 * 1024, stamps: 2 ** 34 };
 
 export interface Fitting extends Encoding {
@@ -23,7 +34,7 @@ export interface Fitting extends Encoding {
   readonly beforeCut?: (() => unknown) | undefined;
 }
 
-/** Encodes the record, which it changes. */
+/** Encodes the record of a write within its limit. Modifies `root`, so that it matches the bytes. */
 export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
   eachEntry(root, assertEntry);
   const { valueBytes, newest } = asked;
@@ -42,7 +53,7 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
   return new Cut(root, fitting).bytes();
 }
 
-/** For a record that has fitted before, and must lose nothing. */
+/** Encodes a record without dropping anything. This is for copies, whose originals were within the limit. */
 export function encodedWhole(root: ChangeNode, encoding: Encoding): Uint8Array {
   const bytes = encodeRecord(root, encoding);
   const most = recordBytesMax(encoding.valueBytes) + sharedLimits.changesCountedBytesMax;
@@ -51,16 +62,17 @@ export function encodedWhole(root: ChangeNode, encoding: Encoding): Uint8Array {
 
 interface Part extends Detailed {
   readonly below: Part[];
-  /** The last change at or below it. */
+  /** The stamp of the last change at or below this node. */
   stamp: number;
-  /** Whether it is, or leads to, a change of this write. */
+  /** Whether this write has changed this path or one below it. */
   isOwn: boolean;
-  /** The same for a candidate that this write carries. */
+  /** Whether this write carries a candidate at this path or below it. */
   isCarried: boolean;
-  /** The same for an entry that {@link isCounted}. */
+  /** Whether an entry at this path or below it {@link isCounted}. */
   isCounted: boolean;
 }
 
+/** Chooses what an oversized record keeps. It marks its choices on a tree of parts, and measures them by encoding. */
 class Cut {
   /** Children before their parents, without the root. */
   readonly #parts: Part[] = [];
@@ -85,7 +97,7 @@ class Cut {
       size = this.#shrink(size, limit - DETAILS_BYTES_MIN, usual + changesCountedBytesMax);
     if (this.#isCompact) limit = Math.min(limit, Math.max(usual, size + DETAILS_BYTES_MIN));
 
-    // Some room stays free, so that the next writes need not cut again.
+    // Leave some space free, so that the next writes need not trim the record again.
     const spare = Math.min(limit / 8, (limit - size) / 4);
     const parts = [...this.#parts, this.#top];
     for (let room = limit - size, tries = 1; ; tries++) {
@@ -105,7 +117,7 @@ class Cut {
     const isCandidate = carriedBy(full) !== undefined;
     const isRemoved = node !== this.root && full?.isAbsent === true && !isCandidate && node.children === undefined;
     const isOwn = full?.marks === OWN;
-    // An element of a set needs no birth: its addition wins anyway.
+    // An element of a set needs no birth, because its addition wins over a concurrent removal anyway.
     const entry =
       full === undefined || isCandidate ? full : isInSet ? withEarlier(full, NO_EARLIER) : withoutValues(full);
     const part: Part = {
@@ -130,7 +142,7 @@ class Cut {
       part.isCarried ||= below.isCarried;
       part.isCounted ||= below.isCounted;
     });
-    // A bound for a single removal would take as much room as its entry.
+    // Keep the entry of a single removed child, because an upper bound in its parent would take as much space.
     const removed = part.below.filter((below) => below.isRemoved);
     if (removed.length === 1 && full?.isShallow !== true)
       Object.assign(removed[0] as Part, { isRemoved: false, isDropped: false });
@@ -175,13 +187,15 @@ class Cut {
     for (let count = 0, left = size; ;) {
       count += Math.ceil(((parts.length - count) * (left - goal)) / (left - least));
       if ((left = sizeWithout(count)) > room) continue;
-      // Their details must not come back.
+      // These parts are dropped permanently, so `keepDetails` must not restore their details.
       for (const part of parts.slice(0, count)) for (const each of [part, ...part.below]) each.outline = undefined;
       return left;
     }
   }
 
-  /** The smallest stay. */
+  /**
+   * Drops the ancestors that are stored with carried candidates, except for as many of the smallest as fit a budget.
+   */
   #thinAncestors(): void {
     const carried = this.#parts.concat(this.#top).filter(({ entry }) => carriedBy(entry) !== undefined);
     const bytesOf = ({ entry }: Part): number => earlierBytes(entry as Entry);

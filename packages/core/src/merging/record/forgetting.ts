@@ -1,4 +1,13 @@
-/** Makes a record say less, and nothing false: an entry that is dropped joins the one above it, as an upper bound. */
+/**
+ * Makes a record smaller by making it less precise, but never wrong. A dropped entry is folded into its parent's, which
+ * becomes an upper bound:
+ *
+ *     before              ""  marks A1, exact            /a  marks B1, exact     /b  marks C1, exact
+ *     after dropping /a   ""  marks A1, B1, not exact                            /b  marks C1, exact
+ *
+ * The record now says that B1 may have changed anything but `/b`. A merge may report a needless conflict because of
+ * that, but it cannot overlook the change.
+ */
 import { birthOf, bornAt, isBirth } from "./births.js";
 import { carriedBy } from "./carried.js";
 import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
@@ -14,7 +23,7 @@ export interface Place {
   readonly token: string;
   readonly below: readonly Place[];
   entry: Entry | undefined;
-  /** Only together with all places below it. */
+  /** A place may be dropped only if all places below it are dropped too. */
   isDropped: boolean;
 }
 
@@ -31,7 +40,10 @@ export function keptOf({ node, below, entry: own }: Place, above?: Entry): Chang
   return { entry: dropped === undefined ? own : widened(own, nearest, dropped), shape: node.shape, children };
 }
 
-/** Removed parts make a shallow bound, which casts no doubt on the parts that have stayed. */
+/**
+ * The parent's entry with the dropped entries folded in. Removed children go into shallow `removals` and not into
+ * `marks`, so that the remaining children do not look changed (I626).
+ */
 function widened(own: Entry | undefined, nearest: Entry, dropped: readonly Entry[]): Entry {
   const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
   const marks = [isShallow && own !== undefined ? coveringDeep(own) : nearest.marks];
@@ -50,13 +62,13 @@ function widened(own: Entry | undefined, nearest: Entry, dropped: readonly Entry
     isAbsent: false,
     stamp,
     earlier,
-    // The put that has set the counters below.
+    // Keep the tally only if it names a put that has set the counters below.
     tally: nearest.tally?.assigned && nearest.tally,
     isShallow,
   };
 }
 
-/** The marks that an entry needs once its removals are shallow. */
+/** The `marks` that an entry needs when its removals become shallow: they must then cover the deeper removals. */
 export function coveringDeep({ marks, removals, isShallow }: Entry): Marks {
   return isShallow === true ? marks : unionOf([marks, removals]);
 }
@@ -67,7 +79,7 @@ export function withEarlier(entry: Entry, earlier: readonly Earlier[]): Entry {
   return { marks, removals, isExact, isAbsent, stamp, earlier, tally };
 }
 
-/** Keeps a birth. A carried candidate loses only its ancestor. */
+/** The entry without its earlier values, but with its birth. A carried candidate loses only its conflict's ancestor. */
 export function withoutValues(entry: Entry): Entry {
   const [first, second] = entry.earlier;
   if (first === undefined) return entry;
@@ -77,7 +89,7 @@ export function withoutValues(entry: Entry): Entry {
   );
 }
 
-/** Changes the record. Also drops the values that earlier writes kept under another setting. */
+/** Drops all earlier values in place, including those that earlier writes have kept under another `changes` setting. */
 export function forgetValues(node: ChangeNode): void {
   const { entry } = node;
   if (entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open" && !isBirth(kept)) === true)
@@ -85,7 +97,10 @@ export function forgetValues(node: ChangeNode): void {
   node.children?.forEach(forgetValues);
 }
 
-/** Keeps a birth, and enough of the last earlier value to recognise it in a sibling. */
+/**
+ * The entry with only its birth and its last earlier value. A sealed value loses its share but keeps its digest, which
+ * is enough to recognise it in a sibling.
+ */
 export function withLastValue(entry: Entry): Entry {
   const [first, second] = entry.earlier;
   if (first === undefined) return entry;
@@ -98,7 +113,10 @@ export function withLastValue(entry: Entry): Entry {
   return withEarlier(entry, [{ since, kept: short, at }, ...birth]);
 }
 
-/** Changes the record. `read`: the dots of the versions that were read. */
+/**
+ * Replaces long lists of marks in place by an upper bound: `read`, the dots of the versions that were read, or else the
+ * write's own dot.
+ */
 export function shortenMarks(node: ChangeNode, read: Marks): void {
   const { entry } = node;
   if (entry !== undefined && hasLongMarks(entry) && carriedBy(entry) === undefined) {

@@ -1,7 +1,11 @@
 /**
- * An unchanged counter has no entry, so a merge reads the entry above it. When `fitted` cuts a full record, it adds later
- * writes to that entry. A merge would then suspect them of having changed the counter, and could not compute its sum.
- * So the writer gives the counter its own entry before the cut.
+ * An unchanged counter has no entry, so it inherits the entry above it. When a full record is trimmed, later writes are
+ * folded into that entry. A merge would then suspect them of having changed the counter, and could not compute its sum.
+ * So the writer gives the counter its own entry first.
+ *
+ *     before trimming           ""  marks A1        /note  marks B1
+ *     trimmed, without this     ""  marks A1, B1                          B1 may have changed /stock
+ *     trimmed, with this        ""  marks A1, B1    /stock  marks A1
  */
 import { stepTo, takeApart } from "../values/shapes.js";
 import { Cursor, isCountable, entryFrom } from "./cursor.js";

@@ -5,7 +5,10 @@ export const EXACT = 2;
 export const REMOVED = 4;
 /** The entry has removals: its marks, or with `OTHER_REMOVALS` a list of their own. */
 export const REMOVALS = 8;
-/** Without `REMOVALS`, they are shallow. Release 0.2 then applies them to all paths below, which is only more careful. */
+/**
+ * If it is set without `REMOVALS`, the removals are shallow. Release 0.2 applies them to all paths below, which can
+ * only make it report more conflicts.
+ */
 export const OTHER_REMOVALS = 16;
 export const EARLIER = 32;
 export const TALLY = 64;

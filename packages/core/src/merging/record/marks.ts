@@ -1,18 +1,23 @@
-/** Marks: a few dots that stand for changes. A clock that covers them has seen these changes. */
+/**
+ * Marks are a few dots that stand for a set of changes: a version has seen those changes if its clock covers all the
+ * dots. A later dot of an actor implies its earlier ones, so a union keeps one dot for each actor:
+ *
+ *     the union of A1, B4 and A3, C1   is   A3, B4, C1
+ */
 import { compareActors, compareDots, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 
-/** Sorted, with one dot of each actor. */
+/** Sorted by actor, with at most one dot for each actor. */
 export type Marks = readonly Dot[];
 
 export const NO_MARKS: Marks = [];
 
 const placeholder = (n: number): Marks => [{ actor: { instance: -1, boot: 0, birth: 0, chain: 0 }, n }];
-/** The write that is being recorded, which has no dot yet. Readers put in the dot of its version. */
+/** A placeholder for the write that is being recorded, which has no dot yet. The decoder puts in the version's dot. */
 export const OWN = /* @__PURE__ */ placeholder(2);
-/** Everything that this write has seen. */
+/** A placeholder for everything that this write has seen. */
 export const OWN_PAST = /* @__PURE__ */ placeholder(1);
-/** The stamp of that write. */
+/** A placeholder for the stamp of this write. It is later than any real stamp. */
 export const OWN_STAMP = Infinity;
 
 export function coversAll(clock: VersionVector, marks: Marks): boolean {

@@ -49,10 +49,9 @@ export interface Origin {
    */
   readonly gap: Marks;
   /**
-   * The writes that have set an item which is in conflict.
+   * For an item of a carried candidate that is in conflict: the writes that have set it. Otherwise it is empty.
    *
-   * Invariant: in a stored record, only the items of a carried candidate have it. `changed` is then the write that
-   * carries the item.
+   * Invariant: a write that stores such an item names itself in `changed`, as the write that carries it.
    */
   readonly disputed: Marks;
 }

@@ -1,7 +1,12 @@
 /**
- * Receipts name the increments that a total contains, so that one which was applied twice counts once (decision 64). A
- * counter can have thousands, so they stay bytes: for each its size u16, the name of its operation, the number of its
- * dot, and its amount as text.
+ * A receipt is the deduplication record of one increment in a total. If a retry applies the increment again through
+ * another node, the merge finds two receipts with the same name, and counts only one (decision 64).
+ *
+ *     before   total of A: -1, receipts [x]     total of B: -3, receipts [x: -1, y: -2]
+ *     after    total of A: -1, receipts [x]     total of B: -2, receipts [y: -2]
+ *
+ * A counter can have thousands of receipts, so they are never decoded into objects. Each consists of its size (u16),
+ * the name of its operation (8 bytes), the event number of its dot (varint), and its amount as text.
  */
 import { Writer } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
@@ -39,8 +44,8 @@ export function hasName(receipts: Uint8Array, name: Uint8Array): boolean {
 }
 
 /**
- * Keeps the first receipt of each operation, and takes the amounts of the others back. `totals` are sorted by actor, so
- * every merge chooses the same one.
+ * Keeps the first receipt of each operation, and subtracts the amounts of its duplicates, whose sum is `excess`.
+ * `totals` are sorted by actor, so every merge keeps the same receipt.
  */
 export function withoutRepeats(totals: readonly Total[]): { readonly totals: Total[]; readonly excess: Decimal } {
   const names = new Set<bigint>();
@@ -63,7 +68,10 @@ export function withoutRepeats(totals: readonly Total[]): { readonly totals: Tot
   return { totals: totals.map(once), excess };
 }
 
-/** Drops settled receipts of a record, and others only if there are too many. Changes the record. */
+/**
+ * Drops old receipts of writes that are settled, which means that no unseen attempt of them can exist. Other receipts
+ * are dropped only if they exceed the limit. Modifies the record.
+ */
 export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean) | undefined): void {
   const totals = totalsWithReceipts(root);
   if (isSettled !== undefined) {
@@ -77,7 +85,7 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
   }
   let over = totals.reduce((bytes, { receipts }) => bytes + receipts.length, 0) - sharedLimits.receiptsBytesMax;
   if (over <= 0) return;
-  // Some more, so that the next writes need not cut again.
+  // Drop more than necessary, so that the next writes need not do this again.
   over += sharedLimits.receiptsBytesUsual;
   for (const total of totals.sort((a, b) => b.receipts.length - a.receipts.length)) {
     if (over <= 0) return;
@@ -108,7 +116,7 @@ function startsIn(receipts: Uint8Array): number[] {
   return starts;
 }
 
-/** 0 if no whole receipt begins here. */
+/** Where the receipt that begins at `at` ends; 0 if no complete receipt begins there. */
 function endOf(receipts: Uint8Array, at: number): number {
   const end = at + ((receipts[at] ?? 0) << 8) + (receipts[at + 1] ?? 0);
   return end > at + NUMBER_AT && end <= receipts.length ? end : 0;

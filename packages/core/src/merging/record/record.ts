@@ -74,7 +74,8 @@ export interface Entry {
    * The last changes of the paths below that have neither a value nor an entry. For an element of a set: its own
    * removals, including those that lost against a concurrent addition.
    *
-   * Invariant: together with the `removals` of the entries above, they cover each removal that has no entry.
+   * Invariant: together with the `removals` of the entries above, they cover each removal that has no entry, except as
+   * `isShallow` says.
    */
   readonly removals: Marks;
   /**

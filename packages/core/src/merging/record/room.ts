@@ -5,9 +5,14 @@ import { carriedBy } from "./carried.js";
 import { earlierBytes } from "./details.js";
 import type { ChangeNode, Entry } from "./record.js";
 
-/** Two weeks, as a distance of stamps. Older entries are worth neither further room nor the compact format. */
+/**
+ * Two weeks, as a difference of stamps. Older entries are dropped before a record gets more space or the compact
+ * format.
+ */
 export const RECENT = 14 * 86_400_000 * 1024;
-/** A record's outline leaves this much, so that a small write keeps its earlier values. */
+/**
+ * The outline of a record (fitting.ts) leaves this many bytes free, so that a small write can keep its earlier values.
+ */
 export const DETAILS_BYTES_MIN = 192;
 /** The compact format saves little on a write with so few entries. */
 const SMALL_WRITE_ENTRIES = 4;
@@ -19,12 +24,15 @@ export function recordBytesMax(valueBytes: number): number {
   return changesBytes + Math.max(0, Math.min(valueBytes, changesWithValueBytesMax - valueBytes));
 }
 
-/** What is left of the highest limit beside a record of this size. */
+/** The space for the annex: what a record of this size leaves of the highest limit. */
 export function annexBytesMax(valueBytes: number, recordBytes: number): number {
   return recordBytesMax(valueBytes) + sharedLimits.changesCountedBytesMax - recordBytes;
 }
 
-/** A merge needs these at any age: counters, the elements of sets, sequences, and carried candidates. */
+/**
+ * Whether the entry counts towards a higher limit, because a merge needs it however old it is. That holds for counters,
+ * the elements of sets, sequences, and carried candidates.
+ */
 export function isCounted(entry: Entry | undefined, isInSet: boolean): boolean {
   return (
     (entry?.tally ?? entry?.provenance) !== undefined ||
@@ -34,8 +42,9 @@ export function isCounted(entry: Entry | undefined, isInSet: boolean): boolean {
 }
 
 /**
- * The usual limit, unless the counted entries and those of recent small writes need more. The latter do only if the fields
- * are smaller than their entries. `sizes`: of the nodes in format 1, parents first.
+ * The limit for this record. It is higher than {@link recordBytesMax} if the entries that {@link isCounted} need more
+ * space, or if those of recent small writes do, which happens only if the fields are smaller than their entries.
+ * `sizes`: the bytes of each node in format 1, parents first.
  */
 export function limitOf(
   root: ChangeNode,

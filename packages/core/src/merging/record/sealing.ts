@@ -1,8 +1,16 @@
 /**
- * Keeps an earlier value so that one version alone does not reveal it (decision 62). The version has a digest, which
- * recognises the value in a sibling, and one point of a line whose height at 0 is the value (Shamir, "How to share a
- * secret", 1979). The line's slope follows from the value. So two writers that replace the same value hold two points of
- * the same line, without knowing of each other.
+ * Stores an earlier value so that one version alone does not reveal it (decision 62). The version keeps a digest, which
+ * recognises the value in a sibling, and a secret share: one point on a line whose height at 0 is the value (Shamir,
+ * "How to share a secret", 1979). The slope is a hash of the value. So two writers that replace the same value get
+ * points on the same line without knowing of each other, and a merge of their versions can recover the ancestor.
+ *
+ * With ordinary integers, for the value 7 and the slope 3:
+ *
+ *     Ada's share   x = 2, y = 7 + 2 * 3 = 13
+ *     Bob's share   x = 5, y = 7 + 5 * 3 = 22
+ *     together      the slope is (22 - 13) / (5 - 2) = 3, so the value is 13 - 2 * 3 = 7
+ *
+ * The code does this in GF(2^32), for each 4 bytes of the value's JSON.
  */
 import { Writer, equalBytes, u32At } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
@@ -12,12 +20,12 @@ import type { Sealed } from "./record.js";
 
 export const DIGEST_BYTES = 8;
 
-/** The keys are no secrets. They only make a value's digest and its slope independent of each other. */
+/** These keys are not secret. They only make a value's digest and its slope independent of each other. */
 const DIGEST_KEY = /* @__PURE__ */ Uint8Array.of(1);
 const SLOPE_KEY = /* @__PURE__ */ Uint8Array.of(2);
 const scratch = /* @__PURE__ */ new Uint8Array(4096);
 
-/** Valid until the next call. */
+/** The text as UTF-8. The result may be in a shared buffer, so it is valid only until the next call. */
 function bytesOf(source: string, { text }: Hashing): Uint8Array {
   const room = source.length * 3 <= scratch.length ? scratch : new Uint8Array(source.length * 3);
   return room.subarray(0, text.encodeInto(source, room, 0));
@@ -36,7 +44,7 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
   if (canonical.length > charsMax) return { kind: "sealed", digest, share: undefined };
 
   const key = keyedHash(SLOPE_KEY, salted);
-  // JSON may end with spaces, which fill the last word.
+  // Pad the last word with spaces, which JSON ignores.
   const bytes = bytesOf(`${typeof value === "object" ? printJson(value) : canonical}   `, hashing);
   const share = new Writer(noText, bytes.length + 4);
   const point = x();
@@ -50,7 +58,7 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
   return { kind: "sealed", digest, share: share.take() };
 }
 
-/** The value that both have sealed; undefined if their shares don't give it. */
+/** Recovers the value that both have sealed. Undefined unless they have different shares of the same value. */
 export function unseal(a: Sealed, b: Sealed, salt: string, hashing: Hashing): Json | undefined {
   const [one, other] = [a.share, b.share];
   if (one === undefined || other?.length !== one.length || !equalBytes(a.digest, b.digest)) return undefined;
@@ -71,7 +79,7 @@ function times(a: number, b: number): number {
   return product;
 }
 
-/** `a` to the power of 2^32 - 2. */
+/** The multiplicative inverse, which is `a` to the power of 2^32 - 2. */
 function inverse(a: number): number {
   let power = 1;
   for (let bit = 0; bit < 31; bit++) power = times(times(power, power), a);

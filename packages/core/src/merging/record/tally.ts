@@ -1,4 +1,15 @@
-/** Counts the changes of a number with the rule `sum`: one total for each chain of writes, however many processes write. */
+/**
+ * Counts the changes of a number with the rule `sum`. A tally has one running total for each actor (a chain of
+ * successive writes through one node), as a PN-counter does, so its size does not depend on the number of clients.
+ *
+ *     A1 sets the counter to 10
+ *     B1 and B2 each subtract 1   value 8    base A1, total of B: -2 from B1 to B2
+ *     C1 adds 5, concurrently     value 15   base A1, total of C: +5 from C1 to C1
+ *     merged                      value 13   base A1, both totals
+ *
+ * The merge takes one value and adds the totals that its version has not seen. So it needs no ancestor, however many
+ * writes each side has made.
+ */
 import { compareActors, compareDots, formatActor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
@@ -8,7 +19,7 @@ import { standInFor } from "./old-starts.js";
 import { NO_RECEIPTS, withReceipt, withoutRepeats } from "./receipts.js";
 import type { Tally, Total } from "./record.js";
 
-/** Twice the siblings that a key may have, so that the chains that are dropped are not in use. */
+/** Twice the number of siblings that a key may have, so that a total which is dropped belongs to an idle actor. */
 const TOTALS_MAX = 512;
 
 /** A number with its tally, as a reader with this clock knows it. */
@@ -32,7 +43,7 @@ export function withOwnCounted(
   return { base, totals: sorted([...totals.filter((other) => other !== old), total]), assigned };
 }
 
-/** Without the totals of the chains that have been idle longest. */
+/** Keeps at most `TOTALS_MAX` totals. Those of the actors that have been idle longest move into `base`. */
 export function bounded(tally: Tally): Tally {
   if (tally.totals.length <= TOTALS_MAX) return tally;
   const byAge = tally.totals.toSorted((a, b) => b.stamp - a.stamp);
@@ -41,8 +52,9 @@ export function bounded(tally: Tally): Tally {
 }
 
 /**
- * Two totals of the same events differ if one side has taken back an increment that was applied twice, or has dropped
- * receipts. Returns `counter` with the other's totals where these have fewer receipts.
+ * Makes two counters agree about the events that both have counted. Their totals for these can differ if one side has
+ * subtracted an increment that was applied twice, or has dropped old receipts. The total with fewer receipts is the
+ * later state, so the result is `counter` with those totals of `other`, and with its value adjusted.
  */
 export function aligned(counter: Counter, other: Counter): Counter {
   const theirs = byActor(other.tally);
@@ -57,13 +69,16 @@ export function aligned(counter: Counter, other: Counter): Counter {
   return { value, tally: { ...counter.tally, totals }, clock: counter.clock };
 }
 
-/** The result of a merge with every increment once, also if it has receipts in several chains. */
+/** Subtracts the duplicates of any increment that was retried, and so has a receipt in several totals. */
 export function countedOnce({ value, tally, clock }: Counter): Counter {
   const { totals, excess } = withoutRepeats(tally.totals);
   return { value: excess === 0 ? value : addDecimals(value, excess, -1), tally: { ...tally, totals }, clock };
 }
 
-/** The value of `to` with the changes that only `from` has seen. Undefined if `from` has not counted all of these. */
+/**
+ * The value of `to`, plus the changes that only `from` has seen. Undefined if the totals of `from` cannot tell exactly
+ * what these changes add up to.
+ */
 export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   if (!coversAll(to.clock, from.tally.base)) return undefined;
   const known = byActor(to.tally);
@@ -82,7 +97,7 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   return value;
 }
 
-/** Whether `to` has seen a write so many starts ago that its clock has lost it. */
+/** Whether `to` has seen this write, but its clock has lost it after many restarts of the node (old-starts.ts). */
 function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
   const first = clock.lifetimes.find(({ instance }) => instance === dot.actor.instance);
   const isOld = dot.actor.boot < (first?.boot ?? 0) || !from.clock.covers(dot);
@@ -90,11 +105,15 @@ function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
   return standIn !== undefined && clock.covers(standIn);
 }
 
+/** Whether the tally is full of newer totals, so that it may have counted this one and then dropped it. */
 function mayHaveDropped({ totals }: Tally, { stamp }: Total): boolean {
   return totals.length >= TOTALS_MAX && totals.every((kept) => kept.stamp >= stamp);
 }
 
-/** The sum of two counters that were set to one number independently, and counted on from there. Undefined for any others. */
+/**
+ * Merges two counters that were independently set to the same number, and were then incremented: the result is that
+ * number plus the totals of both. Undefined if they started from different numbers, or have no totals.
+ */
 export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
   const sumOf = ({ totals }: Tally): Decimal => totals.reduce<Decimal>((all, { sum }) => addDecimals(all, sum), 0);
   const startOf = ({ value, tally }: Counter): Decimal => addDecimals(value, sumOf(tally), -1);
@@ -104,8 +123,9 @@ export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
 }
 
 /**
- * Merges counters of which one was set by a put that the other has not seen. Puts of one number count as one, unless
- * a put came after the other side's changes, and so was meant to undo them. Undefined if a person must choose.
+ * Merges two counters of which one was overwritten by a put that the other has not seen. Puts of the same number count
+ * as one put, unless one of them came after the other side's increments, and so may have been meant to undo them.
+ * Undefined if the result is a conflict.
  */
 export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
   for (const [{ tally, value }, other] of [
@@ -120,7 +140,7 @@ export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
   return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
 }
 
-/** Whether `counter` has seen changes in a total of `other`, and has started again without them. */
+/** Whether `counter` has seen some of the increments that `other` counts, and was then reset without them. */
 export function hasDiscarded(counter: Counter, other: Counter): boolean {
   const known = byActor(counter.tally);
   return other.tally.totals.some(({ dot, from }) => {
@@ -141,7 +161,7 @@ export function joinTallies(a: Counter, b: Counter): Tally {
   return { base: unionOf([a.tally.base, b.tally.base]), totals: sorted(totals), assigned };
 }
 
-/** How many events of the dot's chain a counter has seen. Its total still knows that when its clock was shortened. */
+/** How many events of the dot's actor a counter has seen. Its total still tells that if its clock was pruned. */
 function seenOf({ clock }: Counter, { actor }: Dot, total: Total | undefined): number {
   return Math.max(clock.get(actor), total?.dot.n ?? 0);
 }

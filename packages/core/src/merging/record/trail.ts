@@ -1,4 +1,15 @@
-/** A path as records know it: its rules, its token, and what may stay readable there (decision 62). */
+/**
+ * A path as change records see it: its merge rules, its token, and whether its earlier values may stay readable
+ * (decision 62). A token is the name of a child in a record. It outlives the child's removal, so anything that could be
+ * a secret is replaced by its digest.
+ *
+ *     path              last token
+ *     /status           status
+ *     /lines/sku=pen    "pen"
+ *     /lines/sku=A-17   # and a digest, because the id is neither a short word nor a small number
+ *     /password         password, but its earlier values are always sealed
+ *     /password/old     # and a digest, because it is below a name that suggests a secret
+ */
 import { encodeBase64url } from "../../base/base64url.js";
 import { formatDot } from "../../versions/actor.js";
 import { JsonNumber } from "../values/decimal.js";
@@ -19,13 +30,16 @@ const ORDINARY_NAME = /^[A-Za-z_$@-]{0,24}\d{0,3}$/;
 const ORDINARY_WORDS = /^[A-Za-z\u00c0-\u024f ]{0,16}$/;
 const ORDINARY_NUMBER = /^-?(?:\d\.?){1,9}$/;
 
-/** The same names and identities come in write after write, and a digest costs more than the rest of their entry. */
+/**
+ * Digests are cached, because the same names and ids recur in many writes, and hashing costs more than the rest of an
+ * entry.
+ */
 const RECENT = { countMax: 4_096, charsMax: 64 };
 let recent = { by: undefined as unknown, tokens: /* @__PURE__ */ new Map<string, string>() };
 
 export class Trail {
   #token: string | undefined;
-  // Kept, because each of many paths below would go up to the root for them.
+  // These are cached, because each of the many paths below would otherwise walk up to the root for them.
   #pointer: string | undefined;
   #tokens: string | undefined;
   #secrecy: boolean | undefined;
@@ -76,12 +90,18 @@ export class Trail {
     return (this.#token = hiddenToken(key, this.hashing));
   }
 
-  /** Whether a record may keep this earlier value readable by default. Of a whole value, not even the name is known here. */
+  /**
+   * Whether a record may keep this earlier value readable by default. The whole value never qualifies, because only the
+   * key's name could show that it is a secret, and that is not known here.
+   */
   isOrdinary(value: Json): boolean {
     return this.parent !== undefined && isOrdinaryValue(value) && !this.#isSecret;
   }
 
-  /** Equal for writers that replace the same value at this path, and different for all others. */
+  /**
+   * The salt for sealing the value that this path has held since these marks. Writers that replace the same value here
+   * get the same salt, and all others get a different one.
+   */
   salt(since: Marks): string {
     return (this.#tokens ??= `${this.parent?.salt([]) ?? ""}${this.token}/`) + since.map(formatDot).join();
   }

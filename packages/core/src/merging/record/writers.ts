@@ -1,4 +1,10 @@
-/** Remembers which client has made each entry of a record, by the entry's stamp, so that a candidate can name its writer (I908). */
+/**
+ * Remembers which client has made each entry of a record, so that a conflicting value can name its writer (I908). To
+ * save space, the names are stored for ranges of stamps:
+ *
+ *     entries   stamp 10 by Ada, 20 by Ada, 30 by Bob
+ *     spans     up to 20: Ada, up to 30: Bob
+ */
 import type { TextCodec } from "../../base/bytes.js";
 import { writersIn, type WriterSpan } from "./annex.js";
 import { carriedBy } from "./carried.js";
@@ -8,17 +14,17 @@ import { eachEntry, type ChangeNode } from "./record.js";
 import type { MergeVersion } from "../types.js";
 import { recordOf } from "./contents.js";
 
-/** Of older entries, only carried candidates keep their writers. */
+/** Only this many of the newest entries keep their writers, and all carried candidates. */
 const STAMPS_MAX = 256;
 
-/** For the stamp of one of the version's entries. */
+/** Returns a function that gives the writer for the stamp of one of the version's entries. */
 export function writersOf(version: MergeVersion, text: TextCodec): (stamp: number) => string | undefined {
   const spans = writersIn(annexIn(version.changes), text);
   return (stamp) =>
     spans.find((span) => stamp <= span.stamp)?.writer ?? (stamp === version.stamp ? version.origin?.writer : undefined);
 }
 
-/** For a record whose entries come from the versions `read`. */
+/** The spans for a new record, whose older entries come from the versions `read`. */
 export function writerSpans(root: ChangeNode, read: readonly MergeVersion[], text: TextCodec): WriterSpan[] {
   const named = read.filter(({ origin, changes }) => origin?.writer !== undefined || annexIn(changes).length > 0);
   if (named.length === 0) return [];
