@@ -1,4 +1,11 @@
-/** Makes copies of a key's versions that merge as the originals did, for an import and for an undo (I638, decision 63). */
+/**
+ * Makes copies of a key's versions that merge as the originals did, for an import and for an undo (I638, decision 63).
+ * Copies are new writes with new dots, so without this a merge would not know their ancestor.
+ *
+ *     originals                        8 and 15, from a counter of 10   merge to 13
+ *     copies with their histories      8 and 15                         merge to 13
+ *     copies without their histories   8 and 15                         a conflict of the kind `unknown`
+ */
 import { Reader } from "../../base/bytes.js";
 import { COPIED_INSTANCE, type Lifetime } from "../../versions/actor.js";
 import { VersionVector } from "../../versions/version-vector.js";
@@ -10,7 +17,7 @@ import { renamed } from "./renaming.js";
 export interface CopyTarget {
   /** All writes of the key that gets the copies. */
   readonly vector: VersionVector;
-  /** Whether its versions stay beside them. */
+  /** Whether the key's present versions remain as siblings of the copies. */
   readonly keepsOthers: boolean;
   readonly changes?: ChangesSetting | undefined;
 }
@@ -21,7 +28,10 @@ export interface VersionCopy {
   readonly changes: Uint8Array | undefined;
 }
 
-/** Without their histories the versions get a common ancestor that is not known, so each difference is a question (I639). */
+/**
+ * One result for each version. If their histories are missing, the versions get a common ancestor whose value is not
+ * known, so each difference between them is a conflict (I639).
+ */
 export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing: Hashing): VersionCopy[] {
   if (given.length < 2) return given.map(() => ({ past: VersionVector.EMPTY, changes: undefined }));
   const lifetime = lifetimeOf(given, target, hashing);
@@ -33,13 +43,14 @@ export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing
 }
 
 /**
- * Equal copies that stand beside each other get the same events, and so count once. A copy that replaces the key's versions
- * needs new ones, because each of its clocks will cover all that the key has had.
+ * The lifetime under which the copied events are renamed. If the same versions are imported twice as siblings, they get
+ * the same lifetime, so that their changes count once. Copies that replace the key's versions need a new lifetime,
+ * because each of their clocks will cover all events that the key has had.
  */
 function lifetimeOf(given: readonly Exported[], { vector, keepsOthers }: CopyTarget, hashing: Hashing): Lifetime {
   const birth = new Reader(hashing.text, hashOf(given, hashing)).u48();
   const earlier = vector.lifetimes.filter(({ instance }) => instance === COPIED_INSTANCE);
   const same = keepsOthers ? earlier.findLast((each) => each.birth === birth) : undefined;
-  // A vector that is too large drops its lowest boots first.
+  // Take the highest boot number, because a clock that is too large drops its lowest ones first.
   return { boot: same?.boot ?? (earlier.at(-1)?.boot ?? 0) + 1, birth };
 }

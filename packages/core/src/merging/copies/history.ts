@@ -1,4 +1,13 @@
-/** A version's history: what a merge needs beside its value, as bytes that fit any key (docs/formats/history.md). */
+/**
+ * A version's history is what a merge needs besides the value: its clock and its record, in a form that can be imported
+ * into any key (docs/formats/history.md). For two siblings, an export has:
+ *
+ *     value 1   format, family, renamed clock 1, renamed record 1, hash of all this and value 1
+ *     value 2   format, family, renamed clock 2, renamed record 2, hash of all this and value 2
+ *
+ * The family is a hash of all siblings. An import uses the histories only if the families are equal and each hash is
+ * right, so it notices a value that was edited in the file, or that comes from another export.
+ */
 import { equalBytes, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
 import { sharedLimits } from "../../base/limits.js";
@@ -15,8 +24,8 @@ const FORMAT = 1;
 const HASH_BYTES = 8;
 
 /**
- * One for each version; none if they would tell nothing. `versions`: those of one read that have a value, the oldest first.
- * A copy has the same histories as its original.
+ * One history for each version, or none at all if they would not help a merge. `versions`: the versions of one read
+ * that have a value, the oldest first. Exporting a copy gives the same histories as exporting its original.
  */
 export function historiesOf(versions: readonly MergeVersion[], hashing: Hashing): Uint8Array[] {
   const all = versions.length < 2 ? undefined : renamed(versions, { boot: 0, birth: 0 }, hashing);
@@ -35,8 +44,8 @@ export function historiesOf(versions: readonly MergeVersion[], hashing: Hashing)
 }
 
 /**
- * The versions as a merge takes them. Undefined unless each has its own history, and all come from one read: beside the
- * records of the others, an edit of a value could be lost.
+ * Turns exported versions back into input for a merge. Undefined unless each has its own history, and all come from one
+ * read. A value that was edited after the export has changes that no record mentions, and a merge could lose them.
  */
 export function withHistories(given: readonly Exported[], hashing: Hashing): MergeVersion[] | undefined {
   const versions: MergeVersion[] = [];
@@ -51,7 +60,7 @@ export function withHistories(given: readonly Exported[], hashing: Hashing): Mer
       const [own, past, changes] = [reader.raw(HASH_BYTES), decodeVector(reader), reader.blob()];
       reader.finish();
       if (!equalBytes(own, (family ??= own)) || vectorBytes(past) > sharedLimits.vectorBytesMax) return undefined;
-      // The record names neither this dot nor this stamp.
+      // Any dot and stamp will do, because a renamed record has no placeholders that refer to them.
       const dot = { actor: { instance: 0, boot: 0, birth: versions.length, chain: 0 }, n: 1 };
       versions.push({ value, contentType, changes, dot, clock: past.with(dot), stamp: versions.length as Stamp });
     } catch (error) {

@@ -1,6 +1,12 @@
 /**
- * Gives the events in the clocks and records of a key's versions other names. A merge only asks which clock covers which
- * mark, so it finds the same result. The new names are the chains of one lifetime that no member has.
+ * Renames the events in the clocks and records of a key's versions, so that copies can have the same history without
+ * reusing real dots. A merge only asks which clock covers which mark, so it finds the same result. The new actors are
+ * the chains of one lifetime that no node has, here X0 to X3:
+ *
+ *     Ada's clock   A: 1, B: 1     becomes   X0: 1, X1: 1, X2: 1
+ *     Bob's clock   A: 1, C: 1     becomes   X0: 1, X1: 1, X3: 1
+ *
+ * X0 is the start of the copy's history. The marks in the records are renamed in the same way.
  */
 import { sharedLimits } from "../../base/limits.js";
 import { compareActors, COPIED_INSTANCE, formatActor, isStartOfCopy } from "../../versions/actor.js";
@@ -23,17 +29,18 @@ import { sealAgain } from "./sealing-again.js";
 export interface Renamed {
   /** The version's clock in the new names. */
   readonly past: VersionVector;
-  /** Its record, which holds for any dot and stamp. */
+  /** Its record. It has no placeholders, so it is valid whatever dot and stamp the copy gets. */
   readonly changes: Uint8Array;
 }
 
-/** These bound the work for a history that was made up. */
+/** These limit the work that a forged history can cause. */
 const ACTORS_MAX = 8_192;
 const DOTS_BEYOND_BYTES = 65_536;
 
 /**
- * The event with which the history of a copy begins. It stands wherever a record speaks of the time before all writes.
- * Otherwise a version that knows nothing of the copy would share that time with it, and their counters would be added.
+ * The event with which the history of a copy begins. It replaces the empty marks that mean "before all writes".
+ * Otherwise the copy and a version that knows nothing of it would seem to have started from the same empty key, and
+ * their counters would be added.
  */
 function startOf({ boot, birth }: Lifetime): Dot {
   return { actor: { instance: COPIED_INSTANCE, boot, birth, chain: 0 }, n: 1 };
@@ -86,7 +93,10 @@ interface Column {
   readonly isNamed: boolean;
 }
 
-/** Sorted. The first chain of a run stands for the others, which all clocks have seen alike. */
+/**
+ * The actors of all clocks and records, sorted; undefined if there are too many. A clock stores consecutive chains with
+ * equal counters as one run. Unless a record names them, the first chain of each run represents the rest.
+ */
 function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode[]): Column[] | undefined {
   const named = new Set<Actor>();
   let room = versions.reduce((sum, { value, changes }) => sum + 4 * (value.length + (changes?.length ?? 0)), 0);
@@ -116,7 +126,10 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
     .map((actor) => ({ actor, seen: versions.map(({ clock }) => clock.get(actor)), isNamed: named.has(actor) }));
 }
 
-/** An actor that no record names matters only if it tells ancestors apart. So a copy of a copy needs no further names. */
+/**
+ * The actors that need a new name. One that no record names is needed only if it distinguishes the common ancestors of
+ * different pairs of versions. So a copy of a copy needs no more names than the first copy.
+ */
 function neededOf(columns: readonly Column[]): Column[] {
   const known = new Set(columns.flatMap(({ seen, isNamed }) => (isNamed ? seen.join() : [])));
   return columns.filter(({ actor, seen, isNamed }) => {
@@ -144,7 +157,9 @@ function newestIn(root: ChangeNode): number {
   return newest;
 }
 
-/** Actors keep their order and events their numbers, on which the receipts of counters depend. */
+/**
+ * Applies the new names to a record. Actors keep their order and events their numbers, because receipts depend on both.
+ */
 class Names {
   readonly #actors: ReadonlyMap<string, Actor>;
 
@@ -174,7 +189,7 @@ class Names {
         since: this.since(provenance.since),
       },
       marks: this.since(marks),
-      // A copy has removed the fields that only the replaced value had.
+      // The copy counts as having removed any field that only the value which it replaces had.
       removals: isRoot ? this.since(removals) : this.#marks(removals),
       earlier: earlier.map((each) => ({ ...each, since: this.since(each.since) })),
       tally: tally && {

@@ -1,4 +1,10 @@
-/** Sealed values are salted with dots, so they must be sealed again when these get other names. */
+/**
+ * A sealed value is salted with the dots of the writes that set it (record/sealing.ts). When a copy renames those dots,
+ * the value must be recovered from the siblings and sealed again, or a merge would no longer recognise it.
+ *
+ *     before   the old value of /email, sealed with the salt "/email/" and A1
+ *     after    the same value, sealed with the salt "/email/" and the new name of A1
+ */
 import { u32At } from "../../base/bytes.js";
 import type { Json } from "../values/json.js";
 import { carriedBy } from "../record/carried.js";
@@ -15,8 +21,8 @@ import { contentOf, linesOf } from "../record/contents.js";
 type Rename = (since: Marks) => Marks;
 
 /**
- * Changes `roots`, the records of the versions. A value that the versions together do not reveal keeps its digest and loses
- * its share, so it stays unknown.
+ * Modifies `roots`, the records of the versions. A value that cannot be recovered from all versions together keeps its
+ * old digest and loses its share, so it stays unknown.
  */
 export function sealAgain(
   versions: readonly MergeVersion[],
@@ -99,7 +105,7 @@ function sealedIn(kept: Kept): Sealed[] {
   return (kept.kind === "lines" ? kept.lines : [kept]).filter((each) => each.kind === "sealed");
 }
 
-/** The ancestor of a carried candidate is salted without dots. */
+/** The earlier values whose salts contain dots. The ancestor of a carried candidate is salted without any. */
 function saltedIn(entry: Entry): Earlier[] {
   return carriedBy(entry) === undefined ? entry.earlier.filter(({ kept }) => sealedIn(kept).length > 0) : [];
 }

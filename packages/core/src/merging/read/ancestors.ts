@@ -1,6 +1,14 @@
 /**
- * Finds what stood at a path before versions parted. Their clocks are intersected, and any version that has seen that cut
- * undoes its changes outside it. So one record also serves the versions that have none.
+ * Finds the common ancestor of two versions at a path, although no old version is stored. The intersection of their
+ * clocks is a cut: the set of writes that both have seen. Any version that has seen the whole cut is a witness, and its
+ * record can undo the changes that came later. So one record also serves the versions that have none.
+ *
+ *     Ada   { "a": 2, "b": 1 }   clock A1, B1   record: "" marks A1; /a marks B1, earlier 1 since A1
+ *     Bob   { "a": 1, "b": 5 }   clock A1, C1   no record
+ *
+ *     the cut is A1, and Ada is a witness
+ *     /a    was 1, which is her earlier value
+ *     /b    was 1, because she has not changed it since A1
  */
 import { VersionVector, orderVectors } from "../../versions/version-vector.js";
 import { isBeforeAllWrites } from "./copied-clocks.js";
@@ -20,12 +28,12 @@ export class Ancestors {
 
   constructor(private readonly versions: readonly MergeVersion[]) {}
 
-  /** What stood at the path when the events that both clocks have had happened. */
+  /** What the path held after exactly the writes that both clocks cover. */
   between(path: MergePath, a: VersionVector, b: VersionVector): Old {
     return this.#cutOf(a, b).oldAt(path);
   }
 
-  /** The same for all pairs of these sides; undefined if one is not known, or if they differ. */
+  /** The ancestor that all pairs of these sides share. Undefined if one pair's is not known, or if they differ. */
   common(path: MergePath, sides: readonly Side[]): Held | undefined {
     let common: Held | undefined;
     for (const a of sides) {
@@ -54,13 +62,16 @@ export class Ancestors {
   }
 }
 
-/** The value as it was after some events. */
+/** Reconstructs the value as it was after a set of writes, path by path, and caches the results. */
 class Cut {
   readonly #olds = new Map<MergePath, Old>();
   readonly #replaced = new Map<MergePath, Old>();
   readonly #parts = new Map<Held, Map<Shape, Parts | undefined>>();
 
-  /** `isWitness`: for each version, whether it has seen the events. Undefined if some of the events may be missing. */
+  /**
+   * `isWitness`: for each version, whether it has seen all of `events`. It is undefined if the clocks may have been
+   * pruned, so that `events` is not reliable. No ancestor is known then.
+   */
   constructor(
     readonly events: VersionVector,
     private readonly isWitness: readonly boolean[] | undefined,
@@ -70,13 +81,17 @@ class Cut {
     if (this.isWitness === undefined) return undefined;
     if (isBeforeAllWrites(this.events) && !hasInitialValue(path)) return { value: undefined };
     if (this.#olds.has(path)) return this.#olds.get(path);
-    // A list and its elements may ask for each other. The second question gets no answer.
+    // The search for a list can lead to its elements, and back. This entry ends such a cycle with "not known".
     this.#olds.set(path, undefined);
     const old = this.#find(path);
     this.#olds.set(path, old);
     return old;
   }
 
+  /**
+   * Tries the cheapest source first: a witness that has not changed the path, an earlier value, and then undoing a
+   * witness's changes part by part.
+   */
   #find(path: MergePath): Old {
     const witnesses = this.#witnesses(path);
     const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
@@ -96,7 +111,7 @@ class Cut {
     return sides.filter((_, place) => this.isWitness?.[place]);
   }
 
-  /** From the earlier values of this path, or of one above it that was replaced as a whole. */
+  /** Looks in the earlier values of this path, and in those of any path above it that was replaced as a whole. */
   #replacedAt(path: MergePath): Old {
     if (this.#replaced.has(path)) return this.#replaced.get(path);
     let old: Old = path.way && this.#partOf(this.#replacedAt(path.way.parent), path.way);
@@ -117,7 +132,10 @@ class Cut {
     return key === undefined ? undefined : { value: parts.get(key) };
   }
 
-  /** The side's value, in which each part that changed outside the cut is as it was. */
+  /**
+   * The side's value with all changes after the cut undone, part by part. Undefined if one part's old value is not
+   * known.
+   */
   #undone(path: MergePath, side: Side): Held | undefined {
     const { shape, children } = side.at.node ?? {};
     if (shape === undefined || children === undefined || !coversAll(this.events, side.at.ownMarks)) return undefined;
@@ -157,7 +175,7 @@ class Cut {
   }
 }
 
-/** Whether a version has started from an initial value, which no write has made. */
+/** Whether a writer has started from an `initial` value. That is then the ancestor, although no write has stored it. */
 function hasInitialValue({ way, sides }: MergePath): boolean {
   if (way !== undefined) return hasInitialValue(way.parent);
   const isInitial = ({ since, kept }: Earlier): boolean => since.length === 0 && kept.kind !== "absent";
@@ -171,7 +189,10 @@ interface Move {
   readonly at: number;
 }
 
-/** Undoes the newest write first, so that each index means what it meant to its writer. */
+/**
+ * Undoes additions and removals of keys. It begins with the newest write, because each index refers to the list as its
+ * writer saw it.
+ */
 function movedBack(keys: string[], moves: Move[]): string[] {
   const writes = new Map<number, Move[]>();
   for (const move of moves.sort((a, b) => b.stamp - a.stamp || (a.at === b.at ? 0 : a.at - b.at))) {

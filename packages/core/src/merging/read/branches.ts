@@ -1,11 +1,22 @@
-/** Merges the concurrent edits of one candidate that is an object, a set or a list with ids, while its question stays open (I906). */
+/**
+ * Merges concurrent edits of one candidate while its conflict stays open (I906). This is for candidates that are
+ * objects, sets or lists with ids. The edited copies of a candidate are its branches.
+ *
+ *     conflict between   "none" and { "city": "Rome" }
+ *     Ada adds zip       "none" and { "city": "Rome", "zip": 1 }
+ *     Bob adds floor     "none" and { "city": "Rome", "floor": 2 }
+ *     merged             "none" and { "city": "Rome", "zip": 1, "floor": 2 }
+ */
 import { carriedBy, isEditedCandidate } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import { boundOf } from "../record/record.js";
 import { MergePath, type Side } from "./merge-path.js";
 
-/** The sides that go on from one candidate, of which one has edited it beside its question. Each group has at least two. */
+/**
+ * Groups the sides by the candidate from which they descend. It returns only groups of at least two sides, of which one
+ * has edited the candidate while its conflict was open.
+ */
 export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][] {
   const groups: { readonly origin: Marks; readonly sides: Side[] }[] = [];
   for (const side of sides.toSorted((a, b) => a.at.stamp - b.at.stamp)) {

@@ -1,4 +1,10 @@
-/** The candidates of a question, from the sides that are left at its path. */
+/**
+ * Turns the sides of a conflict into its candidates. Sides with equal values make one candidate, with their latest
+ * stamp.
+ *
+ *     sides        version 0: 3, set at 10:00     version 1: 4, set at 10:01     version 2: 3, set at 10:02
+ *     candidates   4 (version 1, 10:01), and then 3 (versions 0 and 2, 10:02)
+ */
 import type { TextCodec } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
 import { sameJson, type Json } from "../values/json.js";
@@ -11,7 +17,7 @@ import type { Side } from "./merge-path.js";
 import type { Candidate } from "../types.js";
 import { writersOf } from "../record/writers.js";
 
-/** The oldest first. */
+/** The candidates, the oldest first. */
 export function candidatesOf(sides: readonly Side[], text: TextCodec): Candidate[] {
   const candidates: { value: Json | undefined; versions: number[]; stamp: Stamp }[] = [];
   for (const { at, index } of sides) {
@@ -34,7 +40,7 @@ export function candidatesOf(sides: readonly Side[], text: TextCodec): Candidate
   return candidates.sort((a, b) => a.stamp - b.stamp);
 }
 
-/** With what a write needs to carry them. */
+/** Adds to the candidates what a write needs to carry them over into its new versions (record/carried.ts). */
 export function markedCandidates(candidates: readonly Candidate[], sides: readonly Side[]): MarkedCandidate[] {
   const origins: Marks[] = [];
   const marked = candidates.toReversed().map((candidate): MarkedCandidate => {
@@ -45,7 +51,8 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
       ({ at: each }) => marksOfChanges(each),
     );
     let origin = bounded(holders, ({ at: each }) => carriedBy(each.node?.entry)?.origin ?? marksOfChanges(each));
-    // Edits of one candidate that are in conflict go on as two candidates.
+    // Conflicting edits of one candidate have split it in two. Each needs its own origin, or later merges would treat
+    // them as one candidate again.
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
     origins.push(origin);
     const isEdited = isEditedCandidate(at.node?.entry) || group !== undefined;
@@ -60,7 +67,7 @@ function holdersOf({ versions }: Candidate, sides: readonly Side[]): Side[] {
   return sides.filter(({ index }) => versions.includes(index));
 }
 
-/** If there are many, the dots of the versions stand for them. */
+/** The union of the sides' marks. If that is too long, the dots of their versions serve as an upper bound. */
 function bounded(sides: readonly Side[], marksOf: (side: Side) => Marks): Marks {
   const marks = unionOf(sides.map(marksOf));
   return marks.length <= CANDIDATE_MARKS_MAX ? marks : unionOf(sides.map(({ version }) => [version.dot]));

@@ -1,6 +1,12 @@
 /**
- * An increment beside a question counts for each candidate (I906). Only the write's own version has it, in the tally of its carried
- * entry. The merge adds it to the others, and to a decision or a later change that has missed it.
+ * An increment of a counter that is in conflict applies to each candidate (I906). The write stores it only once, in the
+ * tally of the candidate that its writer was shown. The merge adds it to the other candidates, and to any resolution or
+ * later change that has missed it.
+ *
+ *     conflict between    500 and 99
+ *     Ada subtracts 1     stored: 500, and 98 with a total of -1      read: 499 and 98
+ *     Bob subtracts 2     stored: 500, and 97 with a total of -2      read: 498 and 97
+ *     merged                                                          read: 497 and 96
  */
 import { compareDots, formatActor } from "../../versions/actor.js";
 import { addDecimals, type Decimal } from "../values/decimal.js";
@@ -13,20 +19,20 @@ import { leafOf, NO_EARLIER, type Total } from "../record/record.js";
 import type { PathRule } from "../values/rules.js";
 import type { Side } from "./merge-path.js";
 
-/** The sides with all those increments. Each that has them all says so in `totals`. */
+/** Adds to each side the increments that it lacks. A side that then has all of them lists them in `totals`. */
 export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefined): readonly Side[] {
   const latest = new Map<string, Total>();
   for (const { at } of sides) {
     for (const total of (carriedBy(at.node?.entry) && at.node?.entry?.tally?.totals) ?? []) {
       const known = latest.get(formatActor(total.dot.actor));
-      // Of two totals up to one event, that with fewer receipts has taken back a repeated increment.
+      // If two totals end at the same event, the one with fewer receipts is newer: a duplicate was subtracted from it.
       const lead = known === undefined ? 1 : total.dot.n - known.dot.n || known.receipts.length - total.receipts.length;
       if (lead > 0) latest.set(formatActor(total.dot.actor), total);
     }
   }
   if (latest.size === 0) return sides;
   const { totals } = withoutRepeats([...latest.values()].sort((a, b) => compareDots(a.dot, b.dot)));
-  // The number of a put that has read nothing is never added to (I628).
+  // A put without a context has overwritten the counter, so concurrent increments are not added to it (I628).
   const isSet = ({ at }: Side): boolean =>
     sides.every(({ at: other, version }) => other === at || unseenAssignment(at.tally, version.clock));
   return sides.map((side) =>
@@ -34,6 +40,7 @@ export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefin
   );
 }
 
+/** The side with these totals added to its value and its tally. It is unchanged if that cannot be done exactly. */
 function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefined): Side {
   const { at, version } = side;
   let value = amountIn(at.value, rule);
@@ -49,7 +56,7 @@ function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefin
     const mine = own.get(formatActor(dot.actor));
     const isSame = mine?.from === from;
     if (isSame ? mine.dot.n > dot.n : version.clock.covers(dot)) continue;
-    // It has seen a part of the total, and does not say which.
+    // The side has seen some of this total's increments, but its tally does not say what they add up to.
     if (!isSame && version.clock.get(dot.actor) >= from) return side;
     value = addDecimals(value, isSame ? addDecimals(sum, mine.sum, -1) : sum) as Decimal;
     if (isSame || mine === undefined) own.set(formatActor(dot.actor), total);

@@ -1,4 +1,10 @@
-/** Lists what each version has changed since all of them parted. */
+/**
+ * Lists what each version has changed since the common ancestor of all versions.
+ *
+ *     ancestor   { "qty": 1, "note": "a" }
+ *     Ada        { "qty": 2, "note": "b" }   /qty from 1 to 2, and /note from "a" to "b"
+ *     Bob        { "qty": 3, "note": "a" }   /qty from 1 to 3
+ */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
 import type { Old } from "./earlier.js";
@@ -11,7 +17,7 @@ import { hasUnseenEntry, type MergePath } from "./merge-path.js";
 import type { ChangedPath } from "../types.js";
 import { placeOf } from "./walk.js";
 
-/** By the places of the versions in the caller's list, of which there are `count`. */
+/** One list for each of the `count` versions that the caller passed to the merge, in that order. */
 export function changedPaths(root: MergePath, ancestors: Ancestors, count: number): ChangedPath[][] {
   const changed = Array.from({ length: count }, (): ChangedPath[] => []);
   const shared: VersionVector = root.sides.map(({ version }) => version.clock).reduce((a, b) => a.intersection(b));
@@ -44,11 +50,12 @@ export function changedPaths(root: MergePath, ancestors: Ancestors, count: numbe
     for (const key of interleaved(levels.map(({ parts }) => [...(parts?.keys() ?? [])]))) {
       const child = path.below(shape, key);
       if (tokens.size > 0) tokens.delete(child.trail.token);
-      // What all versions have added is new in each, even if only an entry above says so.
+      // If all versions have added the same part, it is a change in each, even if it has no entry of its own.
       if (child.sides.every(({ at }) => at.node === undefined) && isNewInAll(child)) note(child, sameJson);
       else visit(child);
     }
-    // What all versions have removed has a name only if its token is one.
+    // The remaining tokens are parts that all versions have removed. They can be listed only if the token is a readable
+    // name.
     for (const token of tokens) {
       const child = path.belowToken(shape, token);
       if (child.way?.key !== undefined) visit(child);

@@ -1,4 +1,12 @@
-/** The rules: what becomes of a path that several versions have changed. */
+/**
+ * Applies the merge rule of a path that several versions have changed.
+ *
+ *     rule     ancestor   Ada          Bob, later   result
+ *     newest   10         15           8            8
+ *     max      10         15           8            15
+ *     sum      10         15           8            13
+ *     union    ["a"]      ["a", "b"]   ["c"]        ["a", "b", "c"]
+ */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
 import { hasUnseenCopy, isBeforeAllWrites, mayCountTwice } from "./copied-clocks.js";
@@ -40,7 +48,7 @@ export function combined(
   return { value: [...new Map(values.flat().map((element) => [canonicalJson(element), element])).values()] };
 }
 
-/** Of numbers, or of texts such as dates. */
+/** The maximum (`sign` 1) or the minimum (-1) of numbers, or of strings such as ISO dates. */
 function extreme(values: readonly (Json | undefined)[], sign: number): Held | undefined {
   if (values.every(isJsonNumber)) return { value: values.reduce((a, b) => (compareDecimals(b, a) * sign > 0 ? b : a)) };
   if (!values.every((value) => typeof value === "string")) return undefined;
@@ -60,7 +68,10 @@ function mergedText(path: MergePath, sides: readonly Side[], { ancestors, mergeT
   return merged && { value: merged.value };
 }
 
-/** Every change of the sides once. Undefined if they are not all numbers, or if a side's changes are not known. */
+/**
+ * Merges counters, so that each change counts exactly once. It uses the tallies if it can, and otherwise the difference
+ * from the ancestor. Undefined if a value is not a number, or if a side's changes are not known.
+ */
 export function summed(path: MergePath, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
   const { rule } = path.trail.rules;
   if (!sides.every(({ at }) => amountIn(at.value, rule) !== undefined)) return undefined;
@@ -71,12 +82,14 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
   }));
   const isOfRelease02 = sides.every(({ version }) => version.release02 === "certainly");
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
-    // Under this rule only increments count, so writers that set one value count as one, unless that was a reset.
+    // The rule `count` records increments only in tallies. Anything else was an assignment, and assignments of the same
+    // value count as one, unless one of them has reset increments of the other side.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(path, a.clock, b.clock);
-    // Equal decisions about one conflict are one decision.
+    // Both sides have resolved the same conflict. If they chose the same number, that counts as one resolution.
     if (old === "open") return fromEqualStarts(a, b);
-    // Both have created the key, and no record tells any more whether they added to 0. In release 0.2 all writes did.
+    // Both sides have created the key, and their records no longer tell whether they set the counter or added to 0. In
+    // release 0.2, every write added.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
@@ -93,13 +106,19 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
   return sum && countedOnce(sum);
 }
 
-/** A put in the history of a copy is no news to a writer that has read what the copy replaced. */
+/**
+ * Whether a put has overwritten the first counter, and the second has not seen that. A put from the history of a copy
+ * does not count: it has a new dot, but is not new to a writer that has read what the copy replaced.
+ */
 function isSetBeside({ tally }: Counter, { clock }: Counter): boolean {
   const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);
   return actors !== undefined && !hasUnseenCopy(actors, clock);
 }
 
-/** Merges two at a time. One that can't be merged yet may become so when the result has seen more. */
+/**
+ * Merges the items into the first, one at a time. An item that cannot be merged yet is tried again later, when the
+ * result has seen more writes. Undefined if one is left over.
+ */
 function folded<T extends { readonly clock: VersionVector }>(
   [first, ...others]: readonly T[],
   merge: (a: T, b: T) => T | undefined,

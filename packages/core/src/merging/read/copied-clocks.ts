@@ -2,12 +2,16 @@
 import { COPIED_INSTANCE, type Actor } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 
-/** Whether the key had no value after these events. Copies have seen what they replaced, but that is not their ancestor. */
+/**
+ * Whether these events lie before the first write of the value. That is so if there are none, or if they have nothing
+ * of a copy's history but its start (copies/renaming.ts). A copy's clock also covers the versions that it replaced, but
+ * those are not its ancestors.
+ */
 export function isBeforeAllWrites({ isEmpty, lifetimes }: VersionVector): boolean {
   return isEmpty || lifetimes.some(({ instance, runs }) => instance === COPIED_INSTANCE && runs.join() === "1,1");
 }
 
-/** Whether two versions may contain the same increments under different names. */
+/** Whether two versions may contain the same increments under different dots, because a copy has renamed them. */
 export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
   const [one, other] = [hasUnseenCopy(a.lifetimes, b), hasUnseenCopy(b.lifetimes, a)];
   return one === other ? one : a.intersection(b).isEmpty;

@@ -1,4 +1,12 @@
-/** A key's versions as a document: one JSON value, which has the newest candidate at each question (decision 84). */
+/**
+ * Shows a key's versions as a document: always one JSON value, with the newest candidate at each conflict (decision
+ * 84).
+ *
+ *     versions    { "price": 3, "name": "nib" } and, written later, { "price": 4, "name": "pen" }
+ *     ancestor    { "price": 2, "name": "pen" }
+ *     value       { "price": 4, "name": "nib" }
+ *     questions   /price, between 3 and 4
+ */
 import { racedAmong } from "../../versions/reading/conflict.js";
 import type { Json } from "../values/json.js";
 import { mergeVersions } from "./merge.js";
@@ -18,8 +26,8 @@ export interface ShownDocument {
 type Options = Omit<MergeOptions, "decide">;
 
 /**
- * Undefined if no version has a JSON value. Other values take no part, and stay beside the document as siblings. A tombstone that
- * has raced a change is the first candidate of a question at "" (I920).
+ * Undefined if no version has a JSON value. Versions of other types are ignored, and remain siblings of the document. A
+ * delete that was concurrent with a change becomes the first candidate of a conflict at the path "" (I920).
  */
 export function showDocument(
   versions: readonly MergeVersion[],
@@ -29,7 +37,8 @@ export function showDocument(
   const shown = showValues(versions, rules, options);
   const deletes = racedAmong(versions);
   if (shown === undefined || deletes.length === 0) return shown;
-  // Paths name questions. So one about the order of the whole list waits until the delete is decided.
+  // A conflict is identified by its path, so there can be only one at "". If the document is a list whose order is in
+  // conflict, that conflict is hidden until the one with the delete is resolved.
   const whole = shown.questions.find(({ path, order }) => path === "" && order === undefined);
   const places = versions.flatMap(({ deleted }, at) => (deleted === true ? [] : at));
   const values = places.map((at) => versions[at] as MergeVersion);
@@ -53,18 +62,18 @@ export function showValues(
   const options = { text, keyedHash, mergeText, decide };
   const { kind, value, bytes, contentType } = mergeVersions(versions, rules, options);
   if (kind === "json") return { value: value as Json, bytes: bytes as Uint8Array, contentType, questions };
-  // As tombstones they keep their places, by which candidates name their versions.
+  // Mark the other versions as deleted instead of removing them, because candidates refer to versions by index.
   const onlyJson = versions.map((each) => (contentOf(each, text).kind === "json" ? each : { ...each, deleted: true }));
   return showValues(onlyJson, rules, options);
 }
 
-/** It has the time and the writer of the newest of `writes`. */
+/** A candidate with the stamp, the site and the writer of the newest of `writes`. */
 function candidateOf(value: Json | undefined, versions: number[], writes: readonly MergeVersion[]): Candidate {
   const { stamp, origin, sites, dot } = writes.reduce((newest, each) => (each.stamp > newest.stamp ? each : newest));
   return { value, versions, stamp, ...siteField(sites?.[dot.actor.instance]), ...writerField(origin?.writer) };
 }
 
-/** To be spread: a candidate without a known writer has no such field. */
+/** For spreading into a candidate, so that the field is left out if the writer is not known. */
 export function writerField(writer: string | undefined): { readonly writer: string } | undefined {
   return writer === undefined ? undefined : { writer };
 }

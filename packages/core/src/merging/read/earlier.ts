@@ -1,4 +1,14 @@
-/** Reads the earlier values of an entry, with the help of the other versions where they are sealed. */
+/**
+ * Reads what a path held at some point in the past, from the earlier values of an entry.
+ *
+ *     entry   marks A3, earlier: "paid" since A2, and "new" since A1
+ *
+ *     after A2   "paid"
+ *     after A1   "new"
+ *
+ * A sealed value needs the help of another version (record/sealing.ts): either that version still has the value, which
+ * the digest recognises, or it has replaced the value too, and holds a second share.
+ */
 import { equalBytes } from "../../base/bytes.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { parseJson, type Json } from "../values/json.js";
@@ -11,15 +21,21 @@ import type { Held } from "../types.js";
 import { linesOf } from "../record/contents.js";
 
 /**
- * What stood at a path. `other`: a value that can't be read, and that no version has now. `open`: a conflict. Undefined:
- * nothing is known.
+ * What a path held in the past:
+ * - a `Held`: this value, or none.
+ * - `other`: a sealed value that cannot be recovered. It differs from the present values of all versions.
+ * - `open`: a conflict.
+ * - undefined: nothing is known.
  */
 export type Old = Held | "other" | "open" | undefined;
 
-/** A faulty record could repeat the lines of a text until memory ends. */
+/** Limits the size of a reconstructed text. A faulty record could otherwise repeat lines until memory runs out. */
 const GROWTH_MAX = 16;
 
-/** What the side's entry says stood at the path when the events of `cut` had happened, and not yet its own. */
+/**
+ * What the path held after the writes in `cut`, according to the side's entry. Undefined if the entry's own write is in
+ * the cut, or if its earlier values do not reach back that far.
+ */
 export function earlierAt(path: MergePath, { at }: Side, cut: VersionVector): Old {
   const entry = at.node?.entry;
   if (entry === undefined || coversAll(cut, entry.marks)) return undefined;
@@ -31,7 +47,7 @@ export function earlierAt(path: MergePath, { at }: Side, cut: VersionVector): Ol
   return read(path, second as Earlier, typeof between === "object" ? between.value : undefined);
 }
 
-/** The ancestor that came with carried candidates. */
+/** The ancestor of a conflict, as it was stored with its carried candidates. */
 export function carriedAncestor(path: MergePath, carried: readonly Carried[]): Held | undefined {
   for (const { ancestor: kept } of carried) {
     const old = read(path, { kept, since: NO_MARKS, at: undefined }, undefined);
@@ -40,7 +56,7 @@ export function carriedAncestor(path: MergePath, carried: readonly Carried[]): H
   return undefined;
 }
 
-/** `next`: the value that replaced it. */
+/** Decodes one earlier value. `next` is the value that replaced it, from which a text copies its unchanged lines. */
 function read(path: MergePath, { kept, since }: Earlier, next: Json | undefined): Old {
   if (kept.kind === "absent") return { value: undefined };
   if (kept.kind === "open") return "open";
@@ -75,6 +91,10 @@ function shared({ trail }: MergePath, sealed: Sealed, others: readonly Sealed[],
   return undefined;
 }
 
+/**
+ * Reconstructs a text from its kept lines. A sealed line is looked up in the other versions, or recovered from two
+ * shares.
+ */
 function textOf(path: MergePath, kept: readonly (KeptValue | Copy)[], salt: string, next: string): Old {
   const lines = linesOf(next);
   const own = new Set(lines);

@@ -1,4 +1,11 @@
-/** The record of a merged value, from the records of its versions. A merge is no change, so it adds no dots. */
+/**
+ * Builds the record of a merged value from the records of its versions, for the write that follows the merge. A merge
+ * is not a change, so it adds no dots. With the rule `max` for `/top`:
+ *
+ *     Ada      { "x": 2, "y": 1, "top": 5 }   ""  A1    /x  B1              /top  B1
+ *     Bob      { "x": 1, "y": 2, "top": 7 }   ""  A1              /y  C1    /top  C1
+ *     merged   { "x": 2, "y": 2, "top": 7 }   ""  A1    /x  B1    /y  C1    /top  B1, C1
+ */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { provenanceOfEqual } from "../sequences/groups.js";
 import type { Shape } from "../values/shapes.js";
@@ -16,8 +23,9 @@ interface Joined {
 }
 
 /**
- * The record of a value that is taken from one side. The entries above it will be joined with those of the others. So
- * where these differ, it gets an entry of its own for what they said.
+ * The record of a value that is taken from one side. If it has no entry, it inherits one from above, and that will be
+ * joined with the entries of the other sides. Where those differ, the value gets its own entry, so that their writes do
+ * not seem to have changed it.
  */
 export function takenAmong(
   { value, node, above }: Cursor,
@@ -30,7 +38,7 @@ export function takenAmong(
   return { entry, shape: node?.shape, children: node?.children };
 }
 
-/** The entry of a value that was made of all these values as wholes. */
+/** The entry of a value that was computed from all these values as wholes, for example by a rule. */
 export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): Entry {
   const marks = unionOf(cursors.map((at) => at.marks));
   const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
@@ -63,7 +71,10 @@ export function joinParts(
   const isOpen = [...children.values()].some(({ open }) => open !== undefined);
   return isOpen ? { entry, shape, children, open: "below" } : { entry, shape, children };
 
-  /** The values are equal, and only the entries tell whether there is one. An object is the careful guess of its kind. */
+  /**
+   * The sides of a child that is equal in all versions. Its value is not at hand, and only its presence matters. `{}`
+   * stands in for it, because an object gets the widest marks, which is safe.
+   */
   function below(token: string): Joined[] {
     const nodes = sides.map(({ at }) => at.node?.children?.get(token));
     const value = nodes.some((node) => node?.entry?.isAbsent) ? undefined : {};
@@ -76,8 +87,9 @@ export function joinParts(
 }
 
 /**
- * An addition to a set wins over the removals that it has not seen, so these are not among its marks, and its earlier
- * values don't tell of them. The entry names them, and gives those values up: an ancestor from them could be wrong.
+ * Adds the removals of all sides to the entry of a set's element. An addition wins over the removals that it has not
+ * seen, so neither its marks nor its earlier values mention them. If there are such removals, the earlier values are
+ * dropped, because they could give a wrong ancestor.
  */
 function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joined[]): ChangeNode {
   const { entry } = element;
@@ -105,7 +117,7 @@ export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
   return { entry: entry && provenance ? { ...entry, provenance } : entry, shape, children: undefined };
 }
 
-/** The entry for the paths below that have none. */
+/** Joins the entries of the path itself. The result also applies to the paths below that have no entries. */
 function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
   const entries = cursors.map(({ node }) => node?.entry);
   const [first] = entries;
@@ -118,7 +130,8 @@ function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
     unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
     Math.max(...cursors.map(({ entry }) => entry.stamp)),
   );
-  // A decision to keep an object stays a known change when it is merged with an edit of one of its parts.
+  // If a write has resolved a conflict by keeping an object, the entry must stay exact when it is merged with an edit
+  // inside the object, so that later merges still know of that change.
   const isKept = entries.some(isDecision) && cursors.every(({ entry }) => entry.isExact);
   return { ...bound, isExact: isExact || isKept, isShallow, earlier: commonBirth(cursors) };
 }

@@ -1,4 +1,14 @@
-/** Tells which versions have changed a path. */
+/**
+ * Tells which versions have really changed a path, so that the others can be left out of its merge. Clocks and marks
+ * are tried first, and then the values are compared with their ancestor.
+ *
+ *     ancestor   { "a": 1, "b": 1 }
+ *     Ada        { "a": 2, "b": 1 }   with a record
+ *     Bob        { "a": 1, "b": 5 }   without a record, so he may have changed anything
+ *
+ *     /b   Ada is superseded: Bob has seen the last write of her value, and she has not seen his. The result is 5.
+ *     /a   Neither is superseded, but Bob's value equals the ancestor, so he is unchanged. The result is 2.
+ */
 import type { Ancestors } from "./ancestors.js";
 import { isJsonList, type Json } from "../values/json.js";
 import { unseenAssignment } from "../record/assignments.js";
@@ -10,7 +20,7 @@ import { mayBeShortened } from "../record/contents.js";
 
 export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
 
-/** Without the sides whose changes another side has seen, and has gone on from. */
+/** Drops each side that is superseded: another side has seen all its changes, and has a change that it has not seen. */
 export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
   // Usually one side supersedes all others, so the last such side is tried first.
   let last: Side | undefined;
@@ -19,13 +29,17 @@ export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
     if (last === undefined || !supersedes(last)) last = sides.find(supersedes);
     return last === undefined;
   });
-  // Upper bounds can form a circle.
+  // Marks that are only upper bounds can make the sides supersede each other in a cycle. Then all of them stay.
   return left.length === 0 ? sides : left;
 }
 
 /**
- * Without the carried candidates that a side had seen when it changed the path: to carry them was no new change. That side
- * has replaced them, or other versions of its write carry them too. Apply it only once at a path.
+ * Drops the carried candidates that another side had already seen when it changed the path. Their new dots make them
+ * look like concurrent changes, but carrying a value does not change it. The other side has either resolved the
+ * conflict, or belongs to a write whose versions carry the same candidates.
+ *
+ * Call this only once for a path. A second call would not know which sides the first has dropped, and could drop the
+ * remaining carriers of the same candidates.
  */
 export function withoutDecided(
   sides: readonly Side[],
@@ -34,7 +48,7 @@ export function withoutDecided(
   const carrying = sides.filter(({ at }) => carriesAny(at));
   if (carrying.length === 0) return sides;
   const changes = new Map(carrying.map((side) => [side, changesOf(side)]));
-  // A decision about the object around this path has no entry here.
+  // A write that resolved a conflict over an enclosing object has its entry there, and none at this path.
   const hasDecidedAbove = ({ at: { node, entry }, version }: Side): boolean =>
     node === undefined &&
     isDecision(entry) &&
@@ -42,11 +56,15 @@ export function withoutDecided(
       ([side, marks]) => coversAll(version.clock, marks) && !coversAll(side.version.clock, entry.marks),
     );
   if (sides.some(hasDecidedAbove)) return sides.filter((side) => !changes.has(side));
-  // The versions of a question further down go together or not at all: each would supersede what the others carry.
+  // Sides that carry a conflict further down are dropped together or not at all. If only some stayed, they would
+  // supersede the candidates of the others.
   const below = carrying.filter(({ at }) => carriedBy(at.node?.entry) === undefined);
   const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];
   const decided = new Set<Side>();
-  /** Those that went because another write carries them too. Their own write can no longer stand for any others. */
+  /**
+   * The sides that were dropped because another write carries their candidates too. The other versions of their own
+   * write must not displace any side after that, or both sets of carriers could be lost.
+   */
   const yielded: Side[] = [];
   for (const other of [...sides.filter((side) => !changes.has(side)), ...carrying.toReversed()]) {
     const marks = changes.get(other);
@@ -64,8 +82,11 @@ export function withoutDecided(
 }
 
 /**
- * The same, for candidates that may have been edited beside their question. Such an edit does not keep a candidate from being replaced,
- * but must not go with it. `groups`: sides that are merged with each other, and so go together or not at all.
+ * Like {@link withoutDecided}, for candidates that may have been edited while their conflict was open. A write that has
+ * seen the original candidate replaces it, even if it has missed an edit. But the edit must not be lost, so a side
+ * stays if it has one that the remaining sides lack.
+ *
+ * `groups`: sides that are merged with each other, and so are dropped together or not at all.
  */
 export function withoutReplaced(sides: readonly Side[], groups: readonly (readonly Side[])[]): readonly Side[] {
   const originOf = ({ at }: Side): Marks | undefined =>
@@ -84,7 +105,10 @@ export function withoutReplaced(sides: readonly Side[], groups: readonly (readon
   return sides.filter((side) => kept.has(side));
 }
 
-/** Compares the values of sides with their ancestors, for what their entries don't say. */
+/**
+ * Decides whether sides have changed a path. Where their entries do not tell, it compares their values with the
+ * ancestor.
+ */
 export class Judge {
   constructor(
     private readonly ancestors: Ancestors,
@@ -93,8 +117,10 @@ export class Judge {
   ) {}
 
   /**
-   * Without the sides that still have the value that they had in common with every side that differs from them. "With
-   * some side" would lose a removal: the remover has no more than a side that never saw the value.
+   * Drops each side whose value still equals its common ancestor with every side that differs from it.
+   *
+   * It must be every side, and not just one. A side that has removed the path looks unchanged next to a side that never
+   * saw the path, and dropping it for that reason would lose the removal.
    */
   withoutUnchanged(sides: readonly Side[]): readonly Side[] {
     const left = sides.filter((side) => !this.#isAgainstAll(side, sides, "unchanged"));
@@ -106,6 +132,7 @@ export class Judge {
     return sides.every((side) => this.#isAgainstAll(side, sides, "changed"));
   }
 
+  /** Whether some side has a different value, and `side` gets this verdict against each such side. */
   #isAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
     let isFound = false;
     for (const other of sides) {
@@ -116,18 +143,20 @@ export class Judge {
     return isFound;
   }
 
+  /** Whether `side` has changed the path since its common ancestor with `other`. Undefined if that is not known. */
   #verdict(side: Side, other: Side): "changed" | "unchanged" | undefined {
     if (hasUnseenEntry(side, other.version.clock)) return "changed";
-    // A put that sets a counter to its old number is a reset.
+    // A put that overwrites a counter is a change even if it writes the old number, because it resets the counter.
     if (this.path.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
-    // Only the other side's initial value has this path.
+    // No write has touched this path. It comes from the other side's `initial` value, so this side has not removed it.
     if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
     // Both have seen the same changes and still differ, so they were merged with different rules.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
-    // A list of identities differs already when an element is added.
+    // `other` means that the ancestor differs from all present values. For the order of a list that proves no move,
+    // because the list of ids also differs when an element is added.
     return old === "open" || (old === "other" && this.path.way?.isOrder !== true) ? "changed" : undefined;
   }
 }

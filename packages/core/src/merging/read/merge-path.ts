@@ -1,4 +1,10 @@
-/** One path in all versions of a merge. */
+/**
+ * One path in all versions of a merge. It has one side for each version, even for a version that lacks the path:
+ *
+ *     versions       { "a": 1, "b": 2 }   { "a": 3 }
+ *     sides at /a    1                    3
+ *     sides at /b    2                    undefined
+ */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { isJsonList, type Json } from "../values/json.js";
 import { carriedBy, isEditedCandidate } from "../record/carried.js";
@@ -15,20 +21,26 @@ export interface Side {
   readonly version: MergeVersion;
   readonly index: number;
   readonly at: Cursor;
-  /** If the value is a merge: the sides whose changes it has. */
+  /** Set if this side is the result of merging several sides, which are these. */
   readonly group?: readonly Side[];
-  /** If the value is a number: the increments beside its question, once it has all of them. */
+  /**
+   * For a counter in conflict: the increments made while it was open. Set once the value includes them
+   * (carried-sums.ts).
+   */
   readonly totals?: readonly Total[];
 }
 
-/** A side's value taken apart. `parts` is undefined if it has another shape. */
+/** A side's value, split into its members or elements. `parts` is undefined if the value has another shape. */
 export interface Level {
   readonly at: Cursor;
   readonly parts: Parts | undefined;
   readonly above: Above;
 }
 
-/** How a path is reached from its parent: by the key of a part, or, without one, as a part that no version has. */
+/**
+ * How a path is reached from its parent. `key` is undefined for the order of a list, and for a part that no version has
+ * any more, and whose token does not reveal its key.
+ */
 export interface Way {
   readonly parent: MergePath;
   readonly shape: Shape;
@@ -55,7 +67,7 @@ export class MergePath {
     );
   }
 
-  /** One for each side. */
+  /** Each side's value split in this shape, in the order of `sides`. */
   levels(shape: Shape): readonly Level[] {
     let levels = (this.#levels ??= new Map()).get(shape);
     if (levels === undefined)
@@ -108,7 +120,8 @@ export class MergePath {
 
 function levelOf(trail: Trail, { at: whole, version }: Side, shape: Shape): Level {
   const parts = partsIn(whole.value, shape);
-  // A list that can't be taken apart says nothing about single elements. Any other value says that there are none.
+  // A list that does not have this shape may still contain any element, so it counts as changed by its own write. Any
+  // other value certainly has no such parts, since its last change.
   const marks = isJsonList(whole.value) ? [version.dot] : undefined;
   const at = parts === undefined ? whole.bounded(marks ?? whole.marks) : withElementEntries(trail, whole, shape);
   return { at, parts, above: at.forParts };
@@ -130,7 +143,10 @@ export function hasUnseenEntry({ at }: Side, clock: VersionVector): boolean {
   return isFound;
 }
 
-/** Whether the side's value is a carried candidate, of which no write has changed a part after its question had gone. */
+/**
+ * Whether the side's value is a carried candidate. It stops being one when a write that saw no conflict here changes
+ * one of its parts.
+ */
 export function isCarrier({ at: { node } }: Side): boolean {
   return carriedBy(node?.entry) !== undefined && (node?.children === undefined || isEditedCandidate(node.entry));
 }

@@ -1,4 +1,15 @@
-/** The three-way merge of a key's versions (decision 62). */
+/**
+ * The three-way merge of a key's versions (decision 62). This file parses the values and their records, and prints the
+ * result. walk.ts does the merging.
+ *
+ *     ancestor   { "qty": 1, "note": "a" }
+ *     Ada        { "qty": 2, "note": "b" }
+ *     Bob        { "qty": 3, "note": "a" }   written later
+ *
+ *     value      { "note": "b" }
+ *     draft      { "qty": 3, "note": "b" }
+ *     open       /qty: a conflict between 2 and 3, with the ancestor 1
+ */
 import { assert } from "../../base/assert.js";
 import { compareBytes, equalBytes } from "../../base/bytes.js";
 import { compareDots } from "../../versions/actor.js";
@@ -26,7 +37,7 @@ interface Prepared {
   readonly kind: "json" | "text";
   readonly root: MergePath;
   readonly ancestors: Ancestors;
-  /** The newest version as text. */
+  /** The newest version as text. The result is printed with its indentation and line endings. */
   readonly like: string;
 }
 
@@ -41,7 +52,7 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
   const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
-  // A version that equals the merge is kept as it was written, so the draft has its order of members too.
+  // If a version equals the result, its exact bytes are returned. The draft then takes its order of members too.
   const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
   const print = (merged: Json): string =>
     kind === "text" && typeof merged === "string" ? merged : printJson(merged, like);
@@ -83,7 +94,7 @@ function oldestFirst(versions: readonly MergeVersion[]): Placed[] {
   );
 }
 
-/** Returns the reason if the versions can't be merged. */
+/** Parses the versions and their records. If they cannot be merged, it returns the reason instead. */
 function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing): Prepared | string {
   const { text } = hashing;
   const sides = [];
@@ -100,7 +111,10 @@ function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing)
   return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), like: source };
 }
 
-/** Versions that can only be compared as bytes. Only the rule `newest` for the whole value can choose among them. */
+/**
+ * The result for versions that can only be compared as bytes. Unless they are equal, or the rule `newest` applies to
+ * the whole value, they are in conflict.
+ */
 function unmerged(
   placed: readonly Placed[],
   count: number,

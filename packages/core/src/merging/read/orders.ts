@@ -1,4 +1,12 @@
-/** Merges the order of a list with ids. It is one more field, but two orders are the same as long as the elements that both have are. */
+/**
+ * Merges the order of a list with ids. The order is merged like one more field, whose value is the list of ids. Two
+ * orders count as equal if the elements that both have are in the same order, so adding or removing an element is no
+ * move.
+ *
+ *     ancestor   Ada      Bob        result
+ *     a b c      c a b    a b c d    c a b d      only Ada has moved an element
+ *     a b c      c a b    b a c      a conflict   both have
+ */
 import type { Ancestors } from "./ancestors.js";
 import { canonicalJson, isJsonList, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutDecided, withoutSuperseded, type Same } from "./judging.js";
@@ -8,7 +16,10 @@ import { coversAll, sameMarks } from "../record/marks.js";
 import { inSameOrder, interleaved } from "../values/shapes.js";
 import { hasSeen, hasUnseenEntry, isCarrier, type Side, type MergePath } from "./merge-path.js";
 
-/** The sides that are still in the running, and either their merged order, or the judge by which they differ. */
+/**
+ * The sides that were not dropped. If their orders agree, `order` is the result. Otherwise `judge` is set, and the
+ * caller applies a rule or reports a conflict.
+ */
 export interface MergedOrder {
   readonly sides: readonly Side[];
   readonly order?: Json;
@@ -28,7 +39,7 @@ export function mergedOrder(
   const all = interleaved(orders());
   if (!orders().every((order) => inSameOrder(all, order))) {
     sides = withoutRepeatedOrders(withoutDecided(withoutSuperseded(sides)));
-    // Where an element was put when it was added is no change of the order.
+    // Ignore elements that were added or removed concurrently: the position of a new element is not a move.
     const added = new Set(sides.every(isCarrier) ? [] : all.filter((key) => comesOrGoes(element(key), sides)));
     const settled = (ids: Json | undefined): string[] =>
       (keys.get(ids) ?? keysOf(ids)).filter((key) => !added.has(key));
@@ -45,8 +56,9 @@ export function mergedOrder(
 }
 
 /**
- * The first order prevails, and a move seems like none if both sides have created the list. Only versions with an annex count, so
- * that those of earlier releases keep their order.
+ * Puts the sides that have recorded a move first, because `interleaved` follows the first order. This matters if both
+ * sides have created the list: all elements then count as added, and the comparison cannot see the move. Only versions
+ * with an annex are preferred, so that siblings from releases before 0.4 merge as they always did.
  */
 function moversFirst(sides: readonly Side[]): Side[] {
   const hasMoved = (side: Side): boolean =>
@@ -55,8 +67,8 @@ function moversFirst(sides: readonly Side[]): Side[] {
 }
 
 /**
- * Merges may put concurrent additions to a list in different places. Orders that differ only so have the same changes, and
- * the newest stands for them.
+ * Two earlier merges may have put the same concurrent additions in different positions. Such orders differ although
+ * they have seen the same changes, so only the newest of them is kept.
  */
 function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
   const haveSameChanges = (a: Side, b: Side): boolean => {
@@ -69,7 +81,10 @@ function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
   });
 }
 
-/** Whether one of `sides` has missed the element's addition, or a removal that is not in question. */
+/**
+ * Whether one of `sides` has not seen the element's addition, or has not seen a removal of it that is not in conflict
+ * with an edit.
+ */
 function comesOrGoes(element: readonly Side[], sides: readonly Side[]): boolean {
   return element.some(({ at: { entry }, version: { clock } }) => {
     if (!entry.isExact || entry.earlier[0]?.kept.kind === "open") return false;

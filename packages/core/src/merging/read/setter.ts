@@ -1,11 +1,14 @@
-/** Finds the member that took the write which has set a candidate. Its version may have been written later, at another site (I657). */
+/**
+ * Finds the node that coordinated the write which set a conflicting value, so that the value can name its site. The
+ * version's own dot does not tell that: a later write at another site may have changed a different path (I657).
+ */
 import { compareLifetimes, COPIED_INSTANCE } from "../../versions/actor.js";
 import { carriedBy, isEditedCandidate } from "../record/carried.js";
 import { eachEntry } from "../record/record.js";
 import type { Side } from "./merge-path.js";
 import type { Candidate, MergeVersion } from "../types.js";
 
-/** The member's instance; undefined if the records do not tell. */
+/** The instance of that node; undefined if the records do not tell. */
 export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[]): number | undefined {
   const { at, version } = sides.find((side) => versions.includes(side.index) && side.at.stamp === stamp) as Side;
   let newest = at.entry;
@@ -19,7 +22,11 @@ export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[])
   return (marks.find((dot) => sides.some((side) => !side.version.clock.covers(dot))) ?? marks[0])?.actor.instance;
 }
 
-/** One write may have made several versions of older values: for an undo or an import, or to carry candidates without records. */
+/**
+ * Whether the version may be one of several in which a single write has stored older values again. An undo and an
+ * import do that, and so does a write that carries candidates without records. The version's dot then says nothing
+ * about where its value was set.
+ */
 export function mayBeRewritten(version: MergeVersion, all: readonly Pick<Side, "version">[]): boolean {
   const { changes, origin, clock, dot } = version;
   return (

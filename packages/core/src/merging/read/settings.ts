@@ -14,7 +14,9 @@ export interface MergeSettings {
 const DEFAULTS: MergeSettings = Object.freeze({});
 let last = { json: "{}", settings: DEFAULTS };
 
-/** Reads the settings of an answer (`Got.merging`). Do not modify them: successive reads of a bucket share the object. */
+/**
+ * Parses the settings in a response (`Got.merging`). Do not modify them: successive reads of a bucket share the object.
+ */
 export function mergeSettingsOf(json: string | undefined): MergeSettings {
   if (json === undefined) return DEFAULTS;
   if (json !== last.json) last = { json, settings: JSON.parse(json) as MergeSettings };
@@ -26,7 +28,10 @@ interface Writers extends Pick<MergeVersion, "sites"> {
   readonly release02?: TimeOfRelease02 | undefined;
 }
 
-/** The versions of an answer with what it says about their writers: the release, which a sum depends on, and the names of sites. */
+/**
+ * Adds to the versions of a response what it says about their writers: the names of the sites, and whether release 0.2
+ * wrote them, which matters for counters.
+ */
 export function withWriters(given: readonly Sibling[], json: string | undefined): readonly Sibling[] {
   const { sites, release02 } = mergeSettingsOf(json) as Writers;
   const versions = withReleases(given, release02);
@@ -38,7 +43,7 @@ export function withWriters(given: readonly Sibling[], json: string | undefined)
   }));
 }
 
-/** To be spread: without links, results have no such field. */
+/** For spreading into a result, so that the field is left out in a bucket that is not linked. */
 export function siteField(site: string | undefined): { readonly site: string } | undefined {
   return site === undefined ? undefined : { site };
 }

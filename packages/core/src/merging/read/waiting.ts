@@ -1,4 +1,4 @@
-/** Tells the keys that wait for a decision from those whose versions merge by themselves. */
+/** Tells the keys that have an unresolved conflict from those whose siblings merge automatically. */
 import type { TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import { ok } from "../../base/failure.js";
@@ -28,7 +28,10 @@ export const WAITING_SINCE: Computation<Input, number | null> = {
   },
 };
 
-/** Whether a later write has carried candidates into these versions. Their times and writers are then not the candidates'. */
+/**
+ * Whether a later write has carried conflicting values into these versions. If so, the versions' own stamps and writers
+ * are those of that write, and not those of the conflicting values.
+ */
 export function areCarried(versions: readonly MergeVersion[], text: TextCodec): boolean {
   return versions.some(
     (each) => each.changes !== undefined && carriesAny(Cursor.root(undefined, recordOf(each, text))),
