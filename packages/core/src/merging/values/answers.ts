@@ -1,9 +1,16 @@
-/** Puts a person's answers into the draft of a merge. It needs neither clocks nor records, so the console can do it. */
+/**
+ * Puts the values that resolve conflicts into the draft of a merge. This needs neither clocks nor records, so the
+ * console can do it in the browser.
+ *
+ *     draft     { "qty": 3, "note": "b" }
+ *     answers   2 at /qty, and undefined at /note
+ *     result    { "qty": 2 }
+ */
 import { canonicalJson, isJsonList, isJsonObject, memberOf, sameJson, type Json } from "./json.js";
 import type { Step } from "./paths.js";
 import type { Held, Place } from "../types.js";
 
-/** The value that shall stand at a place; undefined removes what is there. */
+/** The value to put at a place. Undefined removes what is there. */
 export type Answer = Pick<Place, "steps" | "order"> & Held;
 
 /** `draft` with the answers in it. An answer for a place whose parent is gone has no effect. */
@@ -15,7 +22,7 @@ export function applyAnswers(draft: Json | undefined, answers: readonly Answer[]
   );
 }
 
-/** What stands at `steps`; undefined if nothing does. */
+/** The value at `steps`; undefined if there is none. */
 export function valueAt(value: Json | undefined, steps: readonly Step[]): Json | undefined {
   return steps.reduce((parent, step) => {
     if (typeof step === "string") return isJsonObject(parent) ? memberOf(parent, step) : undefined;

@@ -32,7 +32,10 @@ export function parseJson(text: string): ParsedJson {
   return { ok: true, value: ODD_NUMBER.test(json) ? withDigits(json) : value };
 }
 
-/** `JSON.parse` hides the digits of numbers. So it gets the place of each number in a list, instead of the number. */
+/**
+ * Parses JSON without rounding its numbers. `JSON.parse` does not reveal their digits, so each number is first replaced
+ * by its index in a list of exact numbers, and is looked up there afterwards.
+ */
 export function withDigits(json: string): Json {
   const numbers: Json[] = [];
   const places = json.replace(STRING_OR_NUMBER, (token) =>
@@ -70,8 +73,9 @@ export function memberOf(object: JsonObject, name: string): Json | undefined {
 }
 
 /**
- * The order of members and the spelling of numbers make no difference. `unequal` remembers pairs for a caller that asks
- * again at each level on its way down, whose time would otherwise grow with depth times size.
+ * Deep equality, which ignores the order of members and the spelling of numbers. `unequal` caches the pairs that
+ * differ. A caller that compares again at each level of a descent needs it, or its time would grow with depth times
+ * size.
  */
 export function sameJson(a: Json | undefined, b: Json | undefined, unequal?: Map<Json, Json>): boolean {
   if (a === b) return true;

@@ -2,12 +2,12 @@
 import { isJsonObject, memberOf, type Json, type JsonObject } from "./json.js";
 import { nameOfStep } from "./paths.js";
 
-/** One member of the elements. */
+/** The index for one member of the elements, such as `sku`. */
 interface Column {
-  /** The places at which it was not read since its last change. */
+  /** The positions of the elements whose member has not been indexed since its last change. */
   readonly unread: Set<number>;
   readonly names: Map<number, string>;
-  /** Where each name has stood, the first place last. */
+  /** For each name, the positions at which it was seen, in descending order. Outdated ones are dropped by `find`. */
   readonly places: Map<string, number[]>;
 }
 
@@ -24,14 +24,14 @@ export class ListIndex {
     }
   }
 
-  /** The element at this place is an object, and its member `by` may have another value. */
+  /** Notes that the member `by` of the object at this position may have a new value. */
   changed(at: number, by: string): void {
     const column = this.#columns.get(by) ?? { unread: new Set(), names: new Map(), places: new Map() };
     this.#columns.set(by, column);
     column.unread.add(at);
   }
 
-  /** The first place, or -1. */
+  /** The position of the first element with this name, or -1. */
   find(name: string): number {
     const by = name.slice(0, name.indexOf("="));
     const column = this.#columns.get(by);

@@ -1,4 +1,10 @@
-/** Patches: JSON Merge Patch (RFC 7396), and Kvorum's own for counters and sets. */
+/**
+ * Parses and applies patches: JSON Merge Patch (RFC 7396), and Kvorum's own format for counters and sets.
+ *
+ *     value          { "stock": 5, "tags": ["a"] }
+ *     merge patch    { "stock": 9, "tags": null }                                    { "stock": 9 }
+ *     Kvorum patch   { "increment": { "/stock": -3 }, "add": { "/tags": ["b"] } }    { "stock": 2, "tags": ["a", "b"] }
+ */
 import { sharedLimits } from "../../base/limits.js";
 import { setMember } from "../../base/members.js";
 import { bucketCommand } from "../../base/names.js";
@@ -58,15 +64,15 @@ export function patchTypeFor(text: string): PatchType {
   return VERBS.some(isOperation) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
 }
 
-/** Whether a merge patch is no object. By RFC 7396 it then replaces the whole value. */
+/** Whether a merge patch is something other than an object. By RFC 7396 it then replaces the whole value. */
 export function replacesWhole(text: string): boolean {
   const parsed = /^\s*\{/.test(text) ? undefined : parseJson(text);
   return parsed?.ok === true && !isJsonObject(parsed.value);
 }
 
 /**
- * For a patch without a type that {@link replacesWhole}: why its sender cannot have meant that, as a sentence; undefined
- * if it may have. `old`: the value as JSON, if the key has one.
+ * For a patch that came without a content type and {@link replacesWhole}: a sentence that says why this is probably a
+ * mistake, or undefined if it may be intended. `old`: the value as JSON, if the key has one.
  */
 export function replacementProblem(text: string, old: string | undefined): string | undefined {
   const parsed = parseJson(text);
@@ -88,7 +94,7 @@ export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: strin
     if (rule === needed) continue;
     if (isWholeRule(rule))
       return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, but the rule "whole" covers that path: set the value instead, or remove that rule`;
-    // The rules are one setting: one with only this rule would replace the others.
+    // The advice says "add", because all rules are one setting, and setting only this rule would delete the others.
     const command = bucketCommand(bucket, `--merge ${quoted(`${path}=${needed}`)}`);
     const advice = `add ${JSON.stringify({ [path]: needed })} to the rules in the bucket's setting "merge", as ${command} does`;
     return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: ${advice}`;
@@ -201,7 +207,10 @@ function depthOf(value: Json): number {
   return 1 + Object.values(value).reduce((most: number, part) => Math.max(most, depthOf(part)), 0);
 }
 
-/** Only a patch that has many names for one place reads it more often. Its time would grow with the square of its size. */
+/**
+ * How often a patch may read one set or id as a whole. Only a patch that reaches the same place under many names
+ * exceeds this, and its time would grow with the square of its size.
+ */
 const READS_MAX = 16;
 
 /** The value while a patch's operations change it. */

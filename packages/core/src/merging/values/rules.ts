@@ -39,8 +39,8 @@ export function takesNewest(rule: PathRule | undefined): boolean {
 }
 
 /**
- * Rules by JSON Pointer. `*` stands for every element of a list or member of an object; a name goes before `*`. `newest`,
- * `max` and `min` also hold for the paths below theirs that have no rule.
+ * Rules by JSON Pointer. `*` stands for every element of a list or member of an object, and a rule with the exact name
+ * takes precedence over it. `newest`, `max` and `min` also hold for the paths below theirs that have no rule.
  */
 export type MergeRules = Readonly<Record<string, MergeRule>>;
 

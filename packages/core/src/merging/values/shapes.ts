@@ -1,4 +1,13 @@
-/** How values are taken apart: objects by their members, and lists by the identities of their elements. */
+/**
+ * How values are split into parts that merge separately: objects by their members, and lists by the ids of their
+ * elements.
+ *
+ *     value                                  shape   keys of the parts
+ *     { "a": 1, "b": 2 }                     {}      a, b
+ *     [{ "sku": "pen" }, { "sku": "cup" }]   =sku    "pen", "cup"
+ *     ["x", "y"] with the rule `set`         []      "x", "y"
+ *     ["x", "y"] without a rule              none    it is merged as a sequence instead
+ */
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type Json } from "./json.js";
 import type { Step } from "./paths.js";
 import { isKeyedRule, isWholeRule, RulesAt, type MergeRules, type PathRule } from "./rules.js";
@@ -72,7 +81,11 @@ export function putTogether(shape: Shape, parts: readonly (readonly [string, Jso
   return shape === "{}" ? Object.fromEntries(parts) : parts.map(([, part]) => part);
 }
 
-/** All keys in the order of the first list that has them. A new key follows its predecessor, behind other new ones, unless that one was moved. */
+/**
+ * Joins lists of keys. Keys keep the order of the first list that has them. A new key goes after its nearest
+ * predecessor that was not moved, and after any keys that earlier lists have there: `a b c` and `a x c y` give `a b x c
+ * y`.
+ */
 export function interleaved(lists: readonly (readonly string[])[]): readonly string[] {
   return lists.reduce(
     (all, list) => (all.length === 0 ? list : isStartOf(list, all) ? all : withNewKeys(all, list)),

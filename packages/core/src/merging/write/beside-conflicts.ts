@@ -1,6 +1,14 @@
 /**
- * Writes a JSON value while its questions stay open (I603, decision 84). The write makes one version for each candidate,
- * and each replaces all that was read. So the space depends on the candidates, and not on the number of writes.
+ * Writes a JSON value while its conflicts stay open (I603, decision 84). The write makes one version for each
+ * candidate, and each replaces all that was read. So the space depends on the candidates, and not on the number of
+ * writes.
+ *
+ *     read       { "price": 4, "name": "pen" }, with a conflict at /price between 3 and 4
+ *     written    { "price": 4, "name": "nib" }
+ *
+ *     stored     { "price": 3, "name": "pen" }   only carries the other candidate
+ *                { "price": 4, "name": "nib" }
+ *     next read  { "price": 4, "name": "nib" }, with the same conflict
  */
 import type { OlderRelease } from "../../base/document-action.js";
 import { applyAnswers } from "../values/answers.js";

@@ -1,4 +1,4 @@
-/** The work on values that a worker process must know. */
+/** The computations on values that may be sent to a worker process, which looks them up by name. */
 import type { Computation } from "../../base/primitives.js";
 import { FIND_DISCARDS } from "./discards.js";
 import { EDIT_DOCUMENT } from "./document-edits.js";

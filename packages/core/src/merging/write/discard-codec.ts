@@ -3,11 +3,11 @@ import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes
 import type { Stamp } from "../../base/hlc.js";
 
 export interface Discard {
-  /** As in the question. */
+  /** The path of the conflict. */
   readonly path: string;
   /** JSON: the question's `steps` and `order`, and the `depth` of `around`. */
   readonly place: string;
-  /** JSON; undefined if the candidate was that nothing stands there. */
+  /** The value as JSON; undefined if the candidate was a removal. */
   readonly value: Uint8Array | undefined;
   /** JSON: the object or list around the path, if the write has removed it. Candidates may share it. */
   readonly around: Uint8Array | undefined;
@@ -34,7 +34,7 @@ export function encodeDiscards(discards: readonly Discard[], text: TextCodec): U
   return writer.take();
 }
 
-/** Bytes that are no such list give none. */
+/** Returns an empty list for malformed bytes. */
 export function decodeDiscards(bytes: Uint8Array, text: TextCodec): Discard[] {
   const reader = new Reader(text, bytes);
   try {

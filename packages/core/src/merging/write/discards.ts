@@ -1,4 +1,12 @@
-/** Finds the candidates that a write has discarded, and puts one of them back into a document (I924, I925, decision 56). */
+/**
+ * Finds the conflicting values that a write has discarded without its writer having seen them, so that the key's
+ * history can keep them. It also restores such a value (I924, I925, decision 56).
+ *
+ *     before      { "price": 4, "name": "pen" }, with a conflict at /price between 3 and 4
+ *     written     { "price": 5, "name": "pen" }
+ *     discarded   3 at /price. The writer was shown 4, so that is not listed.
+ *     restored    { "price": 3, "name": "pen" }
+ */
 import { weightOfVersions } from "../../base/computation.js";
 import { fail, ok } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -20,12 +28,18 @@ export interface Replacing {
   readonly after: readonly MergeVersion[];
   /** What the writer had read, as far as that is known. */
   readonly read: readonly MergeVersion[];
-  /** The value has raced a delete, and the write ends that in favour of the delete. Then the whole value is a candidate. */
+  /**
+   * Set if the value was in conflict with a delete, and this write lets the delete win. The whole value is then a
+   * discarded candidate.
+   */
   readonly losesWhole: boolean;
   readonly rules: MergeRules;
 }
 
-/** Gives them encoded; undefined if there are none. What the writer was shown, or has written, is not among them. */
+/**
+ * Returns the discarded candidates, encoded; undefined if there are none. A value that the writer was shown, or has
+ * written, does not count as discarded.
+ */
 export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
   name: "search for discarded candidates",
   weightOf: ({ before, after }) => weightOfVersions(before) + weightOfVersions(after),
@@ -39,7 +53,8 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
     const open = new Map(amongValues(after?.questions ?? []).map((question) => [question.path, question]));
-    // Another candidate may have taken the place of the lost one, and a text may have lost one of its disputes.
+    // Find the conflicts that may have lost something. Counting candidates is not enough: a new one may have replaced
+    // the lost one, and a list or a text may have lost some items while its candidate remains.
     const shrunk = questions.filter(({ path, candidates }) => {
       const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
       return candidates.some(({ stamp, value }) => !stamps.has(stamp) || hasItems(value));
@@ -87,7 +102,7 @@ function isOfWhole({ path, order }: Place): boolean {
   return path === "" && order === undefined;
 }
 
-/** A delete of the document is no candidate that could be lost. */
+/** The conflicts without the candidate that stands for a delete of the document, which has no value to lose. */
 function amongValues(questions: readonly OpenPath[]): OpenPath[] {
   return questions.flatMap((question) => {
     if (!isOfWhole(question)) return [question];
@@ -109,13 +124,17 @@ function hasItems(value: Json | undefined): boolean {
     : typeof value === "string" && value.includes("\n");
 }
 
-/** Whether each line or element stands in one of the other values. */
+/** Whether each line or element of the value occurs in one of the other values. */
 function areKept(value: Json | undefined, others: readonly (Json | undefined)[]): boolean {
   const kept = new Set(others.flatMap((each) => keysOfItems(contentsOf(each))));
   return keysOfItems(contentsOf(value)).every((key) => kept.has(key));
 }
 
-/** An edit changes a carried candidate, but not its stamp. A removal that races the question moves it up to what was removed. */
+/**
+ * Whether the candidate is still part of an open conflict. It is recognised by its stamp too, because an edit changes
+ * its value but not its stamp. If an enclosing object was removed concurrently, the conflict has moved up to that
+ * object, so the paths above are searched as well.
+ */
 function isStillAsked(finder: Finder, open: Map<string, OpenPath>, place: Place, candidate: Candidate): boolean {
   if (open.size === 0) return false;
   const isSame = ({ stamp, value }: Candidate): boolean =>
@@ -128,7 +147,7 @@ function isStillAsked(finder: Finder, open: Map<string, OpenPath>, place: Place,
   });
 }
 
-/** Looks into values. A list may have a question in each of its elements, so it is searched only once. */
+/** Looks up paths in values. It indexes each list once, because a list may have a conflict in each of its elements. */
 class Finder {
   readonly #elements = new Map<readonly Json[], Map<string | undefined, Map<string, Json>>>();
 
@@ -149,7 +168,10 @@ class Finder {
     return isJsonList(found) && sameJson(found, applyAnswers(found, [{ steps: [], order, value }]));
   }
 
-  /** After how many steps the document lacks an object or a list that the place needs. */
+  /**
+   * The number of steps to the first object or list on the way to this place that the document lacks; undefined if it
+   * has all.
+   */
   depthLacking(document: Json | undefined, { steps, order }: Place): number | undefined {
     const way = order === undefined ? steps : [...steps, { id: null }];
     const depth = way.findIndex((step, at) => !canTake(this.at(document, steps.slice(0, at)), step));
@@ -172,7 +194,10 @@ export interface Restored extends Pick<ShownDocument, "bytes" | "contentType"> {
   readonly otherQuestions: readonly string[];
 }
 
-/** The document of now with the candidate. What the write had removed around it returns too, unless something else stands there. */
+/**
+ * The current document with a discarded candidate put back. If the write had also removed the object or list around it,
+ * that is restored too, unless the document has a new one there.
+ */
 export const RESTORE_DISCARD: Computation<Restoring, Restored> = {
   name: "return of a candidate",
   weightOf: ({ versions, discard }) =>
@@ -200,7 +225,7 @@ export const RESTORE_DISCARD: Computation<Restoring, Restored> = {
       if (order && at === steps.length) return applyAnswers(old ?? [], [{ steps: [], order, value }]);
       const child = valueAt(old, [step]);
       if (child === undefined && value === undefined) return old;
-      // An attribute of a table's item has one type.
+      // An attribute of a table's item has exactly one type, so a restored value of another type replaces it.
       const isKept = canTake(old, step) && (child !== undefined || rulesAt.rule !== "typed");
       const parent = isKept ? old : typeof step === "string" ? {} : [];
       const part = into(child, at + 1, rulesAt.below(step));

@@ -1,4 +1,11 @@
-/** The writes of a document, as one function on its versions (decision 84). */
+/**
+ * The writes of a document, as one function from its versions to new versions (decision 84). If the document is `{
+ * "price": 4, "name": "pen" }`, with a conflict at `/price` between 3 and 4:
+ *
+ *     put of "name": "nib", after a read   two versions, and the conflict stays open (beside-conflicts.ts)
+ *     put of "price": 5, after a read      one version, and the history keeps the discarded 3 (discards.ts)
+ *     decide { "/price": 3 }               one version: { "price": 3, "name": "pen" }
+ */
 import type { TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import type { DocumentAction, OlderRelease } from "../../base/document-action.js";

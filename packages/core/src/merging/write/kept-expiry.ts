@@ -1,4 +1,11 @@
-/** The expiry of a write that edits a value: the one that the value has, unless the call gives another (I919). */
+/**
+ * The expiry of a write that edits a value. The value keeps the expiry that it has, unless the call sets one (I919).
+ *
+ *     the versions expire at   the call has   the new version expires
+ *     12:00 and 13:00          nothing        at 13:00
+ *     12:00 and never          nothing        never
+ *     12:00 and 13:00          a TTL of 60    in 60 seconds
+ */
 import { stampMs } from "../../base/hlc.js";
 import { STAYS } from "../../base/ttl.js";
 import { creationStamp } from "../../versions/creation-stamp.js";
@@ -7,14 +14,17 @@ import type { FunctionInput, NewVersion } from "./versions-function.js";
 
 export type Expiry = Pick<NewVersion, "ttlSeconds" | "expiresAtMs">;
 
-/** Without a value to edit it is empty, so the bucket's TTL applies. */
+/** If there is no value to edit, the result is empty, so that the bucket's TTL applies. */
 export function keptExpiry(input: FunctionInput<unknown>, { ttlSeconds, expiresAtMs }: Expiry = {}): Expiry {
   if (ttlSeconds !== undefined || expiresAtMs !== undefined) return { ttlSeconds, expiresAtMs };
   const lastMs = editedValues(input).reduce((ms, each) => Math.max(ms, each.expiresAtMs ?? Infinity), 0);
   return lastMs === 0 ? renewed(input) : lastMs === Infinity ? { ttlSeconds: STAYS } : { expiresAtMs: lastMs };
 }
 
-/** A value that has expired between its read and its edit lives as long again. Without a TTL of the bucket, it would stay for ever. */
+/**
+ * A value that has expired between its read and its edit gets the same lifetime again. In a bucket without a TTL, it
+ * would otherwise never expire.
+ */
 function renewed({ gone = [] }: FunctionInput<unknown>): Expiry {
   const lifetimesMs = gone.flatMap((each) =>
     each.expiresAtMs === undefined ? [] : each.expiresAtMs - stampMs(creationStamp(each)),
@@ -22,7 +32,10 @@ function renewed({ gone = [] }: FunctionInput<unknown>): Expiry {
   return lifetimesMs.length === 0 ? {} : { ttlSeconds: Math.max(1, Math.round(Math.max(...lifetimesMs) / 1_000)) };
 }
 
-/** What stands now may be newer than the writer's read, as after a touch. But this owner may also have missed what was read. */
+/**
+ * The versions whose expiry counts. The present ones may be newer than the writer's read, for example after a touch.
+ * But this replica may also have missed versions that the writer has read, so those are included.
+ */
 function editedValues({ versions, seen, vector, nowMs }: FunctionInput<unknown>): readonly Sibling[] {
   const standing = versions.filter(({ deleted }) => !deleted);
   const read = seen?.versions?.filter((each) => !each.deleted && !isExpired(each, nowMs)) ?? [];

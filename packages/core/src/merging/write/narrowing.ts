@@ -1,6 +1,10 @@
 /**
- * Most updates change a few values and leave all names in place. For those, one pass over the bytes finds what differs,
- * and only that is parsed. Recording the narrowed values gives the same entries as recording the whole ones.
+ * A fast path for recording. Most updates change a few values and leave all names in place. For those, one pass over
+ * the bytes finds what differs, and only that is parsed. Recording the narrowed values gives the same entries as
+ * recording the whole ones.
+ *
+ *     old   {"name":"pen","stock":{"rome":1,"oslo":2}}   narrowed to   { "stock": { "oslo": 2 } }
+ *     new   {"name":"pen","stock":{"rome":1,"oslo":3}}   narrowed to   { "stock": { "oslo": 3 } }
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { isJsonObject, parseJson, type Json } from "../values/json.js";
@@ -24,7 +28,10 @@ const CLOSE_OBJECT = 0x7d;
 /** Deeper values are parsed as wholes, and so are elements, whose identities are needed. */
 const DEPTH_MAX = 8;
 
-/** Two JSON objects without the members and elements that are equal. Undefined if one was added, removed or moved. `record`: that of `old`. */
+/**
+ * Parses two JSON objects, leaving out the members and elements that are equal in both. Undefined if the fast path does
+ * not apply, for example because a top-level member was added, removed or moved. `record` is the record of `old`.
+ */
 export function narrowed(
   old: Uint8Array,
   next: Uint8Array,
@@ -38,14 +45,17 @@ export function narrowed(
 }
 
 class Scan {
-  /** The place in the old bytes, and how far the same place in the new ones is ahead. */
+  /** The offset in the old bytes. The corresponding offset in the new bytes is `#at + #shift`. */
   #at = 0;
   #shift = 0;
-  /** Where the two next differ, with that shift. */
+  /** The offset in the old bytes at which the two next differ, with the present shift. */
   #sameEnd = 0;
-  /** Where the last part began that was passed inside a member or an element. */
+  /**
+   * Where the last child begins that `#endOfPart` has passed inside a member or an element. The children before it are
+   * equal, so a descent into that value can start there.
+   */
   #innerPart = 0;
-  /** The lists of which only some elements were taken. */
+  /** The lists from which equal elements were left out. */
   readonly #thinned: Json[] = [];
   readonly #oldWords: DataView;
   readonly #nextWords: DataView;
@@ -95,7 +105,7 @@ class Scan {
     return [olds, nexts];
   }
 
-  /** Moves past the values that begin here. */
+  /** Parses the two differing values that begin here, narrowed if possible, and moves past them. */
   #differing(rules: RulesAt, depth: number): Pair | undefined {
     const { old, next } = this;
     while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
@@ -113,8 +123,9 @@ class Scan {
   }
 
   /**
-   * Whether the thinned lists have ids, and the same ones on both sides. An id may repeat among the elements that were left out,
-   * so the record must show that an earlier write has taken the whole list apart by this field.
+   * Whether it was safe to leave elements out: each such list must be merged by id, and have the same ids on both
+   * sides. An id could be repeated among the elements that were not parsed, so the record must also show that an
+   * earlier write has split the whole list by this field.
    */
   isFaithful([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
     if (this.#thinned.length === 0) return true;
@@ -131,7 +142,10 @@ class Scan {
     return before.every((key, at) => key === after[at]);
   }
 
-  /** The place of the comma or the bracket that ends the member or the element, or of `stop`. `length` if none comes before that. */
+  /**
+   * The offset of the `stop` byte or the closing bracket that ends this member or element; `length` if neither comes
+   * before that.
+   */
   #endOfPart(bytes: Uint8Array, start: number, length: number, stop = COMMA): number {
     let depth = 0;
     for (let at = start; at < length; at++) {
@@ -145,6 +159,7 @@ class Scan {
     return length;
   }
 
+  /** Continues at this offset with a new shift, and finds the next difference, four bytes at a time. */
   #goOnAt(from: number, shift: number): void {
     const { old, next } = this;
     const end = Math.min(old.length, next.length - shift);

@@ -1,4 +1,12 @@
-/** A patch from bytes to bytes: the part of a PATCH whose time grows with the patch and the value. */
+/**
+ * Applies a patch to stored bytes. These are the steps of a PATCH whose time grows with the size of the patch and the
+ * value, so they are computations that can run in a worker process. With the rule `sum` for `/stock`:
+ *
+ *     siblings   { "stock": 9 } and { "stock": 8 }, both from 10
+ *     merged     { "stock": 7 }
+ *     patch      { "increment": { "/stock": -1 } }
+ *     written    { "stock": 6 }, as one version with a change record
+ */
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
@@ -27,7 +35,9 @@ import type { Meaning } from "./question-writes.js";
 import { bytesOfText } from "../record/contents.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 
-/** A patch waits in this form: parsed, it may take thirty times the memory. */
+/**
+ * A patch as it was received. It stays unparsed while it is queued, because parsing can multiply its memory by thirty.
+ */
 export interface SentPatch {
   readonly type: PatchType;
   readonly bytes: Uint8Array;
@@ -41,12 +51,12 @@ interface Typed {
 const PATHS_NAMED_MAX = 5;
 const REASON_CHARS_MAX = 1_000;
 
-/** A few bytes of a patch can make many levels, or a number of a thousand digits. */
+/** A patch weighs more than its size, because a few bytes can create many levels, or a number of a thousand digits. */
 function weightOfPatch({ bytes }: SentPatch): number {
   return 4 * bytes.length;
 }
 
-/** `bucket`: if its rules must fit the patch. */
+/** Validates a patch. If `bucket` is given, it must also have the merge rules that the patch's operations need. */
 export const CHECK_PATCH: Computation<
   { readonly patch: SentPatch; readonly bucket?: { readonly name: string; readonly rules: MergeRules } },
   undefined
@@ -67,7 +77,7 @@ export interface ValuePatching {
   readonly valueBytesMax: number;
 }
 
-/** Of a register. */
+/** Patches the single value of a strongly consistent key, which needs neither a merge nor a record. */
 export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   name: "patch",
   weightOf: ({ patch, old }) => weightOfPatch(patch) + (old?.bytes.length ?? 0),
@@ -79,12 +89,15 @@ export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   },
 };
 
-/** Without a TTL or an expiry, the value ends when the last of its versions would have. */
+/** Without a TTL or an expiry, the patched value expires when the last of its versions would have. */
 export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
   readonly patch: SentPatch;
 }
 
-/** Of an available key: merges its versions, patches the result, and records the changes. The result is the new value. */
+/**
+ * Patches an eventually consistent (`available`) key: merges its versions, patches the merged value, and records the
+ * changes. The call's `result` is the new value.
+ */
 export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   name: "merge and patch",
   weightOf: ({ argument, attempt, versions }) =>
@@ -123,7 +136,7 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
   readonly isPut?: boolean | undefined;
 }
 
-/** The last step alone, for a write of a whole value. */
+/** Only makes the change record, for a write that brings its whole value. */
 export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
@@ -140,7 +153,10 @@ function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
 }
 
-/** A patch resolves the conflicts in what it assigns. Where it has assigned nothing, it increments, adds or removes. */
+/**
+ * What a patch means for open conflicts. It resolves those at or below a path that it assigns. Its other changes are
+ * relative (an increment, an addition or a removal), and leave conflicts open.
+ */
 export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): Meaning {
   const read = parsed(sent, text);
   if (!read.ok) return {};
@@ -155,7 +171,7 @@ export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): M
   return { decides, isRelative };
 }
 
-/** Laid out like the value that it replaces. */
+/** Applies the patch to `value`, and prints the result with the indentation and the line endings of `old`. */
 export function patched(
   { patch, old, valueBytesMax }: ValuePatching,
   value: Json | undefined,

@@ -1,4 +1,13 @@
-/** Compares a value with the one that it replaces, and gives each path that differs an entry. */
+/**
+ * Compares a value with the one that it replaces, and gives each path that differs an entry.
+ *
+ *     old    { "status": "new",  "total": 30, "note": "hi" }   written by A1
+ *     next   { "status": "paid", "total": 30, "tip": 2 }
+ *
+ *     /status   changed by this write   earlier: "new" since A1
+ *     /note     removed by this write   earlier: "hi" since A1
+ *     /tip      added by this write     earlier: absent
+ */
 import { addDecimals } from "../values/decimal.js";
 import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } from "../values/json.js";
 import { afterWrite, DECIDING, type AfterWrite } from "./question-writes.js";

@@ -1,4 +1,11 @@
-/** Makes the change record of a write: the record of what its writer had read, and an entry for each path that differs. */
+/**
+ * Makes the change record of a write. It starts from the record of the version that the writer has read, or from the
+ * merged record if there were several. recorder.ts adds an entry for each path that differs, and record/fitting.ts
+ * encodes the result within its limit.
+ *
+ *     read      { "status": "new",  "total": 30 }   "" marks A1
+ *     written   { "status": "paid", "total": 30 }   "" marks A1; /status marks this write, earlier "new" since A1
+ */
 import { equalBytes } from "../../base/bytes.js";
 import { EXPIRES_ALONE } from "../../versions/creation-stamp.js";
 import { mergeForWrite } from "../read/merge.js";
@@ -32,14 +39,15 @@ export function recordChanges(
   rules: MergeRules,
   options: RecordOptions,
 ): Uint8Array | undefined {
-  // Without its record, the first update of a counter would pass for a put that sets it.
+  // Even with records turned off, the creation of a value with counters gets one. Without it, a first update would be
+  // mistaken for a put that overwrites them.
   if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
   const versions = read.filter(({ deleted }) => deleted !== true);
   const root = changedRecord(read, versions, written, rules, options);
   return root && encodedRecord(root, versions, written, rules, options);
 }
 
-/** The bytes of a record, within its limit. Changes `root`. */
+/** Encodes a record within its limit, with its receipts and its annex. Modifies `root`. */
 export function encodedRecord(
   root: ChangeNode,
   versions: readonly MergeVersion[],
@@ -98,7 +106,8 @@ function changedRecord(
 
   let base: Cursor | undefined;
   if (versions.length === 0) {
-    // No write has made the initial value, so each concurrent creation has seen it too. After a delete, the delete has.
+    // No write has stored the initial value, so it gets no marks, and every concurrent creation counts as having seen
+    // it. After a delete, it gets the marks of the delete.
     const since = unionOf(read.map(({ dot }) => [dot]));
     base = Cursor.root(options.initial, leafOf(boundOf(since, since, OWN_STAMP)));
   } else if (only === undefined) {

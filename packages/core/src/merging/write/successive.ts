@@ -1,4 +1,13 @@
-/** Tells a form that was saved twice from two separate edits of one read (I629). */
+/**
+ * Two saves with the context of the same read look concurrent. This file tells whether they are rather one form that
+ * was saved twice, in which case the later save should replace the earlier (I629).
+ *
+ *     read             earlier save     later save
+ *     { n: 10 }        { n: 9 }         { n: 8 }         replaces it, if /n is a counter: 8, and not 7
+ *     { a: "off" }     { a: "on" }      { a: "off" }     replaces it: the user has undone the change
+ *     { a: 1, b: 1 }   { a: 2, b: 1 }   { a: 1, b: 2 }   separate edits, which are merged
+ *     { a: 1 }         { a: 2 }         { a: 3 }         separate edits, which conflict
+ */
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { RulesAt, takesNewest, type MergeRules, type PathRule } from "../values/rules.js";
 import { isTupleChange } from "../sequences/tuples.js";
@@ -9,30 +18,37 @@ import { inSameOrder, isKeyed, stepTo, takeApart } from "../values/shapes.js";
 export type SavedValues = readonly [read: Json | undefined, earlier: Json | undefined, later: Json | undefined];
 
 /**
- * How the saves differ from the read at one path. Only the later one does if it is `added`, and only the earlier one if it
- * is `undone`. Where both do, they have `continued` a sum, a list or a text, `repeated` a value, `advanced` to a newer one, or are `rivals`.
+ * How the two saves differ from the read at one path:
+ * - `added`: only the later save has changed it.
+ * - `undone`: only the earlier save has changed it.
+ * - `continued`: both have changed a counter, or the later save has continued the earlier one's edit of a list or a
+ *   text.
+ * - `repeated`: both have written the same value.
+ * - `advanced`: the later value naturally follows the earlier, as a timestamp does, or wins by the path's rule.
+ * - `rivals`: they have written unrelated values.
  */
 type Finding = "added" | "undone" | "continued" | "repeated" | "advanced" | "rivals";
 
-/** How many more of one element or line each save has than the read. */
+/** For one element or line: how many more times than the read the earlier (`first`) and the later save contain it. */
 interface Change {
   readonly key: string;
   readonly first: number;
   readonly second: number;
 }
 
-/** Of so many changed lines of each save, each pair is compared. */
+/** Changed lines are compared in pairs, so only this many of each save are considered. */
 const LINES_MAX = 100;
 
 /**
- * Whether the later save should replace the earlier. Saves that change different paths are separate edits, and rivals
- * make a question. A doubtful pair is left to the merge: it may be from two users, and to replace one would lose a change.
+ * Whether the later save should replace the earlier. If not, they are merged like any concurrent writes. That is also
+ * the answer in case of doubt: the saves may come from two users, and replacing one would lose a change.
  */
 export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
   const found = new Set<Finding>();
   compare(values, RulesAt.root(rules), found, new Map());
   if (found.has("undone")) return !found.has("added") && !found.has("rivals");
-  // With a repeated value they would merge well, but a third save could then replace only one of them.
+  // Saves that repeat a value would also merge correctly. But they would remain siblings, and a third save could then
+  // replace only one of them.
   return found.has("continued") || (found.has("repeated") && !found.has("rivals"));
 }
 
@@ -71,8 +87,9 @@ function ofBoth([read, earlier, later]: SavedValues, rule: PathRule | undefined)
 }
 
 /**
- * Elements and lines are judged like paths: the saves share a change, and only one of them has more. The merge would keep both states
- * of a line that is being typed, so a text also goes on if the saves share a new line, or if one has more letters in a line of the other.
+ * Whether the later save of a list or a text continues the earlier. It does if they share a change, and only one of
+ * them has further changes. A text also counts as continued if the saves share a new line, or if a line of one is a
+ * line of the other with more characters. Otherwise the merge would keep both states of a line that is being typed.
  */
 function goesOn(read: Content[], earlier: Content[], later: Content[], isText: boolean): boolean {
   const counts = new Map<string, [number, number, number]>();
@@ -87,7 +104,8 @@ function goesOn(read: Content[], earlier: Content[], later: Content[], isText: b
   const undone = changes.filter(({ first, second }) => first * (first - second) > 0);
   const added = changes.filter(({ first, second }) => second * (second - first) > 0);
   const isNew = ({ first, second }: Change): boolean => first + second > 0;
-  // If only one has put something where both have removed, that is a replacement beside a removal.
+  // A shared removal is no evidence if either save has also inserted something: one may have replaced what the other
+  // has removed.
   const isShared = shared.some(isNew) || (shared.length > 0 && ![...undone, ...added].some(isNew));
   if (isShared && (undone.length === 0) !== (added.length === 0)) return true;
   if (!isText) return false;
@@ -105,7 +123,7 @@ function isTypedOn(one: string, other: string): boolean {
   return same > 0 && long.endsWith(short.slice(same));
 }
 
-/** Such as `updatedAt`, which differs between any two saves. */
+/** Whether the value looks like a timestamp. A field such as `updatedAt` differs between any two saves. */
 function isTime(value: Json | undefined): boolean {
   return typeof value === "number" ? value > 1e9 : /^\d{4}-\d\d-\d\d[T ]\d/.test(value as string);
 }

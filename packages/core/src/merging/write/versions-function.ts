@@ -1,6 +1,7 @@
 /**
- * A write of an available key as a pure function of its versions (decision 82). It travels to an owner by its name, and runs
- * there while the key's record is locked. All versions that it makes are stored as one write, with one receipt.
+ * A write of an eventually consistent (`available`) key, as a pure function from its present versions to new ones
+ * (decision 82). A call sends the function's name and argument to a replica, which runs it while the key is locked. All
+ * versions that it returns are stored as one write, with one deduplication record.
  */
 import type { Reader, Writer } from "../../base/bytes.js";
 import type { Computation } from "../../base/primitives.js";
@@ -24,13 +25,19 @@ export interface FunctionInput<Argument> {
   readonly attempt: "first" | "retry" | "done";
   /** The context of a call that follows a read, and the versions of that read if they are still known. */
   readonly seen?: { readonly context: CausalContext; readonly versions: readonly Sibling[] | undefined } | undefined;
-  /** Only in a bucket without a TTL, if the key has no value: the values of the read that the call has brought along. */
+  /**
+   * The values that the caller had read, and has sent along. It is set only if the key has no value now and the bucket
+   * has no TTL (kept-expiry.ts).
+   */
   readonly gone?: readonly Sibling[] | undefined;
   /** Whether the versions of this call's {@link Made.isPreparation} are written. */
   readonly isPrepared: boolean;
   /** For {@link NewVersion.operation}. Attempts share it only if they run on the same versions. */
   readonly operation: Operation | undefined;
-  /** The name of this call's increments, and the writes whose names may be dropped; see {@link countingOf}. */
+  /**
+   * The name for the receipts of this call's increments, and the writes whose receipts may be dropped. See {@link
+   * countingOf}.
+   */
   readonly receipt: Uint8Array | undefined;
   readonly settled: VersionVector | undefined;
   readonly nowMs: number;
@@ -50,7 +57,10 @@ export interface NewVersion {
   readonly expiresAtMs?: number | undefined;
   readonly ttlSeconds?: number | undefined;
   readonly changes?: Uint8Array | undefined;
-  /** The record is stored even if the bucket makes none: it says what the clock of the original did. */
+  /**
+   * Set for a copy. Its record is stored even if the bucket has turned records off, because it holds what the
+   * original's clock told a merge.
+   */
   readonly isCopy?: boolean | undefined;
   readonly writer?: string | undefined;
   /** It only repeats the versions that it replaces, and is no newer than they are. Equal touches of several owners are one version. */
@@ -75,12 +85,16 @@ export interface Made {
 }
 
 /**
- * What a call cannot do without. Those that need less than a `quorum` still ask for one first. With `nothing`, a fallback
- * that reaches no owner runs the function on what it has itself (I470).
+ * How many replicas a call must have read before its function may run. A call that needs less than a `quorum` still
+ * tries for one first. With `nothing`, a fallback node that reaches no replica runs the function on its own data
+ * (I470).
  */
 export type ReadNeed = "quorum" | "one-replica" | "nothing";
 
-/** Members know it by its name, so its meaning and its bytes never change. A failure of `run` refuses the call. */
+/**
+ * Nodes of different releases call it by its name, so its meaning and its encoding must never change. If `run` fails,
+ * the call is refused.
+ */
 export interface VersionsFunction<Argument> extends Computation<FunctionInput<Argument>, Made> {
   /** Default: `quorum`. */
   needs?(argument: Argument): ReadNeed;
@@ -91,7 +105,10 @@ export interface VersionsFunction<Argument> extends Computation<FunctionInput<Ar
 
 export type Counting = Pick<RecordOptions, "receipt" | "isSettled">;
 
-/** With these options in its change record, an increment counts once even if both sides of a split run it. */
+/**
+ * With these options for its change record, an increment counts once even if both sides of a network partition apply
+ * it.
+ */
 export function countingOf({ receipt, settled }: FunctionInput<unknown>): Counting {
   return { receipt, isSettled: settled && ((dot) => settled.covers(dot)) };
 }
