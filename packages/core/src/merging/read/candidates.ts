@@ -46,11 +46,11 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
   const marked = candidates.toReversed().map((candidate): MarkedCandidate => {
     const holders = holdersOf(candidate, sides);
     const { at, group, version } = holders.at(-1) as Side;
-    const marks = bounded(
+    const marks = boundedMarks(
       holders.flatMap((holder) => holder.group ?? holder),
       ({ at: each }) => marksOfChanges(each),
     );
-    let origin = bounded(holders, ({ at: each }) => carriedBy(each.node?.entry)?.origin ?? marksOfChanges(each));
+    let origin = boundedMarks(holders, ({ at: each }) => carriedBy(each.node?.entry)?.origin ?? marksOfChanges(each));
     // Conflicting edits of one candidate have split it in two. Each needs its own origin, or later merges would treat
     // them as one candidate again.
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
@@ -68,7 +68,7 @@ function holdersOf({ versions }: Candidate, sides: readonly Side[]): Side[] {
 }
 
 /** The union of the sides' marks. If that is too long, the dots of their versions serve as an upper bound. */
-function bounded(sides: readonly Side[], marksOf: (side: Side) => Marks): Marks {
+function boundedMarks(sides: readonly Side[], marksOf: (side: Side) => Marks): Marks {
   const marks = unionOf(sides.map(marksOf));
   return marks.length <= CANDIDATE_MARKS_MAX ? marks : unionOf(sides.map(({ version }) => [version.dot]));
 }

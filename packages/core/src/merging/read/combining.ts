@@ -57,7 +57,7 @@ function extreme(values: readonly (Json | undefined)[], sign: number): Held | un
 
 function mergedText(path: MergePath, sides: readonly Side[], { ancestors, mergeText }: Combining): Held | undefined {
   const texts = sides.map(({ at: { value }, version: { clock } }) => ({ value, clock }));
-  const merged = folded(texts, (a, b) => {
+  const merged = mergedPairwise(texts, (a, b) => {
     const old = ancestors.between(path, a.clock, b.clock);
     const base = typeof old === "object" ? old.value : undefined;
     if (typeof a.value !== "string" || typeof b.value !== "string") return undefined;
@@ -94,11 +94,11 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };
-  const sum = folded(counters, (one, other) => {
+  const sum = mergedPairwise(counters, (one, other) => {
     if (mayCountTwice(one.clock, other.clock)) return undefined;
     const [a, b] = [aligned(one, other), aligned(other, one)];
     const value =
-      isSetBeside(a, b) || isSetBeside(b, a)
+      hasUnseenPut(a, b) || hasUnseenPut(b, a)
         ? besideAssignment(a, b)
         : (addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b));
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
@@ -110,7 +110,7 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
  * Whether a put has overwritten the first counter, and the second has not seen that. A put from the history of a copy
  * does not count: it has a new dot, but is not new to a writer that has read what the copy replaced.
  */
-function isSetBeside({ tally }: Counter, { clock }: Counter): boolean {
+function hasUnseenPut({ tally }: Counter, { clock }: Counter): boolean {
   const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);
   return actors !== undefined && !hasUnseenCopy(actors, clock);
 }
@@ -119,7 +119,7 @@ function isSetBeside({ tally }: Counter, { clock }: Counter): boolean {
  * Merges the items into the first, one at a time. An item that cannot be merged yet is tried again later, when the
  * result has seen more writes. Undefined if one is left over.
  */
-function folded<T extends { readonly clock: VersionVector }>(
+function mergedPairwise<T extends { readonly clock: VersionVector }>(
   [first, ...others]: readonly T[],
   merge: (a: T, b: T) => T | undefined,
 ): T | undefined {

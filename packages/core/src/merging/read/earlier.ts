@@ -42,22 +42,22 @@ export function earlierAt(path: MergePath, { at }: Side, cut: VersionVector): Ol
   const found = entry.earlier.findIndex(({ since }) => coversAll(cut, since));
   const [first, second] = entry.earlier;
   if (found < 0) return undefined;
-  if (found === 0 || first?.kept.kind === "open") return read(path, first as Earlier, at.value);
-  const between = second?.kept.kind === "lines" ? read(path, first as Earlier, at.value) : undefined;
-  return read(path, second as Earlier, typeof between === "object" ? between.value : undefined);
+  if (found === 0 || first?.kept.kind === "open") return decodeEarlier(path, first as Earlier, at.value);
+  const between = second?.kept.kind === "lines" ? decodeEarlier(path, first as Earlier, at.value) : undefined;
+  return decodeEarlier(path, second as Earlier, typeof between === "object" ? between.value : undefined);
 }
 
 /** The ancestor of a conflict, as it was stored with its carried candidates. */
 export function carriedAncestor(path: MergePath, carried: readonly Carried[]): Held | undefined {
   for (const { ancestor: kept } of carried) {
-    const old = read(path, { kept, since: NO_MARKS, at: undefined }, undefined);
+    const old = decodeEarlier(path, { kept, since: NO_MARKS, at: undefined }, undefined);
     if (typeof old === "object") return old;
   }
   return undefined;
 }
 
 /** Decodes one earlier value. `next` is the value that replaced it, from which a text copies its unchanged lines. */
-function read(path: MergePath, { kept, since }: Earlier, next: Json | undefined): Old {
+function decodeEarlier(path: MergePath, { kept, since }: Earlier, next: Json | undefined): Old {
   if (kept.kind === "absent") return { value: undefined };
   if (kept.kind === "open") return "open";
   if (kept.kind === "plain") return plain(kept);
@@ -67,7 +67,7 @@ function read(path: MergePath, { kept, since }: Earlier, next: Json | undefined)
   const held = path.sides.find(
     ({ at: { value } }) => value !== undefined && equalBytes(digestOf(value, salt, hashing), kept.digest),
   );
-  const value = held === undefined ? shared(path, kept, sealedAt(path), salt) : held.at.value;
+  const value = held === undefined ? fromShares(path, kept, sealedAt(path), salt) : held.at.value;
   return value === undefined ? "other" : { value };
 }
 
@@ -83,7 +83,7 @@ function sealedAt({ sides }: MergePath): Sealed[] {
     .filter((kept) => kept.kind === "sealed");
 }
 
-function shared({ trail }: MergePath, sealed: Sealed, others: readonly Sealed[], salt: string): Json | undefined {
+function fromShares({ trail }: MergePath, sealed: Sealed, others: readonly Sealed[], salt: string): Json | undefined {
   for (const other of others) {
     const value = unseal(sealed, other, salt, trail.hashing);
     if (value !== undefined) return value;
@@ -112,7 +112,7 @@ function textOf(path: MergePath, kept: readonly (KeptValue | Copy)[], salt: stri
     let line: Json | undefined;
     if (part.kind === "copy") copies -= (line = lines.slice(part.from, part.from + part.count).join("")).length;
     else if (part.kind === "plain") line = plain(part)?.value;
-    else line = held.get(part.digest.join()) ?? shared(path, part, shares.get(part.digest.join()) ?? [], salt);
+    else line = held.get(part.digest.join()) ?? fromShares(path, part, shares.get(part.digest.join()) ?? [], salt);
     if (copies < 0) return undefined;
     if (typeof line !== "string") return part.kind === "sealed" ? "other" : undefined;
     text += line;

@@ -123,17 +123,17 @@ export class Judge {
    * saw the path, and dropping it for that reason would lose the removal.
    */
   withoutUnchanged(sides: readonly Side[]): readonly Side[] {
-    const left = sides.filter((side) => !this.#isAgainstAll(side, sides, "unchanged"));
+    const left = sides.filter((side) => !this.#hasVerdictAgainstAll(side, sides, "unchanged"));
     return left.length === sides.length || left.length === 0 ? sides : this.withoutUnchanged(left);
   }
 
   /** Whether each side is known to have a change that no side with another value has seen. */
   isConflict(sides: readonly Side[]): boolean {
-    return sides.every((side) => this.#isAgainstAll(side, sides, "changed"));
+    return sides.every((side) => this.#hasVerdictAgainstAll(side, sides, "changed"));
   }
 
   /** Whether some side has a different value, and `side` gets this verdict against each such side. */
-  #isAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
+  #hasVerdictAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
     let isFound = false;
     for (const other of sides) {
       if (other === side || this.same(side.at.value, other.at.value)) continue;

@@ -45,7 +45,7 @@ interface Prepared {
 export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
   const placed = oldestFirst(versions);
   const prepared = prepare(placed, rules, options);
-  if (typeof prepared === "string") return unmerged(placed, versions.length, prepared, rules, options);
+  if (typeof prepared === "string") return comparedAsBytes(placed, versions.length, prepared, rules, options);
 
   const { kind, root, ancestors, like } = prepared;
   const { mergeText, decide } = options;
@@ -115,7 +115,7 @@ function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing)
  * The result for versions that can only be compared as bytes. Unless they are equal, or the rule `newest` applies to
  * the whole value, they are in conflict.
  */
-function unmerged(
+function comparedAsBytes(
   placed: readonly Placed[],
   count: number,
   reason: string,

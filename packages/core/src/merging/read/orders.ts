@@ -40,7 +40,9 @@ export function mergedOrder(
   if (!orders().every((order) => inSameOrder(all, order))) {
     sides = withoutRepeatedOrders(withoutDecided(withoutSuperseded(sides)));
     // Ignore elements that were added or removed concurrently: the position of a new element is not a move.
-    const added = new Set(sides.every(isCarrier) ? [] : all.filter((key) => comesOrGoes(element(key), sides)));
+    const added = new Set(
+      sides.every(isCarrier) ? [] : all.filter((key) => isAddedOrRemovedConcurrently(element(key), sides)),
+    );
     const settled = (ids: Json | undefined): string[] =>
       (keys.get(ids) ?? keysOf(ids)).filter((key) => !added.has(key));
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
@@ -85,7 +87,7 @@ function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
  * Whether one of `sides` has not seen the element's addition, or has not seen a removal of it that is not in conflict
  * with an edit.
  */
-function comesOrGoes(element: readonly Side[], sides: readonly Side[]): boolean {
+function isAddedOrRemovedConcurrently(element: readonly Side[], sides: readonly Side[]): boolean {
   return element.some(({ at: { entry }, version: { clock } }) => {
     if (!entry.isExact || entry.earlier[0]?.kept.kind === "open") return false;
     if (sides.every(({ version }) => coversAll(version.clock, entry.marks))) return false;

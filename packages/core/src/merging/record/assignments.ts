@@ -39,7 +39,7 @@ export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
   if (assigned === undefined || assigned.marks === OWN) return totals;
   const { marks, stamp } = assigned;
   const more = marks.map((dot) => ({
-    dot: moved(dot, UNUSED_CHAINS),
+    dot: withChainShifted(dot, UNUSED_CHAINS),
     from: dot.n,
     sum: 0,
     stamp,
@@ -56,13 +56,13 @@ export function tallyOfStored(base: Marks, stored: readonly Total[], clock: Vers
   const totals: Total[] = [];
   let assigned: Assignment | undefined;
   for (const total of stored) {
-    const dot = total.dot.actor.chain < UNUSED_CHAINS ? undefined : moved(total.dot, -UNUSED_CHAINS);
+    const dot = total.dot.actor.chain < UNUSED_CHAINS ? undefined : withChainShifted(total.dot, -UNUSED_CHAINS);
     if (dot === undefined) totals.push(total);
     else if (clock.covers(dot)) assigned = joinAssignments(assigned, { marks: [dot], stamp: total.stamp });
   }
   return { base, totals, assigned };
 }
 
-function moved({ actor: { instance, boot, birth, chain }, n }: Dot, by: number): Dot {
+function withChainShifted({ actor: { instance, boot, birth, chain }, n }: Dot, by: number): Dot {
   return { actor: { instance, boot, birth, chain: chain + by }, n };
 }

@@ -50,7 +50,7 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
   if (bytes.length <= recordBytesMax(valueBytes)) return bytes;
   if (bytes.length <= limitOf(root, measures.sizes, fitting)) return bytes;
   fitting.beforeCut?.();
-  return new Cut(root, fitting).bytes();
+  return new Trimmer(root, fitting).bytes();
 }
 
 /** Encodes a record without dropping anything. This is for copies, whose originals were within the limit. */
@@ -73,7 +73,7 @@ interface Part extends Detailed {
 }
 
 /** Chooses what an oversized record keeps. It marks its choices on a tree of parts, and measures them by encoding. */
-class Cut {
+class Trimmer {
   /** Children before their parents, without the root. */
   readonly #parts: Part[] = [];
   readonly #top: Part;
@@ -169,7 +169,7 @@ class Cut {
     const withAncestors = this.#dropOldest(old, this.#isCompact ? compact : size, room);
     if (withAncestors !== undefined) return withAncestors;
 
-    this.#thinAncestors();
+    this.#dropLargestAncestors();
     const thin = this.#size();
     return this.#dropOldest(old, thin, room) ?? this.#dropOldest(all, thin, roomMax) ?? thin;
   }
@@ -196,7 +196,7 @@ class Cut {
   /**
    * Drops the ancestors that are stored with carried candidates, except for as many of the smallest as fit a budget.
    */
-  #thinAncestors(): void {
+  #dropLargestAncestors(): void {
     const carried = this.#parts.concat(this.#top).filter(({ entry }) => carriedBy(entry) !== undefined);
     const bytesOf = ({ entry }: Part): number => earlierBytes(entry as Entry);
     let room = sharedLimits.changesCountedBytesMax / 8;

@@ -37,14 +37,18 @@ export function keptOf({ node, below, entry: own }: Place, above?: Entry): Chang
     if (!place.isDropped) (children ??= new Map()).set(place.token, child);
     else if (child.entry !== undefined) (dropped ??= []).push(child.entry);
   }
-  return { entry: dropped === undefined ? own : widened(own, nearest, dropped), shape: node.shape, children };
+  return {
+    entry: dropped === undefined ? own : withDroppedEntries(own, nearest, dropped),
+    shape: node.shape,
+    children,
+  };
 }
 
 /**
  * The parent's entry with the dropped entries folded in. Removed children go into shallow `removals` and not into
  * `marks`, so that the remaining children do not look changed (I626).
  */
-function widened(own: Entry | undefined, nearest: Entry, dropped: readonly Entry[]): Entry {
+function withDroppedEntries(own: Entry | undefined, nearest: Entry, dropped: readonly Entry[]): Entry {
   const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
   const marks = [isShallow && own !== undefined ? coveringDeep(own) : nearest.marks];
   const removals = [own?.removals ?? NO_MARKS];

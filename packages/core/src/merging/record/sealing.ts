@@ -53,7 +53,7 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
   for (let at = 0; at + 4 <= bytes.length; at += 4) {
     const place = at % key.length;
     if (place === 0) slopes = keyedHash(key, Uint8Array.of(at >>> 24, at >>> 16, at >>> 8, at));
-    share.u32(u32At(bytes, at) ^ times(point, u32At(slopes, place)));
+    share.u32(u32At(bytes, at) ^ multiply(point, u32At(slopes, place)));
   }
   return { kind: "sealed", digest, share: share.take() };
 }
@@ -64,16 +64,16 @@ export function unseal(a: Sealed, b: Sealed, salt: string, hashing: Hashing): Js
   if (one === undefined || other?.length !== one.length || !equalBytes(a.digest, b.digest)) return undefined;
   const distance = u32At(one, 0) ^ u32At(other, 0);
   if (distance === 0) return undefined;
-  const factor = times(u32At(one, 0), inverse(distance));
+  const factor = multiply(u32At(one, 0), inverse(distance));
   const bytes = new Writer(noText, one.length);
   for (let at = 4; at < one.length; at += 4)
-    bytes.u32(u32At(one, at) ^ times(factor, u32At(one, at) ^ u32At(other, at)));
+    bytes.u32(u32At(one, at) ^ multiply(factor, u32At(one, at) ^ u32At(other, at)));
   const parsed = parseJson(hashing.text.decode(bytes.view(), 0, bytes.length));
   return parsed.ok && equalBytes(digestOf(parsed.value, salt, hashing), a.digest) ? parsed.value : undefined;
 }
 
 /** The product in GF(2^32), modulo x^32 + x^7 + x^3 + x^2 + 1. */
-function times(a: number, b: number): number {
+function multiply(a: number, b: number): number {
   let product = 0;
   for (let bit = 31; bit >= 0; bit--) product = (product << 1) ^ ((product >> 31) & 0x8d) ^ (-((b >>> bit) & 1) & a);
   return product;
@@ -82,6 +82,6 @@ function times(a: number, b: number): number {
 /** The multiplicative inverse, which is `a` to the power of 2^32 - 2. */
 function inverse(a: number): number {
   let power = 1;
-  for (let bit = 0; bit < 31; bit++) power = times(times(power, power), a);
-  return times(power, power);
+  for (let bit = 0; bit < 31; bit++) power = multiply(multiply(power, power), a);
+  return multiply(power, power);
 }

@@ -48,11 +48,11 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
       showDocument(versions, input.rules, primitives);
     const before = show(input.before);
     if (before === undefined) return ok(undefined);
-    const questions = amongValues(before.questions);
+    const questions = withoutDeletes(before.questions);
     if (input.losesWhole && !questions.some(isOfWhole)) questions.unshift(wholeOf(before.value, input.before));
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
-    const open = new Map(amongValues(after?.questions ?? []).map((question) => [question.path, question]));
+    const open = new Map(withoutDeletes(after?.questions ?? []).map((question) => [question.path, question]));
     // Find the conflicts that may have lost something. Counting candidates is not enough: a new one may have replaced
     // the lost one, and a list or a text may have lost some items while its candidate remains.
     const shrunk = questions.filter(({ path, candidates }) => {
@@ -77,7 +77,7 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
           ? !areKept(candidate.value, [...left, finder.at(read?.value, steps)])
           : !finder.has(after?.value, question, candidate) &&
             !(read !== undefined && finder.has(read.value, question, candidate)) &&
-            !isStillAsked(finder, open, question, candidate),
+            !isStillInConflict(finder, open, question, candidate),
       );
       if (lost.length === 0) continue;
       const depth = finder.depthLacking(after?.value, question);
@@ -103,7 +103,7 @@ function isOfWhole({ path, order }: Place): boolean {
 }
 
 /** The conflicts without the candidate that stands for a delete of the document, which has no value to lose. */
-function amongValues(questions: readonly OpenPath[]): OpenPath[] {
+function withoutDeletes(questions: readonly OpenPath[]): OpenPath[] {
   return questions.flatMap((question) => {
     if (!isOfWhole(question)) return [question];
     const candidates = question.candidates.filter(({ value }) => value !== undefined);
@@ -135,7 +135,7 @@ function areKept(value: Json | undefined, others: readonly (Json | undefined)[])
  * its value but not its stamp. If an enclosing object was removed concurrently, the conflict has moved up to that
  * object, so the paths above are searched as well.
  */
-function isStillAsked(finder: Finder, open: Map<string, OpenPath>, place: Place, candidate: Candidate): boolean {
+function isStillInConflict(finder: Finder, open: Map<string, OpenPath>, place: Place, candidate: Candidate): boolean {
   if (open.size === 0) return false;
   const isSame = ({ stamp, value }: Candidate): boolean =>
     stamp === candidate.stamp || sameJson(value, candidate.value);

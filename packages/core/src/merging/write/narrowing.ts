@@ -41,7 +41,7 @@ export function narrowed(
   if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT || isWholeRule(trail.rules.rule)) return undefined;
   const scan = new Scan(old, next, trail.hashing.text);
   const pair = scan.parts(trail.rules, 0);
-  return pair && scan.isRestSame && scan.isFaithful(pair, trail, record) ? pair : undefined;
+  return pair && scan.isRestSame && scan.hasReliableIds(pair, trail, record) ? pair : undefined;
 }
 
 class Scan {
@@ -56,7 +56,7 @@ class Scan {
    */
   #innerPart = 0;
   /** The lists from which equal elements were left out. */
-  readonly #thinned: Json[] = [];
+  readonly #partialLists: Json[] = [];
   readonly #oldWords: DataView;
   readonly #nextWords: DataView;
 
@@ -67,7 +67,7 @@ class Scan {
   ) {
     this.#oldWords = new DataView(old.buffer, old.byteOffset, old.length);
     this.#nextWords = new DataView(next.buffer, next.byteOffset, next.length);
-    this.#goOnAt(0, 0);
+    this.#resumeAt(0, 0);
   }
 
   get isRestSame(): boolean {
@@ -101,7 +101,7 @@ class Scan {
       if (this.#at >= this.#sameEnd && !this.isRestSame) return undefined;
       [olds[name as string], nexts[name as string]] = pair;
     }
-    if (isList) this.#thinned.push(olds);
+    if (isList) this.#partialLists.push(olds);
     return [olds, nexts];
   }
 
@@ -118,7 +118,7 @@ class Scan {
     }
     const [end, nextEnd] = [this.#endOfPart(old, from, old.length), this.#endOfPart(next, from + shift, next.length)];
     const [was, is] = [this.#parsed(old, from, end), this.#parsed(next, from + shift, nextEnd)];
-    this.#goOnAt(end, nextEnd - end);
+    this.#resumeAt(end, nextEnd - end);
     return was === undefined || is === undefined ? undefined : [was, is];
   }
 
@@ -127,15 +127,15 @@ class Scan {
    * sides. An id could be repeated among the elements that were not parsed, so the record must also show that an
    * earlier write has split the whole list by this field.
    */
-  isFaithful([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
-    if (this.#thinned.length === 0) return true;
+  hasReliableIds([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
+    if (this.#partialLists.length === 0) return true;
     if (isJsonObject(old) && isJsonObject(next)) {
       return Object.keys(old).every((name) => {
         const below = trail.below(name);
-        return this.isFaithful([old[name] as Json, next[name] ?? null], below, node?.children?.get(below.token));
+        return this.hasReliableIds([old[name] as Json, next[name] ?? null], below, node?.children?.get(below.token));
       });
     }
-    if (!this.#thinned.includes(old)) return true;
+    if (!this.#partialLists.includes(old)) return true;
     const apart = takeApart([old, next], trail.rules.rule);
     if (apart === undefined || !isKeyed(apart.shape) || node?.shape !== apart.shape) return false;
     const [before, after] = (apart.parts as Parts[]).map((parts) => [...parts.keys()]) as [string[], string[]];
@@ -160,7 +160,7 @@ class Scan {
   }
 
   /** Continues at this offset with a new shift, and finds the next difference, four bytes at a time. */
-  #goOnAt(from: number, shift: number): void {
+  #resumeAt(from: number, shift: number): void {
     const { old, next } = this;
     const end = Math.min(old.length, next.length - shift);
     let at = from;

@@ -114,7 +114,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
       const result = old?.bytes ?? bytesOfText(printJson(json?.draft ?? {}), text);
       return ok({ versions: [], result, isDraft: old === undefined && merge !== undefined });
     }
-    if (merge !== undefined && merge.open.length > 0) return fail("siblings", openText(merge));
+    if (merge !== undefined && merge.open.length > 0) return fail("siblings", conflictsMessage(merge));
     if (merge !== undefined && json === undefined) return notJson(merge);
     const result = patched({ patch: argument.patch, old, valueBytesMax }, merge?.value, text);
     if (!result.ok) return result;
@@ -199,7 +199,7 @@ function notJson({ contentType }: Pick<Typed, "contentType">): Outcome<never> {
   return fail("unpatchable", `only JSON can be patched, and this value is none; its type is ${contentType}`);
 }
 
-function openText({ open }: Merge): string {
+function conflictsMessage({ open }: Merge): string {
   const named = open
     .slice(0, PATHS_NAMED_MAX)
     .map(({ path, kind }) => `${path === "" ? "the whole value" : JSON.stringify(path.slice(0, 200))} (${kind})`);

@@ -62,7 +62,7 @@ function compare(values: SavedValues, rules: RulesAt, found: Set<Finding>, unequ
     read === undefined ? [earlier, later] : [earlier, later, read],
     rule === "union" ? "set" : rule,
   );
-  if (apart === undefined) return void found.add(ofBoth(values, rule));
+  if (apart === undefined) return void found.add(findingIfBothChanged(values, rule));
   const { shape, parts } = apart;
   for (const [key, part] of new Map(parts.flatMap((each) => [...each]))) {
     const [first, second, old] = parts.map((each) => each.get(key));
@@ -73,13 +73,15 @@ function compare(values: SavedValues, rules: RulesAt, found: Set<Finding>, unequ
     found.add(inSameOrder(old, first) ? "added" : inSameOrder(old, second) ? "undone" : "rivals");
 }
 
-function ofBoth([read, earlier, later]: SavedValues, rule: PathRule | undefined): Finding {
+function findingIfBothChanged([read, earlier, later]: SavedValues, rule: PathRule | undefined): Finding {
   if (rule === "sum" && isJsonNumber(earlier) && isJsonNumber(later)) return "continued";
   if (sameJson(earlier, later)) return "repeated";
   const kind = sequenceKind(later, rule);
   if (kind !== undefined && kind === sequenceKind(earlier, rule)) {
     const [old, first, second] = [contentsOf(read), contentsOf(earlier), contentsOf(later)];
-    return !isTupleChange(first, second) && goesOn(old, first, second, kind === "text") ? "continued" : "rivals";
+    return !isTupleChange(first, second) && continuesSequence(old, first, second, kind === "text")
+      ? "continued"
+      : "rivals";
   }
   const isGreater =
     typeof later !== "object" && typeof earlier === typeof later && (earlier as number) < (later as number);
@@ -91,7 +93,7 @@ function ofBoth([read, earlier, later]: SavedValues, rule: PathRule | undefined)
  * them has further changes. A text also counts as continued if the saves share a new line, or if a line of one is a
  * line of the other with more characters. Otherwise the merge would keep both states of a line that is being typed.
  */
-function goesOn(read: Content[], earlier: Content[], later: Content[], isText: boolean): boolean {
+function continuesSequence(read: Content[], earlier: Content[], later: Content[], isText: boolean): boolean {
   const counts = new Map<string, [number, number, number]>();
   for (const [at, contents] of [read, earlier, later].entries()) {
     for (const { key } of contents) {
