@@ -9,15 +9,16 @@
  *     written                          end      stays, between Ada's line and none
  *     written   Ada's and Bob's line   end      ends
  */
-import { NO_MARKS, OWN, unionOf } from "../record/marks.js";
+import { NO_MARKS, OWN } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
-import { hasChangesOfRival, wordsMissingIn } from "../values/containment.js";
+import { hasChangesOfRival } from "../values/containment.js";
 import type { Json } from "../values/json.js";
 import type { RulesAt } from "../values/rules.js";
 import { afterEdit, likeness, type Edited } from "./edits.js";
+import { withOldestJoined } from "./oldest-rivals.js";
 import { disputing, type Disputing } from "./rivals.js";
-import { contentsOf, idOf, itemOf, keysOfItems, provenanceOf, undisputed, valueOf } from "./sequence.js";
+import { contentsOf, haveSameKeys, idOf, itemOf, keysOfItems, provenanceOf, undisputed, valueOf } from "./sequence.js";
 import type { Content, Item, SequenceKind } from "./sequence.js";
 
 export interface AfterDispute {
@@ -39,8 +40,6 @@ export interface DisputedWrite {
   readonly mayClose: boolean;
 }
 
-/** Each rival costs a copy of the document. Beyond this many, the oldest are joined. */
-const RIVALS_MAX = 5;
 /** Bounds the search for the ancestor of a disputed item. */
 const PAIRS_MAX = 100_000;
 
@@ -198,46 +197,6 @@ class DisputedEdit {
   }
 }
 
-/** Writers that never resolve anything add a rival with each race. Joining the oldest bounds their number, and loses no element or word. */
-function withOldestJoined(
-  rivals: readonly Disputing[],
-  open: ReadonlySet<number>,
-  kind: SequenceKind,
-): readonly Disputing[] {
-  if (rivals.length <= RIVALS_MAX) return rivals;
-  const [oldest, others] = [rivals.slice(0, 1 - RIVALS_MAX), rivals.slice(1 - RIVALS_MAX)];
-  const last = oldest.at(-1) as Disputing;
-  // The indexes of the rival's own new items are lower.
-  let index = last.sequence.items.length;
-  const joinedAt = (place: number): readonly Item[] => {
-    const all = oldest.map(({ disputes }) => disputes.get(place) ?? []);
-    const isKept = (items: readonly Item[], at: number): boolean =>
-      [...all.slice(0, at), ...others.map(({ disputes }) => disputes.get(place) ?? [])].some((each) =>
-        haveSameKeys(each, items),
-      );
-    const [first = last.disputes.get(place) ?? [], ...more] = all.filter(
-      (items, at) => items.length > 0 && !isKept(items, at),
-    );
-    if (more.length === 0) return first;
-    const disputed = unionOf(all.flat().map((item) => item.disputed));
-    const contents = more.reduce<readonly Content[]>((sum, items) => joined(sum, items, kind), first);
-    return contents.map((content) => itemOf(content, { ...originOf(OWN, index++), disputed }));
-  };
-  return [{ ...last, disputes: new Map([...open].map((place) => [place, joinedAt(place)])) }, ...others];
-}
-
-/** The lines of two rivals have most words in common, so only the further words are added. */
-function joined(contents: readonly Content[], others: readonly Content[], kind: SequenceKind): readonly Content[] {
-  const keys = new Set(keysOfItems(contents));
-  if (kind === "list") return [...contents, ...others.filter(({ key }) => !keys.has(key))];
-  const line = [contents.at(-1)?.key, ...wordsMissingIn(textOf(contents), textOf(others))].join(" ");
-  return [...contents.slice(0, -1), { key: line, value: line }];
-}
-
 function textOf(lines: readonly (Content | undefined)[]): string {
   return lines.map((line) => line?.key).join("\n");
-}
-
-function haveSameKeys(a: readonly Content[], b: readonly Content[]): boolean {
-  return a.length === b.length && a.every(({ key }, at) => key === b[at]?.key);
 }

@@ -120,3 +120,7 @@ export function valueOf(items: readonly Content[], kind: SequenceKind, lineEnd?:
 export function keysOfItems(items: readonly Content[]): string[] {
   return items.map(({ key }) => key);
 }
+
+export function haveSameKeys(a: readonly Content[], b: readonly Content[]): boolean {
+  return a.length === b.length && a.every(({ key }, at) => key === b[at]?.key);
+}

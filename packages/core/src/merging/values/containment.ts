@@ -6,9 +6,9 @@
  *     written    "we meet on Tuesday at noon"      has them: "at" and "noon"
  *     written    "we meet on Tuesday"              does not
  */
-import { canonicalJson, isJsonList, sameJson, type Json } from "./json.js";
+import { canonicalJson, isJsonList, isJsonObject, sameJson, type Json } from "./json.js";
 import type { RulesAt } from "./rules.js";
-import { inSameOrder, isKeyed, stepTo, takeApart, type Parts } from "./shapes.js";
+import { inSameOrder, isKeyed, putTogether, stepTo, takeApart, type Parts } from "./shapes.js";
 
 type Values = readonly [ancestor: Json | undefined, rival: Json | undefined, written: Json | undefined];
 type Counts = ReadonlyMap<string, number>;
@@ -60,12 +60,29 @@ function hasDifferences(old: Counts, theirs: Counts, ours: Counts): boolean {
   );
 }
 
-/** The runs of characters between the spaces of `other` that `text` lacks, in their order. */
-export function wordsMissingIn(text: string, other: string): string[] {
-  const left = countsOf(text.split(/\s+/));
-  return other.split(/\s+/).filter((word) => {
-    left.set(word, (left.get(word) ?? 0) - 1);
-    return word !== "" && (left.get(word) as number) < 0;
+/**
+ * Adds the members, elements and words of `other` that `value` lacks. Where they differ otherwise, as two numbers do, `value` stays.
+ *
+ *     { "note": "call Bob", "n": 1 }   and   { "note": "call Cy", "n": 2, "done": true }
+ *     { "note": "call Bob Cy", "n": 1, "done": true }
+ */
+export function withPartsOf(value: Json, other: Json): Json {
+  if (typeof value === "string" && typeof other === "string")
+    return [value, ...missingIn(value.split(/\s+/), other.match(/\S+/g) ?? [], String)].join(" ");
+  if (isJsonList(value) && isJsonList(other)) return [...value, ...missingIn(value, other, canonicalJson)];
+  if (!isJsonObject(value) || !isJsonObject(other)) return value;
+  const members = new Map(Object.entries(value));
+  for (const [name, part] of Object.entries(other))
+    members.set(name, members.has(name) ? withPartsOf(members.get(name) as Json, part) : part);
+  return putTogether("{}", [...members]);
+}
+
+function missingIn<T>(parts: readonly T[], others: readonly T[], keyOf: (part: T) => string): T[] {
+  const left = countsOf(parts.map(keyOf));
+  return others.filter((part) => {
+    const count = left.get(keyOf(part)) ?? 0;
+    left.set(keyOf(part), count - 1);
+    return count <= 0;
   });
 }
 
