@@ -76,7 +76,7 @@ describe.each([
     expect(await shops.decide(key, { "/stock": 497 }, patched)).toMatchObject({ value: { stock: 497 }, questions: [] });
   });
 
-  test("a line at the end reaches both candidates of a disputed line, and a rewrite decides", async () => {
+  test("a line at the end reaches both candidates of a disputed line, and a rewrite of that line keeps its rival", async () => {
     const { key, get, form } = await opened({ text: "one\ntwo\n" });
     const [a, b] = [await form(), await form()];
     await a({ text: "uno\ntwo\n" });
@@ -86,7 +86,7 @@ describe.each([
     const updated = await shops.update(key, (old) => ({ ...old, text: `${old.text}four\n` }));
     expect(asked(updated)).toEqual({ "/text": ["uno\ntwo\nthree\nfour\n", "eins\ntwo\nthree\nfour\n"] });
     const rewritten = await shops.update(key, (old) => ({ ...old, text: old.text.replace("eins", "1") }));
-    expect(rewritten).toMatchObject({ value: { text: "1\ntwo\nthree\nfour\n" }, questions: [] });
+    expect(asked(rewritten)).toEqual({ "/text": ["uno\ntwo\nthree\nfour\n", "1\ntwo\nthree\nfour\n"] });
   });
 
   test("two autosaves of different lines merge", async () => {

@@ -23,14 +23,15 @@ test("get names the questions, and exits 0 only with the flag", async () => {
   for (const more of ["", " --json"]) expect((await kvorum(`get get text --document${more}`)).exit).toBe(4);
 });
 
-test("put and patch write beside a question, also from a file that Windows has saved", async () => {
+test("a patch writes beside a question, and a put without a context closes it, also from a file that Windows has saved", async () => {
   await fork("put/k", ...TODO);
   expect(await kvorum('patch put k {"n":3}')).toMatchObject({ exit: 4, err: expect.stringContaining("--document") });
   expect(await kvorum('patch put k {"n":3} --document')).toMatchObject({ exit: 0, json: { n: 3 }, err: question });
+  expect((await kvorum("entries put --document")).out).toBe(LINE.replace(":2,", ":3,"));
   const stdin = '\ufeff{\r\n  "title": "Soy milk",\r\n  "n": 2,\r\n  "price": 2.50\r\n}\r\n';
-  expect((await kvorum("put put k --document --json", { stdin })).json).toMatchObject({ questions: 1 });
+  expect((await kvorum("put put k --document --json", { stdin })).json).toMatchObject({ questions: 0 });
   expect((await kvorum("put put k words --document")).exit).toBe(2);
-  expect((await kvorum("entries put --document")).out).toBe(LINE);
+  expect((await kvorum("entries put --document")).out).toBe(`k\t${SHOWN}\n`);
 });
 
 test("lists show documents at a terminal and with the flag", async () => {

@@ -178,8 +178,9 @@ test("a batch writes documents, and reads a consistent bucket, which has none to
   await fork("d/batch", ...TODO);
   await ask("PUT", "buckets/c", '{"consistency":"consistent"}');
   await ask("PUT", "kv/c/batch", "[1]");
+  const [context] = Object.values(contextOf(await ask("GET", "kv/d/batch?siblings=document")));
   const operations = ["d", "c"].flatMap((bucket) => [
-    { op: "put", bucket, key: "batch", value: '{"title":"Soy milk","n":7}' },
+    { op: "put", bucket, key: "batch", value: '{"title":"Soy milk","n":7}', ...(bucket === "d" && { context }) },
     { op: "get", bucket, key: "batch" },
   ]);
   expect(

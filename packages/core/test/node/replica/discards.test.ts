@@ -73,12 +73,14 @@ test("a candidate is kept although the write adds one in its place", () => {
   expect(lines()).toEqual([ROME]);
 });
 
-test("a text is kept when one of its two disputes is decided", () => {
+test("a text is kept when a patch assigns it, and not while its disputed lines are edited", () => {
   const edits = { ada: { t: "x\nb\nX" }, bob: { t: "y\nb\nY" } };
   const { write, read, lines } = disputed(clusterWith({ merge: { "/t": "text" } }), { t: "a\nb\nc" }, edits);
   write("put", { t: "y\nB\nY" }, read());
   expect(lines()).toEqual([]);
   write("put", { t: "z\nB\nY" }, read());
+  expect(lines()).toEqual([]);
+  write("patch", { t: "z\nB\nY" });
   expect(lines()).toEqual([`/t ${JSON.stringify("x\nB\nX")}`]);
 });
 
@@ -98,13 +100,6 @@ test("a change that has raced a delete is kept by the next delete, and not by an
     else write("patch", { n: 2 });
     expect(lines()).toEqual(isDeleted ? [' {"n":1}'] : []);
   }
-});
-
-test("rewriting disputed lines keeps the other text", () => {
-  const notes = { ada: { text: "a\nB\nc\n" }, bob: { text: "a\nX\nc\n" } };
-  const { write, read, lines } = disputed(clusterWith({ merge: { "/text": "text" } }), { text: "a\nb\nc\n" }, notes);
-  write("put", { text: "a\nY\nc\n" }, read());
-  expect(lines()).toEqual([`/text ${JSON.stringify(notes.ada.text)}`]);
 });
 
 test("a delete of versions that merge keeps nothing", () => {

@@ -41,7 +41,8 @@ test("the count follows writes and rules with a member down, and a carried quest
   const cluster = filled(4, 20);
   const [{ since, bucket }] = listed(cluster).conflicts;
   cluster.timeline.run(5_000);
-  cluster.put("n1", "k0", '{"a":2,"later":true}', { contentType, document: { action: "put" } });
+  const patch = { contentType: "application/merge-patch+json", document: { action: "patch" } } as const;
+  cluster.put("n1", "k0", '{"later":true}', patch);
   cluster.put("n1", "k1", '{"b":3}', { contentType });
   cluster.timeline.run(200);
   expect(listed(cluster, { ageMs: 4_000 }).conflicts).toMatchObject([{ key: "k0", since }, { key: "k1" }, {}]);

@@ -47,12 +47,12 @@ test("an update runs at the first owner, and loses to a version that it has not 
   expect(coordinators.size).toBe(1);
 });
 
-test("every kind of write leaves a question open, until one decides it", () => {
+test("every kind of edit leaves a question open, until one decides it", () => {
   const document = Document.asking();
   const { context } = document.read();
   const writes = [
     () => document.write("n1", UPDATE, { title: "b", n: 1 }, { context }),
-    () => document.write("n2", PUT, { title: "b", n: 2 }),
+    () => document.write("n2", PUT, { title: "b", n: 2 }, { context: document.read().context }),
     () => document.write("n3", { action: "patch" }, { n: 3 }, { contentType: "application/merge-patch+json" }),
     () => document.write("n4", PUT, { title: "b", n: 0, stale: true }, { context }),
     () => document.write("n1", { action: "touch" }, "", { ttlSeconds: 1000 }),
