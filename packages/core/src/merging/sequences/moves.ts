@@ -14,6 +14,8 @@ import { idOf, insertionOf, isMoved, type Item, type VersionSequence } from "./s
 /** An element's item in one version. */
 interface Placed {
   readonly item: Item;
+  /** The identity of its place there. */
+  readonly id: string;
   readonly version: number;
 }
 
@@ -21,12 +23,12 @@ interface Placed {
 export function itemsByPlace(versions: readonly VersionSequence[]): Map<string, Item>[] {
   const byPlace = versions.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
   for (const all of movedElements(versions)) {
-    const { item: chosen } = lastPlaceOf(all, versions);
-    const { born, index, name } = chosen;
-    for (const { item, version } of all) {
-      if (idOf(item) === idOf(chosen)) continue;
-      byPlace[version]?.delete(idOf(item));
-      byPlace[version]?.set(idOf(chosen), { ...item, born, index, name, firstBorn: insertionOf(item) });
+    const chosen = lastPlaceOf(all, versions);
+    const { born, index, name } = chosen.item;
+    for (const { item, id, version } of all) {
+      if (id === chosen.id) continue;
+      byPlace[version]?.delete(id);
+      byPlace[version]?.set(chosen.id, { ...item, born, index, name, firstBorn: insertionOf(item) });
     }
   }
   return byPlace;
@@ -39,7 +41,7 @@ function movedElements(versions: readonly VersionSequence[]): Placed[][] {
   );
   if (byTag.size === 0) return [];
   for (const [version, { items }] of versions.entries())
-    for (const item of items.slice(0, -1)) byTag.get(tagOf(item))?.push({ item, version });
+    for (const item of items.slice(0, -1)) byTag.get(tagOf(item))?.push({ item, id: idOf(item), version });
   return [...byTag.values()].filter(
     (all) => all.length > 1 && new Set(all.map(({ version }) => version)).size === all.length,
   );
@@ -47,11 +49,11 @@ function movedElements(versions: readonly VersionSequence[]): Placed[][] {
 
 /** A place is out of date if a version has seen it, and has the element elsewhere. All merges take the lowest of the others. */
 function lastPlaceOf(all: readonly Placed[], versions: readonly VersionSequence[]): Placed {
-  const isLeft = ({ item }: Placed): boolean =>
+  const isLeft = ({ item, id }: Placed): boolean =>
     all.some(
       (other) =>
-        idOf(other.item) !== idOf(item) && coversAll((versions[other.version] as VersionSequence).clock, item.born),
+        other.id !== id && coversAll((versions[other.version] as VersionSequence).clock, item.born),
     );
-  const rank = (each: Placed): string => `${Number(isLeft(each))}${Number(!isMoved(each.item))}${idOf(each.item)}`;
-  return all.reduce((best, each) => (rank(each) < rank(best) ? each : best));
+  const rank = (each: Placed): string => `${Number(isLeft(each))}${Number(!isMoved(each.item))}${each.id}`;
+  return all.reduce((best, each) => (each.id !== best.id && rank(each) < rank(best) ? each : best));
 }

@@ -12,7 +12,7 @@ import { OWN, sameMarks, unionOf } from "../record/marks.js";
 import { withPartsOf } from "../values/containment.js";
 import { canonicalJson } from "../values/json.js";
 import type { Disputing } from "./rivals.js";
-import { haveSameKeys, idOf, type Item, type SequenceKind } from "./sequence.js";
+import { haveSameKeys, idOf, keysOfItems, type Item, type SequenceKind } from "./sequence.js";
 
 const RIVALS_MAX = 5;
 
@@ -35,7 +35,8 @@ export function withOldestJoined(
     return more.flat().reduce((items, item) => withItem(items, item, kind), longest);
   };
   const disputes = new Map([...open].map((place) => [place, joinedAt(place).map(renumbered)]));
-  return [{ ...(oldest.at(-1) as Disputing), disputes }, ...others];
+  // Nobody has written it, so it takes the oldest time, and is the last to be shown.
+  return [{ ...(oldest[0] as Disputing), disputes }, ...others];
 }
 
 /** Its content goes into the item with its identity, or else into the last. */
@@ -43,7 +44,13 @@ function withItem(items: readonly Item[], item: Item, kind: SequenceKind): reado
   if (items.some(({ key }) => key === item.key)) return items;
   const place = items.findIndex((each) => idOf(each) === idOf(item));
   const into = items.at(place) as Item;
-  const value = kind === "text" ? withPartsOf(into.key, item.key) : withPartsOf(into.value, item.value);
+  const value = kind === "text" ? into.key + wordsMissingIn(items, item) : withPartsOf(into.value, item.value);
   const key = kind === "text" ? (value as string) : canonicalJson(value);
   return items.with(place, { ...into, key, value, disputed: unionOf([into.disputed, item.disputed]) });
+}
+
+/** Each with a space before it. An earlier join may have put a word into another line. */
+function wordsMissingIn(lines: readonly Item[], { key }: Item): string {
+  const text = keysOfItems(lines).join("\n");
+  return (withPartsOf(text, key) as string).slice(text.length);
 }

@@ -55,8 +55,14 @@ export function itemOf(
   return { key, value, born, index, name, firstBorn, changed, gap, disputed };
 }
 
+/** The items of a run share their marks, and a merge asks for each identity several times. */
+const formatted = /* @__PURE__ */ new WeakMap<Marks, string>();
+
 export function idOf({ born, index }: Item): string {
-  return born.length === 0 ? String(index) : `${born.map(formatDot).join()} ${index}`;
+  if (born.length === 0) return String(index);
+  let dots = formatted.get(born);
+  if (dots === undefined) formatted.set(born, (dots = born.map(formatDot).join()));
+  return `${dots} ${index}`;
 }
 
 /** The write that has inserted the item. None if the first value had it, and nothing more is known. */

@@ -19,7 +19,7 @@ import { withEntries, type Earlier, type Entry, type Question } from "../record/
 import { Trail } from "../record/trail.js";
 import type { Hashing, MergeOptions, MergeVersion } from "../types.js";
 import { applyAnswers, valueAt } from "../values/answers.js";
-import { sameJson, type Json } from "../values/json.js";
+import { printJson, sameJson, type Json } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
@@ -70,9 +70,11 @@ export function translated(
   const [then, now] = [shownFor(asRead, rules, options), shownFor(versions, rules, options)];
   const root = Trail.root(RulesAt.root(rules), options);
   const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
-  // An edit that cannot be undone again has met an item that the two merges show differently. Applied to the other, it would double that.
-  const fits = (): boolean => sameJson(now.value, rebased(root, [written, then.value], moved, () => true));
-  if (release === "0.4" && moved !== written && !fits()) return { versions: asRead, value: written, decided: new Set() };
+  // If undoing the edit leaves more than the merge has, it has doubled an item that the two merges show differently.
+  const sizeOf = (value: Json | undefined): number => printJson(value ?? null).length;
+  const isDoubling = (): boolean => sizeOf(rebased(root, [written, then.value], moved, () => true)) > sizeOf(now.value);
+  if (release === "0.4" && moved !== written && isDoubling())
+    return { versions: asRead, value: written, decided: new Set() };
 
   const answers = then.questions.flatMap((question) => {
     if (question.order !== undefined) return [];
