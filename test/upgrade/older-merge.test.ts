@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { pathToFileURL } from "node:url";
 import * as today from "@kvorum/client";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { useRelease } from "./releases.js";
 
@@ -103,5 +103,20 @@ describe.each<[string, Change[][]]>([
     const [theirs, ours] = [(await old.get(key))!, (await current.get(key))!];
     expect([theirs.questions, ours.questions, theirs.value]).toEqual([[], [], ours.value]);
     for (const [path, value] of Object.entries(answers)) expect(ours.value[path.slice(1)]).toEqual(value);
+  });
+});
+
+describe("a member of 0.4.0", () => {
+  const older = useCluster({ count: 1, prefix: "older", program: release.program });
+
+  it("takes the writes of today's client, and a delete does not take them for touches", async () => {
+    const kv = await today.connect([older().node(0).peer], { timeout: 60_000 });
+    onTestFinished(() => kv.close());
+    const notes = kv.documents<Value>("notes");
+    await notes.put("k", { n: 0 });
+    const { context } = await notes.update("k", ({ n }) => ({ n: n + 1 }));
+    await notes.update("k", ({ n }) => ({ n: n + 1 }));
+    await notes.delete("k", { context });
+    expect((await notes.get("k"))?.value).toEqual({ n: 2 });
   });
 });

@@ -41,7 +41,7 @@ describe.each(releases)("the histories of %s", (release) => {
       const name = `${history.bucket}/${history.key}`;
       const expected =
         (isBefore04 && moment === "later" && withAllEdits(history, readings[at], nowMs)) || history[moment];
-      if (own.some(({ applies }) => applies(history, expected)))
+      if (own.some(({ applies }) => applies(history, expected, readings[at])))
         corrected += `${name} ${JSON.stringify(readings[at])}\n`;
       else expect.soft(readings[at], [name, ...history.story].join("\n")).toEqual(expected);
     }

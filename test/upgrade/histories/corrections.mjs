@@ -16,6 +16,11 @@ export const corrections = [
     what: "An element that was appended to a list followed the last one when another writer moved that to the front.",
     applies: ({ bucket, key }) => bucket.startsWith("uuids") && key === "k10",
   },
+  {
+    release: "4c1a4222",
+    what: "Of concurrent insertions at one place, the elements or lines that looked alike counted once.",
+    applies: (_, { document: then }, { document: now }) => hasOnlyMoreItems(then, now),
+  },
   ...BEFORE_04.map((release) => ({
     release,
     what: "Edits expired one by one. Here a value that was put without a read may stand beside them, with its own expiry.",
@@ -34,6 +39,19 @@ export function takeOutRacedDelete({ story }, { document }) {
   first.candidates.shift();
   if (first.candidates.length === 1) document.questions.shift();
   return true;
+}
+
+/** Whether the document shows further elements or lines, and still has all that it had, its conflicts too. */
+function hasOnlyMoreItems(then, now) {
+  const itemsOf = (document) => {
+    const { f } = document?.value ?? {};
+    return typeof f === "string" ? f.split("\n") : Array.isArray(f) ? f.map((each) => JSON.stringify(each)) : [];
+  };
+  const rest = ({ value, questions }) => JSON.stringify([{ ...value, f: 0 }, questions.map(({ path }) => path)]);
+  const [before, after] = [itemsOf(then), itemsOf(now)];
+  const count = (items, item) => items.filter((each) => each === item).length;
+  const hasAll = before.every((item) => count(after, item) >= count(before, item));
+  return after.length > before.length && hasAll && rest(then) === rest(now);
 }
 
 function mayHaveBlindSibling({ story, soon, later }) {

@@ -127,8 +127,11 @@ const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
  * a frame on which release 0.2 closes the connection. Release 0.3 passes them on, and ignores them.
  */
 const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
-/** A document has no `touch` either. These bytes in its place say that the writer merges as release 0.5 does. Earlier ones pass them on too. */
-const CURRENT_MERGE = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
+/**
+ * A document has no `touch` either. These bytes in its place say that the writer merges as release 0.5 does. Earlier releases check
+ * that they are a touch, pass them on, and ignore them. So they are the touch of a version that no member can have written.
+ */
+const CURRENT_MERGE = /* @__PURE__ */ Uint8Array.of(0, 1, 0, 0, 0, 0, 0, 0, 1, 0, 0, 1, 1, 1);
 /** The flags of the fields that release 0.1 would misunderstand. */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();

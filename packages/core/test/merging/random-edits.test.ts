@@ -1,7 +1,10 @@
 /** Three sites edit at random, from current values and from stale forms, and never look at conflicts (I905, I906). */
 import { describe, expect, it } from "vitest";
+import { showDocument } from "../../src/merging/read/document.js";
+import { asReadBy } from "../../src/merging/write/older-clients.js";
 import { count } from "../counts.js";
-import { MODELS, play } from "./random-edits.js";
+import { MODELS, play, type Playing } from "./random-edits.js";
+import { hashing } from "./support.js";
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
@@ -14,13 +17,24 @@ describe.each(Object.entries(MODELS))("%s", (_, model) => {
   });
 });
 
-it.each(["two lines that everybody types in", "two to-dos that everybody changes"])(
-  "the conflicting values of %s stay few",
-  (name) => {
-    const { faults, candidatesMax, siblingsMax } = play(MODELS[name]!, 1, { steps: upTo(count(150, 1_500)) });
-    expect(faults).toEqual([]);
-    // A write leaves six, and a read may meet the writes of three sites.
-    expect(candidatesMax).toBeGreaterThanOrEqual(6);
-    expect([candidatesMax, siblingsMax].filter((most) => most > 32)).toEqual([]);
-  },
-);
+const CONTESTED = ["two lines that everybody types in", "two to-dos that everybody changes"];
+
+it.each(CONTESTED)("writers of release 0.4 double nothing in %s", (name) => {
+  const older: Playing["older"] = ({ rules }, { versions }, rng) =>
+    rng.chance(0.3)
+      ? { value: showDocument(asReadBy("0.4", versions, hashing), rules, hashing)?.value, olderRelease: "0.4" }
+      : undefined;
+  const played = upTo(count(4, 200)).map((seed) => play(MODELS[name]!, 2_000 + seed, { steps: upTo(40), older }));
+  expect(played.flatMap(({ faults }) => faults.slice(0, 1))).toEqual([]);
+});
+
+it.each(CONTESTED)("the conflicting values of %s stay few and small", (name) => {
+  // 1,550 steps have more than 1,000 edits.
+  const { faults, candidatesMax, siblingsMax, bytesMax } = play(MODELS[name]!, 1, { steps: upTo(count(150, 1_550)) });
+  expect(faults).toEqual([]);
+  // A write leaves six, and a read may meet the concurrent writes of three sites and their stale forms.
+  expect(candidatesMax).toBeGreaterThanOrEqual(6);
+  expect(candidatesMax).toBeLessThanOrEqual(24);
+  expect(siblingsMax).toBeLessThanOrEqual(48);
+  expect(bytesMax).toBeLessThan(count(1_000, 10_000));
+});

@@ -92,7 +92,7 @@ export function play({ first, rules = {}, edit, isClean }: Model, seed: number, 
   const repeated = new Set<string>();
   const forms = new Map<Site, Read>();
   const told: string[] = [];
-  let [edits, candidatesMax, siblingsMax] = [0, 0, 0];
+  let [edits, candidatesMax, siblingsMax, bytesMax] = [0, 0, 0, 0];
   const faults: string[] = [];
   const report = (what: string): unknown => faults.push(`seed ${seed}: ${what}\n${told.slice(-80).join("\n")}`);
   const look = (site: Site, what: string): void => {
@@ -104,6 +104,7 @@ export function play({ first, rules = {}, edit, isClean }: Model, seed: number, 
     );
     candidatesMax = Math.max(candidatesMax, ...candidates.map(({ length }) => length));
     siblingsMax = Math.max(siblingsMax, site.state.siblings.length);
+    bytesMax = Math.max(bytesMax, ...site.state.siblings.map((sibling) => sibling.value.length));
     const shown = tracesIn(value).filter((trace) => !ambiguous.has(trace));
     if (new Set(shown).size < shown.length) report("a trace is shown twice");
   };
@@ -157,5 +158,5 @@ export function play({ first, rules = {}, edit, isClean }: Model, seed: number, 
     if (isClean && candidates.length > 0) report("a conflict");
     if (site.value.n !== edits) report(`${site.value.n} for ${edits} edits`);
   }
-  return { faults, candidatesMax, siblingsMax };
+  return { faults, candidatesMax, siblingsMax, bytesMax };
 }
