@@ -18,12 +18,17 @@ export interface Model {
   readonly isClean?: boolean;
 }
 
-type Verb = "insert" | "remove" | "move" | "change";
+type Verb = "insert" | "remove" | "move" | "change" | "change and move";
 
 function listEdit(verbs: Verb[], make: (trace: Trace, rng: Rng, site: string) => Value, change?: Value): Model["edit"] {
   return (list = [], trace, rng, site) => {
     const [verb, at] = [list.length === 0 ? "insert" : rng.pick(verbs), rng.below(Math.max(1, list.length))];
     if (verb === "insert") return list.toSpliced(rng.chance(0.6) ? list.length : at, 0, make(trace, rng, site));
+    if (verb === "change and move") {
+      // From one end to the other, it would be the shift of a queue.
+      const to = at === 0 || at === list.length - 1 ? list.length >> 1 : rng.below(list.length);
+      return list.toSpliced(at, 1).toSpliced(to, 0, change(list[at], trace("w")));
+    }
     if (verb === "move") return list.toSpliced(at, 1).toSpliced(rng.below(list.length), 0, list[at]);
     return verb === "remove" ? list.toSpliced(at, 1) : list.with(at, change(list[at], trace("w")));
   };
@@ -59,6 +64,10 @@ const FIRST = ["e9001", "e9002", "e9003", "e9004"];
 export const MODELS: Record<string, Model> = {
   "a ranked list": { first: FIRST, edit: listEdit(["insert", "remove", "move"], (trace) => trace("e")), isClean: true },
   "to-dos without ids": { first: FIRST.map((text) => ({ text })), edit: listEdit(ALL, todo, noted) },
+  "a ranking that is sorted after each change": {
+    first: FIRST.map((text) => ({ text })),
+    edit: listEdit(["insert", "remove", "change and move", "change and move"], todo, noted),
+  },
   "a list that is made at its first use": { first: undefined, edit: listEdit(ALL, todo, noted) },
   "a list whose skus repeat at times": {
     first: FIRST.map((text) => ({ sku: text.toUpperCase(), text })),

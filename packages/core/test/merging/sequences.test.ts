@@ -82,6 +82,20 @@ describe("a list without ids", () => {
     expect(merged([3, 4], [[one], [other]]).questions).toEqual({ "/v": [one, other] });
   });
 
+  describe("of objects that a write changes and sorts", () => {
+    const ranking = (scores: string): object[] => scores.split(" ").map(([name, score]) => ({ name, score: +score! }));
+    it.each([
+      ["different elements", "B6 A5 C3 D2", "A5 B4 D4 C3", ["B6 A5 D4 C3"]],
+      ["one element alike", "B6 A5 C3 D2", "B6 A5 C3 D2 E1", ["B6 A5 C3 D2 E1"]],
+      ["one element differently", "B6 A5 C3 D2", "B7 A5 C3 D2 E1", ["B6 A5 C3 D2 E1", "B7 A5 C3 D2 E1"]],
+      ["all, beside a removal", "C9 B8 A7 D6", "A5 C3 D2", ["C9 B8 A7 D6", "C9 A7 D6"]],
+      ["the new end of a queue", "B4 C3 D2 A1", "B4 C3 D2 A0", ["B4 C3 D2 A1 A0"]],
+    ])("%s", (_, one, other, results) => {
+      const site = merged(ranking("A5 B4 C3 D2"), [[ranking(one)], [ranking(other)]]);
+      expect(site.questions["/v"] ?? [site.value.v]).toEqual(results.map(ranking));
+    });
+  });
+
   it("merges numbers and objects that are appended", () => {
     expectResult(merged([1], [[[1, 2]], [[1, { n: 3 }]]]), [1, 2, { n: 3 }]);
   });

@@ -69,7 +69,7 @@ class DisputedEdit {
   /** The items that the write has inserted or replaced. */
   readonly #written: readonly Item[];
   readonly #writtenKeys: ReadonlySet<string>;
-  /** The identities of the disputed items that it has replaced. */
+  /** The identities of the disputed items that it has replaced, before and after any move. */
   readonly #replaced: ReadonlySet<string>;
   #former: readonly Content[] | undefined;
 
@@ -83,7 +83,8 @@ class DisputedEdit {
     this.#written = items.filter(({ key }, at) => key !== before(at)?.key);
     this.#writtenKeys = new Set(keysOfItems(this.#written));
     const disputed = [...shown.disputes.values()].flat();
-    this.#replaced = new Set(disputed.filter((item) => (this.#became.get(item) ?? item).key !== item.key).map(idOf));
+    const replaced = disputed.filter((item) => (this.#became.get(item) ?? item).key !== item.key);
+    this.#replaced = new Set(replaced.flatMap((item) => [item, this.#became.get(item) as Item]).map(idOf));
   }
 
   differsFrom({ disputes }: Disputing, place: number): boolean {

@@ -14,6 +14,7 @@ import type { PathRule } from "../values/rules.js";
 import type { Trail } from "../record/trail.js";
 import { sequenceOfElements } from "./keyed-lists.js";
 import { matched, singlesIn } from "./matching.js";
+import { keysByNames } from "./names.js";
 import { contentsOf, firstSequence, insertionOf, itemOf, keysOfItems, lineEndOf, provenanceOf } from "./sequence.js";
 import { sequenceKind, sequenceOf, undisputed } from "./sequence.js";
 import type { Content, Item, Sequence, SequenceKind } from "./sequence.js";
@@ -65,8 +66,9 @@ export function provenanceOfAppended(list: Json, since: Marks, name: number): Pr
 
 export function afterEdit(old: Sequence, next: readonly Content[], kind: SequenceKind): Edited {
   const shift = shiftOf(old.items, next);
-  const staying = shift === 0 ? matched(keysOfItems(old.items), keysOfItems(next)) : shifted(next.length, shift);
-  const moved = kind === "list" && shift === 0 ? movesIn(old.items, next, staying) : new Map<number, number>();
+  const keys = kind === "list" ? keysByNames(old.items, next) : keysOfItems(next);
+  const staying = shift === 0 ? matched(keysOfItems(old.items), keys) : shifted(next.length, shift);
+  const moved = kind === "list" && shift === 0 ? movesIn(old.items, keys, staying) : new Map<number, number>();
   const sources = new Set(moved.values());
   const places = staying.slice();
   const items: Item[] = [];
@@ -83,8 +85,7 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
       const [at, content] = [items.length, next[items.length] as Content];
       const before = old.items[(places[at] = moved.get(at) ?? replacing.get(at) ?? -1)];
       if (before === undefined) items.push(itemOf(content, originOf(OWN, placed++)));
-      else if (moved.has(at)) items.push(itemOf(content, movedTo(before, placed++)));
-      else items.push(itemOf(content, before.key === content.key ? before : { ...before, changed: OWN }));
+      else items.push(withContent(moved.has(at) ? movedTo(before, placed++) : before, content));
     }
     const replaced = new Set(replacing.values());
     for (const item of left.flatMap((place) => (replaced.has(place) ? [] : (old.items[place] as Item))))
@@ -92,12 +93,16 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
     // Different elements may follow one removal, but different lines would be two replacements of it.
     const hasGap = kind === "text" && replacing.size < replaceable.length;
     const kept = old.items[to] as Item;
-    items.push(itemOf(next[end] as Content, hasGap ? { ...kept, gap: OWN } : kept));
+    items.push(withContent(hasGap ? { ...kept, gap: OWN } : kept, next[end] as Content));
     from = to + 1;
   }
   const [before, after] = kind === "text" ? [lineEndOf(old.items), lineEndOf(next)] : [];
   const lineEnds = before === after || before === undefined || after === undefined ? old.lineEnds : OWN;
   return { ...old, revision: 2, lineEnds, gone: gone.slice(-GONE_MAX), items, places, placed };
+}
+
+function withContent(item: Item, content: Content): Item {
+  return itemOf(content, item.key === content.key ? item : { ...item, changed: OWN });
 }
 
 /** As {@link matched}. `length` includes the end, which stays in its place. */
@@ -107,12 +112,12 @@ function shifted(length: number, shift: number): Int32Array {
 }
 
 /** The old places of the moved elements, by their new ones. One that has an equal in the list may as well be a new element. */
-function movesIn(old: readonly Item[], next: readonly Content[], staying: Int32Array): Map<number, number> {
+function movesIn(old: readonly Item[], next: readonly string[], staying: Int32Array): Map<number, number> {
   const moves = new Map<number, number>();
   const kept = new Set(staying);
   if (!kept.delete(-1) || kept.size === old.length) return moves;
   const singles = singlesIn(keysOfItems(old), 0, old.length);
-  for (const [at, { key }] of next.entries()) {
+  for (const [at, key] of next.entries()) {
     const place = staying[at] === -1 ? singles.get(key) : undefined;
     if (place === undefined || kept.has(place)) continue;
     moves.set(at, place);
