@@ -34,6 +34,10 @@ const both: [name: string, first: string, saves: string[], result: string | type
   ["runs that begin alike", "a", ["ax", "ax axy"], "axxy"],
   ["runs that have an item in common", "a", ["aApq", "aBpq"], "aApqBpq"],
   ["places among equal ones", "________", ["_A___A__", "___B___B"], "_A_B_A_B"],
+  ["a name that goes to another slot", "__A_", ["A___", "_BA_"], "AB__"],
+  ["a name that goes to the last slot", "A___", ["___A", "A_B_"], "__BA"],
+  ["a mark that two move among empty slots", "x___", ["_x__", "__x_"], "_xx_"],
+  ["two names for one slot", "__A_", ["A___", "B_A_"], QUESTION],
   ["a replacement behind an insertion", "ab", ["aB aC aD", "abx"], "aDx"],
   ["an insertion that was taken back", "a", ["ax axy ay", "az"], "ayz"],
   ["a removal and a later append", "ab", ["a ax", "aby"], "axy"],
@@ -96,6 +100,43 @@ describe("a list without ids", () => {
     });
   });
 
+  it.each([
+    ["255,0,0", "0,255,0", "0,0,255"],
+    ["5,0,0", "0,0,7", "0,0,9"],
+    ["0,0,9,9", "9,9,8,8", "9,9,7,7"],
+    ["1,0,0,0,0", "0,1,0,0,0", "0,0,1,0,0"],
+  ])("takes no change of the tuple %s for a shift", (...all) => {
+    const [first, one, other] = all.map((numbers) => numbers.split(",").map(Number));
+    expect(merged(first, [[one], [other]]).questions).toEqual({ "/v": [one, other] });
+  });
+
+  it("keeps an appended number that is in conflict when another number is changed", () => {
+    const site = merged([1, 2, 3], [[[1, 2, 3, 40]], [[1, 5, 3]]]).update(({ v }) => (v[0] = 7));
+    expect(site.questions).toEqual({
+      "/v": [
+        [7, 2, 3, 40],
+        [7, 5, 3],
+      ],
+    });
+  });
+
+  it.each([
+    ["merges equal changes of elements without a counter", {}, { done: true }, true],
+    ["asks about equal changes of a counter", { n: 10 }, { n: 9 }, false],
+  ])("under a sum, %s", (_, first, next, isMerged) => {
+    const site = merged([first], [[[next, "x"]], [[next]]], { "/v/*/n": "sum" });
+    expectResult(site, isMerged ? [next, "x"] : QUESTION);
+  });
+
+  it("merges a tick that is saved with an append, and the same tick", () => {
+    const [tea, ticked, eggs] = [
+      { done: false, t: "tea" },
+      { done: true, t: "tea" },
+      { done: false, t: "eggs" },
+    ];
+    expectResult(merged([tea], [[[ticked, eggs]], [[ticked]]]), [ticked, eggs]);
+  });
+
   it("merges numbers and objects that are appended", () => {
     expectResult(merged([1], [[[1, 2]], [[1, { n: 3 }]]]), [1, 2, { n: 3 }]);
   });
@@ -124,6 +165,25 @@ describe("a list without ids", () => {
 
 describe("a text", () => {
   const rules = { "/v": "text" };
+  it.each([
+    ["do not ship", "do ship", "do not ship today", "!"],
+    ["pay 10 eur", "pay 1.5 eur", "pay 5 eur", " by 1 May"],
+    ["price 10", "price 12.50", "price 50.12", " EUR"],
+    ["ok", "ok 👍", "ok fine", "!"],
+    ["x = a", "x = -a", "x = a + b", "c"],
+  ])("%j, changed to %j and %j, stays in conflict while one types on", (first, one, other, typed) => {
+    const site = merged(first, [[one], [other]], rules).update((value) => (value.v += typed));
+    expect(site.questions).toEqual({ "/v": [one, other + typed] });
+  });
+
+  it("leaves no conflict when one types on in a line that has the other's change", () => {
+    const site = merged("meet", [["meet at noon"], ["meet Ada at noon"]], rules);
+    expectResult(
+      site.update((value) => (value.v += "!")),
+      "meet Ada at noon!",
+    );
+  });
+
   // prettier-ignore
   const cases: typeof both = [
     ...both,

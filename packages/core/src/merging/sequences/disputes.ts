@@ -12,7 +12,7 @@
 import { NO_MARKS, OWN } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
-import { hasChangesOfRival } from "../values/containment.js";
+import { hasChangesOfRival, hasEveryChange } from "../values/containment.js";
 import type { Json } from "../values/json.js";
 import type { RulesAt } from "../values/rules.js";
 import { afterEdit, likeness, type Edited } from "./edits.js";
@@ -157,9 +157,11 @@ class DisputedEdit {
     if (this.write.kind === "text") {
       const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
       const [rivalText, written] = [textOf(missing), textOf([...new Set([...left, ...this.#written])])];
-      // A rival with fewer lines has also removed some, which the words do not show.
+      // The shown lines may have had the rival's changes all along. One with fewer lines has removed some, which words do not show.
+      const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =
-        (rival.disputes.get(place)?.length ?? 0) >= left.length && this.#has(undefined, rivalText, written);
+        (rival.disputes.get(place)?.length ?? 0) >= left.length &&
+        ["", textOf(known)].every((since) => hasEveryChange(since, rivalText, written));
       return hasAll || this.#bringsOver(textOf(ancestors), rivalText, [textOf(shown), written]);
     }
     return missing.every((item) => {

@@ -13,7 +13,7 @@ import type { Json } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
 import type { Trail } from "../record/trail.js";
 import { sequenceOfElements } from "./keyed-lists.js";
-import { matched, singlesIn } from "./matching.js";
+import { matched, matchedByPlaces, singlesIn } from "./matching.js";
 import { keysByNames } from "./names.js";
 import { contentsOf, firstSequence, insertionOf, itemOf, keysOfItems, lineEndOf, provenanceOf } from "./sequence.js";
 import { sequenceKind, sequenceOf, undisputed } from "./sequence.js";
@@ -65,10 +65,7 @@ export function provenanceOfAppended(list: Json, since: Marks, name: number): Pr
 }
 
 export function afterEdit(old: Sequence, next: readonly Content[], kind: SequenceKind): Edited {
-  const shift = shiftOf(old.items, next);
-  const keys = kind === "list" ? keysByNames(old.items, next) : keysOfItems(next);
-  const staying = shift === 0 ? matched(keysOfItems(old.items), keys) : shifted(next.length, shift);
-  const moved = kind === "list" && shift === 0 ? movesIn(old.items, keys, staying) : new Map<number, number>();
+  const { staying, moved = new Map<number, number>() } = compared(old.items, next, kind);
   const sources = new Set(moved.values());
   const places = staying.slice();
   const items: Item[] = [];
@@ -99,6 +96,20 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
   const [before, after] = kind === "text" ? [lineEndOf(old.items), lineEndOf(next)] : [];
   const lineEnds = before === after || before === undefined || after === undefined ? old.lineEnds : OWN;
   return { ...old, revision: 2, lineEnds, gone: gone.slice(-GONE_MAX), items, places, placed };
+}
+
+/** `staying`: as {@link matched}. `moved`: as {@link movesIn}. */
+function compared(
+  old: readonly Item[],
+  next: readonly Content[],
+  kind: SequenceKind,
+): { readonly staying: Int32Array; readonly moved?: Map<number, number> } {
+  const shift = shiftOf(old, next);
+  if (shift !== 0) return { staying: shifted(next.length, shift) };
+  const [before, after] = [keysOfItems(old), kind === "list" ? keysByNames(old, next) : keysOfItems(next)];
+  const staying = matched(before, after);
+  const slots = matchedByPlaces(before, after, staying);
+  return slots || kind === "text" ? { staying: slots ?? staying } : { staying, moved: movesIn(old, after, staying) };
 }
 
 function withContent(item: Item, content: Content): Item {

@@ -5,7 +5,8 @@ import { Cursor } from "../record/cursor.js";
 import { itemCount, type Provenance } from "../record/provenance.js";
 import { boundOf, leafOf } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
-import { isKeyedRule, type PathRule } from "../values/rules.js";
+import { isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
+import { isKeyedRule, type PathRule, type RulesAt } from "../values/rules.js";
 import { isDated, withOneStart } from "./aligning.js";
 import { sequenceOfElements } from "./keyed-lists.js";
 import { mergeSequences } from "./merge-sequences.js";
@@ -77,13 +78,20 @@ export function mergedSides<S extends Sided>(
 ): (S & { readonly group: readonly S[] })[] | undefined {
   const sides = [...group.keys()];
   const kind = typeof sides[0]?.at.value === "string" ? "text" : "list";
-  return mergeSequences([...group.values()], kind, rules.has("sum"))?.map((variant) => {
+  const isCounting = rules.has("sum") ? (element: Json) => hasCounter(element, rules.below("*")) : undefined;
+  return mergeSequences([...group.values()], kind, isCounting)?.map((variant) => {
     const holder = sides[variant.holder] as S;
     const { node, entry, marks, stamp, above } = holder.at;
     const own = node?.children === undefined ? entry : boundOf(marks, marks, stamp);
     const at = new Cursor(variant.value, leafOf({ ...own, provenance: provenanceOf(variant) }), above);
     return { ...holder, at, group: sides };
   });
+}
+
+function hasCounter(value: Json, rules: RulesAt): boolean {
+  if (isJsonNumber(value)) return rules.rule === "sum";
+  const parts = isJsonList(value) || isJsonObject(value) ? Object.entries<Json>(value as never) : [];
+  return parts.some(([name, part]) => hasCounter(part, rules.below(name)));
 }
 
 /** For a value that all sides have. It is not needed, because equal items have equal places. */

@@ -6,6 +6,7 @@
  *     next     Ada    free   free   Ada
  *     places   -1     1      2      -1
  */
+import { countsOf } from "../values/containment.js";
 import { unmoved } from "../values/shapes.js";
 
 /** The work is counted in steps and not in time, so that all writers get the same result. What is left then counts as replaced. */
@@ -40,6 +41,29 @@ export function matched(old: readonly string[], next: readonly string[]): Int32A
     if (anchors.length > 0) ranges.push([from, to, at, end]);
   }
   return places;
+}
+
+/**
+ * As {@link matched}, for a row of slots, in which a value comes and goes among equal ones. Comparing contents would move the equal
+ * ones instead, and with them the changes of other writers. Undefined if that explains the write with fewer changes than the places do.
+ *
+ *     old      free   free   Ada    free
+ *     next     Ada    free   free   free
+ *     places   -1     1      -1     3
+ */
+export function matchedByPlaces(
+  old: readonly string[],
+  next: readonly string[],
+  byContents: Int32Array,
+): Int32Array | undefined {
+  if (old.length !== next.length) return undefined;
+  const changed = [...next.keys()].filter((at) => old[at] !== next[at]);
+  const inserted = byContents.filter((place) => place < 0).length;
+  if (changed.length === 0 || changed.length > 2 * inserted) return undefined;
+  const counts = countsOf(old);
+  const isRepeated = (key = ""): boolean => (counts.get(key) ?? 0) > 1;
+  if (!changed.every((at) => isRepeated(old[at]) || isRepeated(next[at]))) return undefined;
+  return Int32Array.from(next, (key, at) => (key === old[at] ? at : -1));
 }
 
 /** The keys that stand there only once, with their places, in their order. */

@@ -40,11 +40,13 @@ type Part = Item | Alternative[];
 export function mergeSequences(
   versions: readonly VersionSequence[],
   kind: SequenceKind,
-  haveCounters = false,
+  hasCounter?: (element: Json) => boolean,
 ): Variant[] | undefined {
   const slots = slotsOf(versions);
   const revision = versions.some((each) => each.revision === 2) ? 2 : 1;
-  if (slots === undefined || (haveCounters && revision === 2 && slots.some(isChangedTwice))) return undefined;
+  const missesIncrement = (slot: Slot): boolean =>
+    isChangedTwice(slot) && hasCounter?.(slot.item?.value ?? null) === true;
+  if (slots === undefined || (hasCounter && revision === 2 && slots.some(missesIncrement))) return undefined;
   dropRepeatedWrites(slots, versions);
   for (const near of insertionsIn(slots, versions)) {
     dropEqualRuns(near, versions);

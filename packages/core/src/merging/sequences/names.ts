@@ -17,8 +17,9 @@ export function keysByNames(old: readonly Content[], next: readonly Content[]): 
   const lacking = new Set([...old.keys()].filter((place) => !after.has(old[place]?.key as string)));
   if (lacking.size === 0 || keys.every((key) => before.has(key))) return keys;
   // A queue drops one end and grows at the other.
+  const last = old.length - 2;
   const isShift = (place: number, at: number): boolean =>
-    (place === 0 && at === next.length - 2 && at > 1) || (at === 0 && place === old.length - 2 && place > 1);
+    old.length === next.length && last > 1 && Math.abs(place - at) === last;
   const places = placesByName(old);
   for (const [name, at] of placesByName(next)) {
     const place = places.get(name) ?? -1;

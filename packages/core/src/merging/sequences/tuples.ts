@@ -4,13 +4,18 @@
  *
  *     [3, 4]         to [4, 5]         a new tuple
  *     [5, 6, 7, 8]   to [5, 6, 0, 8]   a new tuple
+ *     [5, 0, 0]      to [0, 0, 7]      a new tuple: among equal numbers, many changes look like a shift
  *     [5, 6, 7, 8]   to [6, 7, 8, 9]   shifted by 1
  */
+import { countsOf } from "../values/containment.js";
 import { isJsonNumber } from "../values/json.js";
-import type { Content, Item } from "./sequence.js";
+import { keysOfItems, type Content, type Item } from "./sequence.js";
 
 /** Bounds the search in a long list of equal numbers. */
 const STEPS_MAX = 1_000_000;
+
+/** Points, colours and rectangles have no more numbers. */
+const TUPLE_MAX = 4;
 
 /** Items of a sequence, or contents whose past is not known. */
 type Old = readonly (Content & Partial<Pick<Item, "born">>)[];
@@ -25,7 +30,9 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   const length = old.length - 1;
   const inPlace = old.filter(({ key }, at) => key === next[at]?.key).length - 1;
   // A list to which numbers were appended before is a series. In any other, the shift must explain more than the places do.
-  const keptMin = old.some(({ born }) => born?.length) ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
+  const isSeries = old.some(({ born }) => born?.length);
+  if (!isSeries && mostEqual(old) > (length <= TUPLE_MAX ? 1 : length - 2)) return 0;
+  const keptMin = isSeries ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
   const follows = (rest: Old, start: Old, by: number): boolean =>
     rest.slice(by, length).every(({ key }, at) => key === start[at]?.key);
   for (let by = 1; by <= Math.min(length - keptMin, STEPS_MAX / length); by++) {
@@ -35,7 +42,11 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   return 0;
 }
 
-function areEquallyManyNumbers(old: Old, next: readonly Content[]): boolean {
+function mostEqual(items: readonly Content[]): number {
+  return [...countsOf(keysOfItems(items)).values()].reduce((a, b) => Math.max(a, b));
+}
+
+export function areEquallyManyNumbers(old: Old, next: readonly Content[]): boolean {
   const areNumbers = (items: readonly Content[]): boolean =>
     items.slice(0, -1).every(({ value }) => isJsonNumber(value));
   return old.length === next.length && areNumbers(old) && areNumbers(next);

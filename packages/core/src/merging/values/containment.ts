@@ -11,9 +11,11 @@ import type { RulesAt } from "./rules.js";
 import { inSameOrder, isKeyed, putTogether, stepTo, takeApart, type Parts } from "./shapes.js";
 
 type Values = readonly [ancestor: Json | undefined, rival: Json | undefined, written: Json | undefined];
+type Texts = readonly [ancestor: string, rival: string, written: string];
 type Counts = ReadonlyMap<string, number>;
 
-const WORDS = /[\p{L}\p{M}\p{N}]+/gu;
+/** A decimal is one word. */
+const WORDS = /\p{N}+(?:[.,]\p{N}+)+|[\p{L}\p{M}\p{N}]+/gu;
 const SYMBOLS = /[^\p{L}\p{M}\p{N}\s]/gu;
 
 export function hasChangesOfRival(values: Values, rules: RulesAt): boolean {
@@ -34,13 +36,20 @@ export function hasChangesOfRival(values: Values, rules: RulesAt): boolean {
 }
 
 /** The added words decide. A rival that has added none is judged by its punctuation, and by what it has removed. */
-function hasWords(...texts: readonly [string, string, string]): boolean {
-  const tokens = (...patterns: RegExp[]): [Counts, Counts, Counts] =>
-    texts.map((text) => countsOf(patterns.flatMap((each) => text.match(each) ?? []))) as never;
-  const [old, theirs, ours] = tokens(WORDS);
+function hasWords(...texts: Texts): boolean {
+  const [old, theirs, ours] = tokensOf(texts, WORDS);
   const added = moreIn(theirs, old);
-  if (added.length === 0) return hasDifferences(...tokens(WORDS, SYMBOLS));
+  if (added.length === 0) return hasEveryChange(...texts);
   return added.every((word) => (ours.get(word) ?? 0) >= (theirs.get(word) as number));
+}
+
+/** Stricter: the text must also have the punctuation that the rival has added, and lack what that has removed. */
+export function hasEveryChange(...texts: Texts): boolean {
+  return hasDifferences(...tokensOf(texts, WORDS, SYMBOLS));
+}
+
+function tokensOf(texts: Texts, ...patterns: RegExp[]): [Counts, Counts, Counts] {
+  return texts.map((text) => countsOf(patterns.flatMap((each) => text.match(each) ?? []))) as never;
 }
 
 function hasElements([ancestor = [], rival, written]: Values): boolean {
@@ -86,7 +95,7 @@ function missingIn<T>(parts: readonly T[], others: readonly T[], keyOf: (part: T
   });
 }
 
-function countsOf(tokens: readonly string[]): Map<string, number> {
+export function countsOf(tokens: readonly string[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const token of tokens) counts.set(token, (counts.get(token) ?? 0) + 1);
   return counts;

@@ -17,7 +17,7 @@ import type { MarkedCandidate, Question } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isWholeRule, type PathRule } from "../values/rules.js";
 import { afterDispute } from "../sequences/disputes.js";
-import { isTupleChange } from "../sequences/tuples.js";
+import { areEquallyManyNumbers, isTupleChange } from "../sequences/tuples.js";
 import { hasChangesOfRival } from "../values/containment.js";
 import { matched } from "../sequences/matching.js";
 import { contentsOf, keysOfItems, sequenceKind, sequenceOf } from "../sequences/sequence.js";
@@ -135,7 +135,14 @@ function replaces(trail: Trail, rule: PathRule | undefined, question: Question, 
   if (shown === null || !isOfKind(old, next)) return true;
   return isJsonObject(next)
     ? takeApart([old, next], rule) === undefined
-    : rule !== "set" && isNewTuple(candidates.at(-1) as MarkedCandidate, next);
+    : rule !== "set" && areTuples(candidates, next) && isNewTuple(candidates.at(-1) as MarkedCandidate, next);
+}
+
+/** A candidate with further numbers shows that the list is none. */
+function areTuples(candidates: readonly MarkedCandidate[], next: Json): boolean {
+  return candidates.every(
+    ({ value }) => !isJsonList(value) || areEquallyManyNumbers(contentsOf(value), contentsOf(next)),
+  );
 }
 
 function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean {
