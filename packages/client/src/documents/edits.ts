@@ -145,7 +145,7 @@ export class Editing<T> {
     // A write may succeed where a read fails. Without a record, fewer of its parts merge, but none is lost.
     const read = await this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
     const writing = writingOf(options, steps.options, JSON_TYPE);
-    writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE });
+    writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE }, options.idempotencyKey);
     writing.timeoutMs = deadline.left("write");
     return writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
   }

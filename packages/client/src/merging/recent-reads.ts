@@ -2,6 +2,7 @@
  * What this process has read last, by context. A write with such a context can say what it changed, however many other writes have replaced those
  * versions in the cluster since.
  */
+import { randomUUID, sha256, utf8 } from "#platform";
 import { equalBytes, peekContext, recordChanges, type MergeVersion } from "@kvorum/core/client";
 import { contextBytes } from "../context-text.js";
 import type { ReadResult } from "../read-result.js";
@@ -42,14 +43,16 @@ export function recentRead(context: string | null | undefined): Basis | undefine
 
 /**
  * The change record of a put whose writer has found nothing (I1131). `read` tells only the bucket's settings: the key may have got
- * a value since.
+ * a value since. `name` is the same for all attempts of the put, so that the elements which they insert count once.
  */
 export function recordOfCreation(
   read: ReadResult,
   written: Pick<MergeVersion, "value" | "contentType">,
+  name: string = randomUUID(),
 ): Uint8Array | undefined {
   const { merge = NO_RULES, changes } = read.merging;
-  return recordChanges([], written, merge, { ...MERGING, changes, isBlind: true, expiresAlone: true });
+  const receipt = sha256(utf8(name), 8);
+  return recordChanges([], written, merge, { ...MERGING, changes, receipt, isBlind: true, expiresAlone: true });
 }
 
 /** The change record of a write that has exactly the context of `read`. */
