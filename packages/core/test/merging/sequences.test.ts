@@ -110,6 +110,13 @@ describe("a list without ids", () => {
     expect(merged(first, [[one], [other]]).questions).toEqual({ "/v": [one, other] });
   });
 
+  it("keeps both readings of a window of equal numbers in conflict while it moves on", () => {
+    const site = merged([2, 2, 2, 2, 2], [[[2, 2, 2, 2, 5]], [[2, 2, 2, 2, 6]]]);
+    for (const reading of [6, 7]) site.update((value) => (value.v = [...value.v, reading].slice(-5)));
+    expect(site.value.v).toEqual([2, 2, 6, 6, 7]);
+    expect(site.questions["/v"]?.flat()).toContain(5);
+  });
+
   it("keeps an appended number that is in conflict when another number is changed", () => {
     const site = merged([1, 2, 3], [[[1, 2, 3, 40]], [[1, 5, 3]]]).update(({ v }) => (v[0] = 7));
     expect(site.questions).toEqual({

@@ -33,13 +33,20 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   const isSeries = old.some(({ born }) => born?.length);
   if (!isSeries && mostEqual(old) > (length <= TUPLE_MAX ? 1 : length - 2)) return 0;
   const keptMin = isSeries ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
-  const follows = (rest: Old, start: Old, by: number): boolean =>
-    rest.slice(by, length).every(({ key }, at) => key === start[at]?.key);
   for (let by = 1; by <= Math.min(length - keptMin, STEPS_MAX / length); by++) {
     if (follows(old, next, by)) return by;
     if (follows(next, old, by)) return -by;
   }
   return 0;
+}
+
+/** Whether the write may be the next step of a window whose numbers repeat, although it counts as a new tuple. */
+export function mayBeShift(old: Old, next: readonly Content[]): boolean {
+  return old.length - 1 > TUPLE_MAX && (follows(old, next, 1) || follows(next, old, 1));
+}
+
+function follows(rest: Old, start: Old, by: number): boolean {
+  return rest.slice(by, -1).every(({ key }, at) => key === start[at]?.key);
 }
 
 function mostEqual(items: readonly Content[]): number {

@@ -17,7 +17,7 @@ import type { MarkedCandidate, Question } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isWholeRule, type PathRule } from "../values/rules.js";
 import { afterDispute } from "../sequences/disputes.js";
-import { areEquallyManyNumbers, isTupleChange } from "../sequences/tuples.js";
+import { areEquallyManyNumbers, isTupleChange, mayBeShift } from "../sequences/tuples.js";
 import { hasChangesOfRival } from "../values/containment.js";
 import { matched } from "../sequences/matching.js";
 import { contentsOf, keysOfItems, sequenceKind, sequenceOf } from "../sequences/sequence.js";
@@ -135,14 +135,14 @@ function replaces(trail: Trail, rule: PathRule | undefined, question: Question, 
   if (shown === null || !isOfKind(old, next)) return true;
   return isJsonObject(next)
     ? takeApart([old, next], rule) === undefined
-    : rule !== "set" && areTuples(candidates, next) && isNewTuple(candidates.at(-1) as MarkedCandidate, next);
+    : rule !== "set" && assignsTuple(candidates, next);
 }
 
-/** A candidate with further numbers shows that the list is none. */
-function areTuples(candidates: readonly MarkedCandidate[], next: Json): boolean {
-  return candidates.every(
-    ({ value }) => !isJsonList(value) || areEquallyManyNumbers(contentsOf(value), contentsOf(next)),
-  );
+/** Not in case of doubt: a candidate with further numbers, or a possible shift, suggests a series. */
+function assignsTuple(candidates: readonly MarkedCandidate[], next: Json): boolean {
+  const [shown, contents] = [candidates.at(-1) as MarkedCandidate, contentsOf(next)];
+  if (!isNewTuple(shown, next) || mayBeShift(contentsOf(shown.value), contents)) return false;
+  return candidates.every(({ value }) => !isJsonList(value) || areEquallyManyNumbers(contentsOf(value), contents));
 }
 
 function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean {
