@@ -45,11 +45,20 @@ function knows(move: Write, other: Write): boolean {
   return without(other.adds, move.left).length === 0;
 }
 
-/** The elements that are on one side of `moved` in `wanted`, and on the other in `order`. */
+/**
+ * The elements that are on one side of `moved` in `wanted`, and on the other in `order`. Two sites may have merged concurrent insertions
+ * in different orders, of which only one can stay. Elements that have changed places although nobody has moved them tell nothing.
+ */
 function wronglyPassed(moved: Trace, wanted: readonly Trace[], order: readonly Trace[]): Trace[] {
   if (!order.includes(moved)) return [];
   const remaining = wanted.filter((trace) => elementOf(trace) !== undefined && order.includes(trace));
-  return remaining.filter((trace) => isBefore(moved, trace, wanted) !== isBefore(moved, trace, order));
+  const haveSwapped = (one: Trace, other: Trace): boolean =>
+    isBefore(one, other, wanted) !== isBefore(one, other, order);
+  const everMoved = new Set(wanted.map(movedBy));
+  const unmoved = remaining.filter((trace) => !everMoved.has(elementOf(trace)));
+  const isSteady = (trace: Trace): boolean =>
+    !unmoved.includes(trace) || !unmoved.some((other) => haveSwapped(trace, other));
+  return remaining.filter((trace) => haveSwapped(moved, trace) && isSteady(trace));
 }
 
 function isBefore(one: Trace, other: Trace, order: readonly Trace[]): boolean {

@@ -268,6 +268,12 @@ describe("a move", () => {
     ).toEqual(DROPPED);
   });
 
+  it("is not judged by elements that have changed places without a move", () => {
+    const late = write(2, [ofC], { left: [a, c, b, ofC] });
+    expect(violated([created, late], [sight(9, [b, a, c, ofC])])).toEqual([]);
+    expect(violated([created, late], [sight(9, [a, b, c, ofC])])).toEqual(DROPPED);
+  });
+
   it("is judged at each read that includes it", () => {
     const end = [sight(9, [c, a, b, ofC])];
     expect(violated([created, first], end, { sights: [sight(5, [a, b, c])] })).toEqual([]);
