@@ -89,7 +89,7 @@ describe.each<[string, Change[][]]>([
     const key = await diverged(writers);
     const before = await tracesOf(current, key);
     const written = await old.update(key, (value) => changed(value, change));
-    const all = [...new Set([...before, ...tracesIn(written.value)])].toSorted();
+    const all: string[] = [...new Set([...before, ...tracesIn(written.value)])].toSorted();
     expect([await tracesOf(current, key), await tracesOf(old, key)]).toEqual([all, all]);
     await current.update(key, (value) => changed(value, adding("d1")));
     expect(await tracesOf(current, key)).toEqual([...all, "d1"].toSorted());

@@ -50,10 +50,7 @@ function movedElements(versions: readonly VersionSequence[]): Placed[][] {
 /** A place is out of date if a version has seen it, and has the element elsewhere. All merges take the lowest of the others. */
 function lastPlaceOf(all: readonly Placed[], versions: readonly VersionSequence[]): Placed {
   const isLeft = ({ item, id }: Placed): boolean =>
-    all.some(
-      (other) =>
-        other.id !== id && coversAll((versions[other.version] as VersionSequence).clock, item.born),
-    );
+    all.some((other) => other.id !== id && coversAll((versions[other.version] as VersionSequence).clock, item.born));
   const rank = (each: Placed): string => `${Number(isLeft(each))}${Number(!isMoved(each.item))}${each.id}`;
   return all.reduce((best, each) => (each.id !== best.id && rank(each) < rank(best) ? each : best));
 }
