@@ -15,7 +15,7 @@ import { readWith } from "../codecs/rounded.js";
 import { strictText } from "../codecs/utf8.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../key.js";
-import { recentRead, recordOfCreation } from "../merging/recent-reads.js";
+import { recentRead, recordOfCreation, rememberState } from "../merging/recent-reads.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../read-result.js";
 import type { UpdateLines } from "../updating/update-line.js";
@@ -27,6 +27,8 @@ import type { DecideOptions, Document } from "./options.js";
 import { editedAlone } from "./refused-merge.js";
 import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
+
+const LIST_START = /* @__PURE__ */ "[".charCodeAt(0);
 
 /** One call on one key. */
 export class Editing<T> {
@@ -143,11 +145,17 @@ export class Editing<T> {
   async #create(value: Uint8Array, options: PutOptions): Promise<Written> {
     const { steps, key, deadline } = this;
     // A write may succeed where a read fails. Without a record, fewer of its parts merge, but none is lost.
-    const read = await this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
+    const readAny = (): Promise<ReadResult | undefined> =>
+      this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
+    const read = await readAny();
     const writing = writingOf(options, steps.options, JSON_TYPE);
     writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE }, options.idempotencyKey);
     writing.timeoutMs = deadline.left("write");
-    return writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
+    const written = writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
+    // The next save sends this version along, in case its owner lacks it. Otherwise an edit of a list would conflict with all others.
+    const after = value.includes(LIST_START) ? await readAny() : undefined;
+    if (after?.contextText === written.context) rememberState(written.context, after);
+    return written;
   }
 
   #save(bytes: Uint8Array, only: string | undefined, options: PutOptions): Promise<Edited> {

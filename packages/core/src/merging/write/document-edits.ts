@@ -12,7 +12,7 @@ import type { DocumentAction, OlderRelease } from "../../base/document-action.js
 import { editBytesMax } from "../../base/document-size.js";
 import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
-import { parseDot } from "../../versions/actor.js";
+import { compareDots, parseDot } from "../../versions/actor.js";
 import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { newestStamp } from "../../versions/key-state.js";
 import type { Operation } from "../../versions/operation.js";
@@ -129,7 +129,7 @@ class Editor {
     const isBlind = seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context));
     const expiry = isBlind ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, REPLACING));
-    const base = this.#seenBase();
+    const base = this.#seenBase() ?? this.#baseWithRivals();
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
     const { olderRelease } = argument;
@@ -292,6 +292,23 @@ class Editor {
     const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
     if (areCarried(others, text) && areCarried(read, text)) return undefined;
     return seen?.versions && this.#baseOf(seen.versions, seen.context);
+  }
+
+  /**
+   * For the context of a repeated write: its own version, and those that carry its rivals. They count as read only if they show
+   * exactly the value that the writer has, so that nothing passes for removed which the writer has not seen.
+   */
+  #baseWithRivals(): Base | undefined {
+    const { seen, versions } = this.input;
+    const [own] = valuesOf(seen?.versions ?? []);
+    if (seen?.versions === undefined || own === undefined) return undefined;
+    const isOfSameRead = ({ dot, clock }: Sibling): boolean =>
+      !seen.context.vector.covers(dot) && own.clock.with(dot).dominates(clock);
+    const rivals = valuesOf(versions).filter((each) => isOfSameRead(each) && areCarried([each], this.#options.text));
+    const all = [...seen.versions, ...rivals].sort((a, b) => compareDots(a.dot, b.dot));
+    if (rivals.length === 0 || !sameJson(this.#show(all)?.value, this.#show([own])?.value)) return undefined;
+    const vector = rivals.reduce((sum, { dot }) => sum.with(dot), seen.context.vector);
+    return { versions: all, replaces: { vector, stamp: seen.context.stamp } };
   }
 
   /** Siblings that are not JSON, or do not stem from `only`, were not shown. So they are not replaced. */

@@ -4,8 +4,9 @@ import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../../core/test/primitives.js";
 import { runApplications, TRACES_CHECKED } from "../../../src/applications/run.js";
 
-// In 98136, both attempts of a put that creates a list are edited before they meet.
-it.each([1, 2, 3, 4, 98_136])("seed %i keeps every trace, without an excuse", async (seed) => {
+// In 98136, both attempts of a put that creates a list are edited before they meet. In 120009, the save after such a put
+// reaches an owner that lacks it. In 120439, a save follows a retry beside an open conflict.
+it.each([1, 2, 98_136, 120_009, 120_439])("seed %i keeps every trace, without an excuse", async (seed) => {
   const { violations, excused, sometimes } = await runApplications(seed, { primitives });
   expect(violations).toEqual([]);
   expect(excused).toEqual({});
