@@ -1,5 +1,5 @@
 /** Finds the elements and lines that may be in conflict. Only what lies inside those may be hidden in a conflicting value. */
-import type { Write } from "./evidence.js";
+import { latestMs, type Write } from "./evidence.js";
 import { elementOf } from "./traces.js";
 
 /**
@@ -15,5 +15,15 @@ export function disputedElements(writes: readonly Write[]): Set<string> {
       if (changedVersions.has(version)) disputed.add(element);
       changedVersions.add(version);
     }
+  // A replacement that is still running may yet be attempted at another node. That attempt is concurrent with an edit of the first.
+  for (const running of writes) {
+    const replaced = new Set(running.removes.map(elementOf));
+    for (const trace of running.adds) {
+      const element = elementOf(trace);
+      const isEditedMeanwhile = (other: Write): boolean =>
+        other.removes.includes(trace) && other.startMs < latestMs(running);
+      if (element !== undefined && replaced.has(element) && writes.some(isEditedMeanwhile)) disputed.add(element);
+    }
+  }
   return disputed;
 }
