@@ -7,7 +7,6 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isLong } from "../../packages/core/test/counts.js";
 import { answersOf } from "./face/answers.js";
 import { commandsOf } from "./face/commands.js";
 import { typesOf } from "./face/types.js";
@@ -44,8 +43,7 @@ it("no exported name or type, flag, setting, route, field, exit code or metric o
   expect(gone).toEqual([]);
 });
 
-// The two builds of 0.1.0 have nearly the same programs.
-describe.each(releases.filter((release) => isLong || release !== "e6a9945"))("the programs of %s", (release) => {
+describe.each(releases)("the programs of %s", (release) => {
   const { programs } = useRelease(release);
   let cluster: LocalCluster;
   beforeAll(async () => {
