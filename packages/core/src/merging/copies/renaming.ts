@@ -29,7 +29,7 @@ import { sealAgain } from "./sealing-again.js";
 export interface Renamed {
   /** The version's clock in the new names. */
   readonly past: VersionVector;
-  /** Its record. It has no placeholders, so it is valid whatever dot and stamp the copy gets. */
+  /** The copy's record. It has no placeholders, so it does not depend on the copy's dot or stamp. */
   readonly changes: Uint8Array;
 }
 

@@ -35,7 +35,7 @@ export function withOldestJoined(
     return more.flat().reduce((items, item) => withItem(items, item, kind), longest);
   };
   const disputes = new Map([...open].map((place) => [place, joinedAt(place).map(renumbered)]));
-  // Nobody has written it, so it takes the oldest time, and is the last to be shown.
+  // No writer wrote the joined value. It gets the oldest rival's time, so that a merge prefers to show any other.
   return [{ ...(oldest[0] as Disputing), disputes }, ...others];
 }
 

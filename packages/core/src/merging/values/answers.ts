@@ -22,7 +22,7 @@ export function applyAnswers(draft: Json | undefined, answers: readonly Answer[]
   );
 }
 
-/** The value at `steps`; undefined if there is none. */
+/** Follows `steps` into the value. Returns undefined if the value lacks that path. */
 export function valueAt(value: Json | undefined, steps: readonly Step[]): Json | undefined {
   return steps.reduce((parent, step) => {
     if (typeof step === "string") return isJsonObject(parent) ? memberOf(parent, step) : undefined;

@@ -47,7 +47,7 @@ function knows(move: Write, other: Write): boolean {
 
 /**
  * The elements that are on one side of `moved` in `wanted`, and on the other in `order`. Two sites may have merged concurrent insertions
- * in different orders, of which only one can stay. Elements that have changed places although nobody has moved them tell nothing.
+ * in different orders, of which only one can stay. So the check skips elements that have swapped places without a move.
  */
 function wronglyPassed(moved: Trace, wanted: readonly Trace[], order: readonly Trace[]): Trace[] {
   if (!order.includes(moved)) return [];
