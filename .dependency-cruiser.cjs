@@ -160,7 +160,7 @@ module.exports = {
       name: "simulator-imports-only-core-and-store",
       comment: "except where it runs DynamoDB's door or the typed client, which need Node.js",
       severity: "error",
-      from: { path: "^packages/simulator/src/(?!retrying/|applications/)" },
+      from: { path: "^packages/simulator/src/(?!retrying/|applications/|administration/)" },
       to: { pathNot: "^packages/(simulator|core|store)/src" },
     },
     {

@@ -149,6 +149,7 @@ export class Call<T> implements Waiter {
 
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
+    if (message.kind === "send-again") return this.#sendAgain();
     // An owner that has just been cut off waits for the others at each step, before it asks a fallback.
     if (this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0)
       this.#member?.shun("slow");
@@ -189,6 +190,14 @@ export class Call<T> implements Waiter {
     this.fail(new TimeoutError(wait, timeoutMs, { effect: this.#effect() }));
   }
 
+  /** The caller has aborted. A member drops a change of a bucket that it has not made yet when the connection closes (I1140). */
+  abort(reason: unknown): void {
+    const { kind } = this.#message;
+    const isChange = !this.#settled && (kind === "client-set-bucket" || kind === "client-delete-bucket");
+    this.fail(reason);
+    if (isChange) this.#member?.close("a change of a bucket was aborted");
+  }
+
   /** Ends the call with an error, or with the caller's abort reason. Later answers are ignored. */
   fail(reason: unknown): void {
     if (this.#settled) return;
@@ -221,6 +230,16 @@ export class Call<T> implements Waiter {
       full ||= result === "full";
       this.#tried = [...this.#tried, member];
     }
+  }
+
+  /** The member has done nothing, and wants proof that this call still waits. Only that member accepts it. */
+  #sendAgain(): void {
+    if (this.#settled) return;
+    this.sentMs = this.dispatcher.nowMs();
+    this.#deadlineMs = Math.min(this.sentMs + this.asked.timeoutMs, this.latestMs - GRACE_MS);
+    const leftMs = this.#deadlineMs - this.sentMs;
+    const isSent = leftMs > 0 && this.#member?.request(this.#message, leftMs, this, this.asked.isUrgent) === "taken";
+    if (!isSent) this.resume();
   }
 
   #isTooEarly(member: Member): boolean {

@@ -260,7 +260,7 @@ export class ClientSession implements Dispatcher {
     let stop = (_reason: unknown): void => {};
     if (hedgeMs === undefined) {
       const call = this.start(asked, settle);
-      stop = (reason) => call.fail(reason);
+      stop = (reason) => call.abort(reason);
     } else stop = startHedged(this, asked, hedgeMs, settle);
   }
 

@@ -6,7 +6,7 @@ export { PlainStore } from "./adapters/plain-store.js";
 export { msOf } from "./buckets/durations.js";
 export { warnOfUnknown } from "./buckets/known-options.js";
 export { checkOptions } from "./buckets/option-check.js";
-export type { ClientOptions } from "./client-session.js";
+export { ClientSession, type ClientOptions } from "./client-session.js";
 export * from "./errors.js";
 export * from "./first-release.js";
 export * from "./first-release-probe.js";

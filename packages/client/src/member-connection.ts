@@ -308,6 +308,10 @@ export class MemberConnection {
     const waiter = this.#waiters.take(requestId);
     if (waiter === undefined) return;
     const line = this.#line;
+    if (message.kind === "send-again") {
+      const confirmation: Message = { ...message, kind: "sending-again" };
+      this.#frames.send(this.peer.clusterId, { requestId: 0, deadlineMs: 0, message: confirmation });
+    }
     line.answered(waiter.streamBytes, line.roundTripMs === 0 ? 0 : this.peer.clock.monotonicMs() - waiter.sentMs);
     this.peer.roundTripMs = line.roundTripMs;
     waiter.answered(message);

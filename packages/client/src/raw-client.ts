@@ -92,9 +92,13 @@ export class RawClient implements Transport {
    * @throws ValidationError for an invalid address, UnreachableError or TimeoutError if no seed answers.
    */
   static async connect(seeds: readonly Address[], options: ClientOptions = {}): Promise<RawClient> {
-    const { signal, timeoutMs, tls, token } = options;
-    const dialer = await dialerFor(seeds, tls, Boolean(token));
-    const session = new ClientSession(await createPrimitives(), dialer, options);
+    const dialer = await dialerFor(seeds, options.tls, Boolean(options.token));
+    return RawClient.over(new ClientSession(await createPrimitives(), dialer, options), options);
+  }
+
+  /** The second half of {@link connect}. The simulator gives the session sockets of its own. */
+  static async over(session: ClientSession, { signal, timeoutMs, tls }: ClientOptions = {}): Promise<RawClient> {
+    const { dialer } = session;
     try {
       signal?.throwIfAborted();
       await firstRing(session, timeoutMs, signal, tls === undefined && !dialer.hasUrls ? dialer.seeds : []);
@@ -249,7 +253,7 @@ export class RawClient implements Transport {
     );
   }
 
-  /** Safe to repeat: the same change results in the same configuration. */
+  /** Safe to repeat while the call lasts. A member makes no attempt after that (I1140). */
   async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketChangeProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);

@@ -18,6 +18,7 @@ export * from "./base/limits.js";
 export * from "./base/names.js";
 export * from "./base/pending-requests.js";
 export type * from "./base/primitives.js";
+export type * from "./base/requester.js";
 export * from "./base/quorum-arg.js";
 export * from "./base/rng.js";
 export * from "./base/trace.js";

@@ -1,4 +1,5 @@
 /** The deterministic simulator of Kvorum clusters: worlds, runs and checkers, for the command line and for tests. */
+export * from "./administration/run.js";
 export * from "./applications/run.js";
 export * from "./check/consistent/all.js";
 export * from "./check/consistent/calls.js";

@@ -18,11 +18,18 @@ export { peerSockets, webSockets } from "./node-sockets.js";
 export { warn } from "./node-warn.js";
 
 /** Test frameworks replace the globals, but not what a module has imported. Only the simulator and our own tests replace these. */
-export const realTime = { now: (): number => performance.now(), setTimeout, clearTimeout, setInterval, clearInterval };
+export const realTime = {
+  now: (): number => performance.now(),
+  setTimeout,
+  clearTimeout,
+  setInterval,
+  clearInterval,
+  setImmediate,
+};
 
 /** Calls `run` when the sockets that are ready have been read. */
 export function nextTurn(run: () => void): void {
-  setImmediate(run);
+  realTime.setImmediate(run);
 }
 
 /** Calls `run` when the current callback has returned, before any socket is read. */

@@ -16,6 +16,7 @@ import {
   type Outcome,
   type Transacted,
   type Primitives,
+  type Requester,
   type ClientWatched,
   type WatchQuery,
   Hangup,
@@ -244,14 +245,16 @@ export class NodeTransport implements Transport {
     const problem = bucketChangeProblem(change, api.bucketConfig(bucket).n);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
     return ownCopy(
-      await this.#changeBucket("client-set-bucket", options, (reply) => api.setBucketConfig(bucket, change, reply)),
+      await this.#changeBucket("client-set-bucket", options, (reply, requester) =>
+        api.setBucketConfig(bucket, change, reply, requester),
+      ),
     );
   }
 
   async deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
     checkBucket(bucket);
-    return this.#changeBucket("client-delete-bucket", options, (reply) =>
-      this.#options.api.deleteBucket(bucket, reply),
+    return this.#changeBucket("client-delete-bucket", options, (reply, requester) =>
+      this.#options.api.deleteBucket(bucket, reply, requester),
     );
   }
 
@@ -288,16 +291,17 @@ export class NodeTransport implements Transport {
     );
   }
 
-  /** The node takes no timeout for a change of a bucket, so the call's timeout is enforced here. */
+  /** The node takes no timeout for a change of a bucket, so the call's timeout is enforced here, and the node hears when it has ended. */
   #changeBucket(
     kind: "client-set-bucket" | "client-delete-bucket",
     options: CallOptions,
-    run: (reply: (outcome: Outcome<BucketConfig>) => void) => void,
+    run: (reply: (outcome: Outcome<BucketConfig>) => void, requester: Requester) => void,
   ): Promise<BucketConfig> {
-    const asked = this.#ask<BucketConfig>(options, (_, reply) => run(reply), { kind });
+    const hangup = new Hangup();
+    const asked = this.#ask<BucketConfig>(options, (_, reply) => run(reply, { hangup }), { kind });
     if (this.closed.aborted) return asked;
     const deadline = new Deadline(options.timeoutMs ?? this.#options.timeoutMs, { closed: this.closed });
-    return deadline.within("write", asked, { effect: "unknown" });
+    return deadline.within("write", asked, { effect: "unknown" }).finally(() => hangup.happen());
   }
 
   /** Sends one request to the node and returns its answer. The node itself watches the deadline. Reads may leave `request` out. */

@@ -1,5 +1,6 @@
 /** What the parts of a node and its doors use of access control. `node/access/access.ts` implements it. */
 import { fail, type Outcome } from "../base/failure.js";
+import type { Requester } from "../base/requester.js";
 import { everyone, type Authorizer, type Caller, type Credential } from "./rights.js";
 import type { TokenRecord } from "./token-record.js";
 
@@ -26,7 +27,11 @@ export interface AccessControl extends Authorizer {
   onQuorum: <T>(
     make: (done: Reply<T>) => void,
     reply: Reply<T>,
-    rules: { readonly isUrgent?: boolean; readonly novelty?: string | undefined },
+    rules: {
+      readonly isUrgent?: boolean;
+      readonly novelty?: string | undefined;
+      readonly requester?: Requester | undefined;
+    },
   ) => void;
   /** Whether this member may have missed a new token. The node sets this when it is composed. */
   seemsCutOff: () => boolean;
@@ -48,11 +53,15 @@ export interface AccessControl extends Authorizer {
 export interface TokenAdmin {
   /** All that can still be used, by name. */
   tokens(): readonly TokenRecord[];
-  addToken(token: Omit<TokenRecord, "createdAtMs" | "revokedAtMs" | "usedBy">, reply: Reply<TokenRecord>): void;
+  addToken(
+    token: Omit<TokenRecord, "createdAtMs" | "revokedAtMs" | "usedBy">,
+    reply: Reply<TokenRecord>,
+    requester?: Requester,
+  ): void;
   /** With which applications sign grants of this token; undefined if this node has no key to derive it from. */
   grantKeyOf(token: Pick<TokenRecord, "id" | "hash">): string | undefined;
   /** Revokes all tokens of this name, or the one with this id. Returns how many. */
-  revokeTokens(name: string, reply: Reply<number>): void;
+  revokeTokens(name: string, reply: Reply<number>, requester?: Requester): void;
 }
 
 const isOpen = (): Outcome<never> => fail("not-found", "this node keeps no tokens");

@@ -3,9 +3,10 @@ import { unreachable } from "../base/assert.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { bucketProblem } from "../base/names.js";
+import type { Requester } from "../base/requester.js";
 import type { IndexFilter } from "../ordering/index-values.js";
 import type { Link } from "../ports/network.js";
-import type { ClientBucketSaid, ClientRequest } from "../wire/client-messages.js";
+import type { ClientBucketSaid, ClientDeleteBucket, ClientRequest, ClientSetBucket } from "../wire/client-messages.js";
 import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
 import type { ClientFind } from "../wire/range-messages.js";
 import { listConflictsIn } from "./access/bucket-meant.js";
@@ -22,7 +23,7 @@ type Reply = (outcome: Outcome<Message>) => void;
 /** Answers once, with what the node says or with what is wrong with the request. A list of keys stops when the client hangs up. */
 export function serveClient(
   api: NodeApi,
-  request: ClientRequest,
+  request: Exclude<ClientRequest, ClientSetBucket | ClientDeleteBucket>,
   timeoutMs: number,
   reply: Reply,
   link?: Pick<Link, "hello" | "hangup">,
@@ -31,7 +32,6 @@ export function serveClient(
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
   const hangup = link?.hangup;
   const whileOpen = hangup && { isWanted: () => !hangup.hasHappened };
-  const bucketSaid = (config: BucketConfig): Message => settingsSaid(config, (link?.hello.process ?? 0) >= 4);
   switch (request.kind) {
     case "client-list": {
       const { bucket, prefix, limit, cursor } = request;
@@ -51,29 +51,43 @@ export function serveClient(
       return listConflictsIn(api, request, query, timeoutMs, answered(reply, conflictsListed));
     }
     case "client-bucket":
-      return api.readBucketConfig(request.bucket, timeoutMs, answered(reply, bucketSaid));
-    case "client-delete-bucket":
-      return api.deleteBucket(request.bucket, answered(reply, bucketSaid));
+      return api.readBucketConfig(
+        request.bucket,
+        timeoutMs,
+        answered(reply, (config) => settingsSaid(config, link)),
+      );
     case "client-puts":
       return api.putMany(request, timeoutMs, reply);
-    case "client-set-bucket": {
-      const { bucket, r, w, conflicts, ttl } = request;
-      const more = jsonObjectOf(request.more ?? "{}");
-      if (more === undefined) return reply(fail("bad-parameter", "the further settings are no JSON object"));
-      const change: BucketChange = {
-        ...more,
-        ...(r !== undefined && { r }),
-        ...(w !== undefined && { w }),
-        ...(conflicts !== undefined && { conflicts }),
-        ...(ttl !== undefined && { ttl }),
-      };
-      const wrong = bucketChangeProblem(change, api.bucketConfig(bucket).n);
-      if (wrong !== undefined) return reply(fail("bad-parameter", wrong));
-      return api.setBucketConfig(bucket, change, answered(reply, bucketSaid));
-    }
     default:
       unreachable(request);
   }
+}
+
+export function serveBucketChange(
+  api: NodeApi,
+  request: ClientSetBucket | ClientDeleteBucket,
+  requester: Requester,
+  link: Pick<Link, "hello">,
+  reply: Reply,
+): void {
+  const { bucket } = request;
+  const problem = problemOf(request);
+  if (problem !== undefined) return reply(fail("bad-parameter", problem));
+  const answer = answered(reply, (config: BucketConfig) => settingsSaid(config, link));
+  if (request.kind === "client-delete-bucket") return api.deleteBucket(bucket, answer, requester);
+  const { r, w, conflicts, ttl } = request;
+  const more = jsonObjectOf(request.more ?? "{}");
+  if (more === undefined) return reply(fail("bad-parameter", "the further settings are no JSON object"));
+  const change: BucketChange = {
+    ...more,
+    ...(r !== undefined && { r }),
+    ...(w !== undefined && { w }),
+    ...(conflicts !== undefined && { conflicts }),
+    ...(ttl !== undefined && { ttl }),
+  };
+  const wrong = bucketChangeProblem(change, api.bucketConfig(bucket).n);
+  if (wrong !== undefined) return reply(fail("bad-parameter", wrong));
+  api.setBucketConfig(bucket, change, answer, requester);
 }
 
 /** The lists that have values. They check their input themselves. */
@@ -147,9 +161,9 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
  * Programs pass the settings that they have read to `configure`, and a client before 0.4 would refuse `indexes` there.
  * A later client always gets the field, and so learns that this member knows indexes.
  */
-function settingsSaid(config: BucketConfig, knowsIndexes: boolean): ClientBucketSaid {
+function settingsSaid(config: BucketConfig, link: Pick<Link, "hello"> | undefined): ClientBucketSaid {
   const { n, r, w, conflicts, ttl, merge, changes, consistency, ordered } = config;
-  const indexes = knowsIndexes ? (config.indexes ?? null) : undefined;
+  const indexes = (link?.hello.process ?? 0) >= 4 ? (config.indexes ?? null) : undefined;
   return {
     kind: "client-bucket-said",
     n,

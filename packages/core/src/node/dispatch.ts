@@ -27,7 +27,7 @@ import type { NodeApi } from "./api/api.js";
 import type { Door } from "./api/request.js";
 import type { Cuts } from "./backups/cuts.js";
 import type { Boot } from "./boot/boot.js";
-import { serveClient, serveItems } from "./client-service.js";
+import { serveBucketChange, serveClient, serveItems } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
@@ -49,6 +49,7 @@ import { commandProblem } from "./requests/command-check.js";
 import type { Coordinator } from "./requests/coordinator.js";
 import { forProtocol1 } from "./requests/earlier-release.js";
 import { withFirstRecord } from "./requests/first-updates.js";
+import type { LateFrames } from "./requests/late-frames.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
@@ -75,6 +76,7 @@ export interface DispatcherOptions {
   readonly placements: Placements;
   readonly assignments: AssignmentTable;
   readonly fence: Fence;
+  readonly lateFrames: LateFrames;
   readonly replicaService: ReplicaService;
   readonly receiptService: ReceiptService;
   readonly journalCopies: JournalCopies;
@@ -127,10 +129,14 @@ export class Dispatcher {
       if (requestId !== 0) link.reply(requestId, link.protocol > 1 ? reply : forProtocol1(reply, this.#options.states));
     };
     let message = sent;
+    const late = this.#options.lateFrames.answerAtArrival(sent, link);
+    if (late !== undefined) return answer(late);
     if (link.hello.role === "client") {
       const passed = this.#clientGate.pass(sent, link);
       if ("ok" in passed) return answer(messageOf(passed));
       message = passed;
+      const stale = this.#options.lateFrames.answerAfterDeletion(message, link);
+      if (stale !== undefined) return answer(stale);
     }
     if (link.hello.role === "member") {
       this.#check(message);
@@ -148,7 +154,7 @@ export class Dispatcher {
   }
 
   #handle(message: MessageFor<"handler">, { requestId, deadlineMs }: Envelope, link: Link, answer: Answer): void {
-    const { environment, api, buckets, calls, membership, placements, rebalancing, notes } = this.#options;
+    const { environment, api, buckets, calls, membership, placements, rebalancing, notes, lateFrames } = this.#options;
     switch (message.kind) {
       case "fetch":
       case "digest":
@@ -256,6 +262,13 @@ export class Dispatcher {
         return this.#join(message, link, answer);
       case "ping":
         return answer({ kind: "pong" });
+      case "sending-again":
+        return lateFrames.confirm(message, link);
+      case "client-set-bucket":
+      case "client-delete-bucket":
+        return serveBucketChange(api, message, lateFrames.requesterOf(link, deadlineMs), link, (outcome) =>
+          answer(messageOf(outcome)),
+        );
       case "ring":
         return answer(
           link.isWebSocket === true

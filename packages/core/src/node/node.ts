@@ -8,6 +8,7 @@ import type { Sibling } from "../versions/sibling.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
+import type { Requester } from "../base/requester.js";
 import { run, sleep, wait, type Task } from "../base/task.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
@@ -28,6 +29,7 @@ import type { TableAdmin } from "./admin/table-admin.js";
 import type { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
+import type { Attempts } from "./api/attempts.js";
 import type { FindQuery, FoundPage, IndexView } from "./api/bucket-indexes.js";
 import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
@@ -65,6 +67,7 @@ const SEED_CHECK_MS = 10_000;
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
+  readonly attempts: Attempts;
   readonly doorReports: DoorReports;
   readonly valueHistory: MembersHistory;
   readonly names: WriteNames;
@@ -97,6 +100,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const parts = new NodeParts(options);
     const requests = composeRequests(parts, () => this.#refusal());
     this.self = parts.environment.self;
+    this.attempts = parts.attempts;
     this.streams = parts.streams;
     this.names = new WriteNames(parts.environment.primitives, parts.releases);
     this.cuts = parts.backups.cuts;
@@ -371,12 +375,17 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.whenCaughtUp(() => reply(ok(this.bucketConfig(bucket))), timeoutMs / 2);
   }
 
-  setBucketConfig(bucket: string, config: api.BucketChange, reply: api.Reply<api.BucketConfig>): void {
-    this.#admin.requests.take(this.#admin.bucketAdmin.set(bucket, config), reply, "unknown");
+  setBucketConfig(
+    bucket: string,
+    config: api.BucketChange,
+    reply: api.Reply<api.BucketConfig>,
+    requester?: Requester,
+  ): void {
+    this.#admin.requests.take(this.#admin.bucketAdmin.set(bucket, config, requester), reply, "unknown");
   }
 
-  deleteBucket(bucket: string, reply: api.Reply<api.BucketConfig>): void {
-    this.#admin.requests.take(this.#admin.bucketAdmin.delete(bucket), reply, "unknown");
+  deleteBucket(bucket: string, reply: api.Reply<api.BucketConfig>, requester?: Requester): void {
+    this.#admin.requests.take(this.#admin.bucketAdmin.delete(bucket, requester), reply, "unknown");
   }
 
   explain(id: Uint8Array, timeoutMs: number, reply: api.Reply<api.Explanation>): void {
@@ -407,16 +416,16 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#admin.requests.run(this.#admin.membershipAdmin.plan(change), reply);
   }
 
-  leave(name: string, reply: api.Reply<api.ChangeView>): void {
-    this.#admin.requests.change(this.#admin.membershipAdmin.leave(name), reply);
+  leave(name: string, reply: api.Reply<api.ChangeView>, requester?: Requester): void {
+    this.#admin.requests.change(this.#admin.membershipAdmin.leave(name, requester), reply);
   }
 
-  cancelLeave(name: string, reply: api.Reply<api.StayView>): void {
-    this.#admin.requests.change(this.#admin.membershipAdmin.cancelLeave(name), reply);
+  cancelLeave(name: string, reply: api.Reply<api.StayView>, requester?: Requester): void {
+    this.#admin.requests.change(this.#admin.membershipAdmin.cancelLeave(name, requester), reply);
   }
 
-  remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>): void {
-    this.#admin.requests.change(this.#admin.membershipAdmin.remove(name, flags), reply);
+  remove(name: string, flags: api.RemovalFlags, reply: api.Reply<api.RemovalView>, requester?: Requester): void {
+    this.#admin.requests.change(this.#admin.membershipAdmin.remove(name, flags, requester), reply);
   }
 
   cluster(): api.ClusterView {
@@ -440,7 +449,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   knowsBucket(bucket: string): boolean {
     const { buckets, stats } = this.#parts;
-    return buckets.configured().includes(bucket) || stats.liveByBucket(() => true).has(bucket);
+    return buckets.isConfigured(bucket) || stats.liveByBucket(() => true).has(bucket);
   }
 
   isCaughtUp(): boolean {

@@ -30,8 +30,6 @@ export interface OperationTag {
   readonly ageMs?: number | undefined;
   /** The write's name on the other side of the upgrade from 0.2. Only a node sets it. */
   readonly alias?: Pick<OperationTag, "id" | "check"> | undefined;
-  /** Its id if the bucket were consistent instead of available, or the reverse. It stays at the node that took the request. */
-  readonly idInOtherKind?: (() => Uint8Array) | undefined;
 }
 
 /** As `changes` of a write: the version gets no change record, not even from the coordinator. */

@@ -20,7 +20,7 @@ export interface FindReceipts {
   readonly id: Uint8Array;
   readonly of: ReceiptKind;
   readonly ids: readonly Uint8Array[];
-  /** The deletion of a register's bucket. A later state is not searched, so that each receipt in the reply is final. */
+  /** Only from members of release 0.4: the deletion of a register's bucket. A later state is not searched, so that each receipt in the reply is final. */
   readonly deletedAt?: Stamp | undefined;
 }
 

@@ -1,6 +1,7 @@
-/** How a client finds the owners of a key, and learns whether one of them is alive. */
+/** How a client finds the owners of a key, learns whether one of them is alive, and shows that it still waits. */
+import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "./codec-parts.js";
-import { BASE_PROTOCOL, clientRequest, reply } from "./descriptor.js";
+import { BASE_PROTOCOL, clientRequest, reply, unserved } from "./descriptor.js";
 
 /** Asks for the owners of all partitions, so that a client can send requests directly to a replica. */
 export interface AskRing {
@@ -30,6 +31,30 @@ export interface Pong {
    */
   readonly lastRead?: number | undefined;
 }
+
+/** A moment at a member. Only that member can interpret it. */
+export interface Moment {
+  /** On its monotonic clock; 0 if the time does not matter. */
+  readonly atMs: number;
+  readonly deletionsHeard: number;
+}
+
+/** Nothing was done, because the request may be older than it looks (decision 89). Only for clients of protocol 5. */
+export interface SendAgain extends Moment {
+  readonly kind: "send-again";
+}
+
+/** The client's reaction, which gets no answer: all its further frames on this connection were sent after that moment. */
+export interface SendingAgain extends Moment {
+  readonly kind: "sending-again";
+}
+
+function writeMoment(writer: Writer, { atMs, deletionsHeard }: Moment): void {
+  writer.uvarint(atMs);
+  writer.uvarint(deletionsHeard);
+}
+
+const readMoment = (reader: Reader): Moment => ({ atMs: reader.uvarint(), deletionsHeard: reader.uvarint() });
 
 export const routingMessages = {
   ring: clientRequest<AskRing>({
@@ -78,5 +103,21 @@ export const routingMessages = {
       if (lastRead !== undefined) writer.u32(lastRead);
     },
     read: (reader) => (reader.remaining === 0 ? { kind: "pong" } : { kind: "pong", lastRead: reader.u32() }),
+  }),
+  "send-again": unserved<SendAgain>({
+    number: 114,
+    protocol: 5,
+    size: "small",
+    write: writeMoment,
+    read: (reader) => ({ kind: "send-again", ...readMoment(reader) }),
+  }),
+  "sending-again": clientRequest<SendingAgain>({
+    number: 115,
+    protocol: 5,
+    size: "small",
+    carries: "no-state",
+    needs: "credential",
+    write: writeMoment,
+    read: (reader) => ({ kind: "sending-again", ...readMoment(reader) }),
   }),
 };

@@ -50,7 +50,9 @@ function collect(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Arr
     stop();
     exchange.connection.expects(false);
     exchange.inTurn(length, () =>
-      done(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks.splice(0), length)),
+      exchange.afterBody(() =>
+        done(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks.splice(0), length)),
+      ),
     );
   };
   const onClose = (): void => {

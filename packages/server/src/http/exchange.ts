@@ -2,6 +2,7 @@
 import { randomInt } from "node:crypto";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { pipeline, type Readable } from "node:stream";
+import type { NodeApi, Requester } from "@kvorum/core";
 import type { Operation } from "../observability/metrics/node-metrics.js";
 import { isTooLate, requestQueue, WAITED_TOO_LONG, type Waiter } from "../request-queue.js";
 import type { Connection } from "./connections.js";
@@ -123,6 +124,26 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
   /** How long its client is willing to wait. */
   get timeoutMs(): number {
     return this.door.limits.requestTimeoutMs;
+  }
+
+  get requester(): Requester {
+    return { arrivedAtMs: this.#startedMs, hangup: this.connection.hangup };
+  }
+
+  /** Runs `step` of a request that may write, unless its call may have ended while the process was paused (I1142). */
+  unlessLate({ attempts }: Pick<NodeApi, "attempts">, step: () => void): void {
+    let isWaiting = false;
+    attempts.screenWrite(this.requester, (refusal) => {
+      if (refusal?.ok === false) this.fail({ ...refusal.failure, code: "overloaded" });
+      else if (isWaiting) this.run(step);
+      else step();
+    });
+    isWaiting = true;
+  }
+
+  /** Runs `step`, which is the rest of a request whose body has arrived after its head. */
+  afterBody(step: () => void): void {
+    step();
   }
 
   /** Runs the handler now, or after a wait in the request queue. Health checks and other requests that are not measured never wait. */

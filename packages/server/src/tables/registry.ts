@@ -15,6 +15,7 @@ import type {
   Ran,
   RegisterOperation,
   Reply,
+  Requester,
   TableBucket,
 } from "@kvorum/core";
 import { DynamoError } from "../dynamodb/errors.js";
@@ -36,6 +37,8 @@ export interface Errand {
   readonly deadlineAtMs: number;
   /** If it returns a failure, the request ends with that before its deadline. */
   readonly obstacle?: (() => Failure | undefined) | undefined;
+  /** A change is not decided once its requester has given up (I1140). */
+  readonly requester?: Requester | undefined;
 }
 
 export interface RegistryOptions {
@@ -58,6 +61,7 @@ interface Change {
   readonly operation: OperationName;
   readonly listedId: string;
   readonly isRetry: boolean;
+  readonly requester: Requester | undefined;
   /** Of the first attempt, on the monotonic clock. */
   readonly beganAtMs: number;
   mayBeDecided: boolean;
@@ -86,6 +90,9 @@ const PASSING: readonly FailureCode[] = [
  */
 const SPARE_ROOM = "A".repeat(96);
 
+/** No further try can help. */
+class TooLate extends NodeFailure {}
+
 export class Registry {
   readonly #options: RegistryOptions;
   readonly #cluster: string;
@@ -108,9 +115,17 @@ export class Registry {
    * may run several times. It may throw to refuse, or return its argument to change nothing.
    */
   async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Omit<Answer, "refusal">> {
-    const { name: operation = newName(), listedId = randomUUID(), ageMs } = errand;
+    const { name: operation = newName(), listedId = randomUUID(), ageMs, requester } = errand;
     const beganAtMs = this.#options.clock.monotonicMs() - (ageMs ?? 0);
-    const change: Change = { name, operation, listedId, isRetry: ageMs !== undefined, beganAtMs, mayBeDecided: false };
+    const change: Change = {
+      name,
+      operation,
+      listedId,
+      isRetry: ageMs !== undefined,
+      requester,
+      beganAtMs,
+      mayBeDecided: false,
+    };
     try {
       const answer = await this.#held(errand, () => this.#unpaused(errand, () => this.#try(change, edit)));
       if (answer.refusal !== undefined) throw new DynamoError(answer.refusal.type, answer.refusal.message);
@@ -160,6 +175,8 @@ export class Registry {
     const answer = { table, deletedIndexes };
     // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
     if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
+    const late = this.#options.node.attempts.refusalOfChange(change.requester);
+    if (late?.ok === false) throw new TooLate(late.failure);
     const { ballot } = await this.#decide(change, stored, next, answer).catch((error: unknown) => {
       change.mayBeDecided ||= error instanceof NodeFailure && error.problem.effect === "unknown";
       throw error;
@@ -316,7 +333,7 @@ function newName(): OperationName {
 }
 
 function isPassing(error: unknown): boolean {
-  return error instanceof NodeFailure && PASSING.includes(error.problem.code);
+  return error instanceof NodeFailure && !(error instanceof TooLate) && PASSING.includes(error.problem.code);
 }
 
 /** A client does better to ask another member than to wait for the disk. But a change that is decided has to wait. */

@@ -1,6 +1,7 @@
 /** Parses the command line of the simulator. */
 import { parseArgs } from "node:util";
 import { LARGE_NODES_MIN, NODES_MAX, allPlants, type Plant, type Retried, retriedKinds } from "@kvorum/simulator";
+import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 
 export interface Arguments {
   readonly mode: "help" | "plants" | "excuses" | "scenarios" | "replay" | "story" | "shrink" | "seeds";
@@ -28,10 +29,8 @@ export interface Arguments {
   readonly longOutages: boolean;
   /** Whether each run has long outages and a lull. */
   readonly lull: boolean;
-  /** Each run has several linked clusters. */
-  readonly links: boolean;
-  /** Each run has four of the applications and their oracle. */
-  readonly applications: boolean;
+  /** The flag of a kind of run that has a world of its own, and no script. */
+  readonly world: OwnWorld | undefined;
   readonly workers: number;
   /** The file that `--shrink` has saved. */
   readonly replay: string;
@@ -65,6 +64,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
   --applications   in each run, four of ten applications use the typed client, and nothing may be lost, doubled or needlessly hidden; limited like --links
+  --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -94,8 +94,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     retrying: retriedIn(values),
     longOutages: values["long-outages"],
     lull: values.lull,
-    links: aloneIn(values, "links"),
-    applications: aloneIn(values, "applications"),
+    world: worldIn(values),
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -112,7 +111,9 @@ function modeOf(values: ReturnType<typeof parse>["values"]): Arguments["mode"] {
   return values.shrink ? "shrink" : "story";
 }
 
-function aloneIn(values: ReturnType<typeof parse>["values"], kind: "links" | "applications"): boolean {
+function worldIn(values: ReturnType<typeof parse>["values"]): OwnWorld | undefined {
+  const kinds = Object.keys(ownWorlds) as OwnWorld[];
+  const kind = kinds.findLast((name) => values[name]);
   const others = [
     "shrink",
     "replay",
@@ -123,11 +124,11 @@ function aloneIn(values: ReturnType<typeof parse>["values"], kind: "links" | "ap
     "retrying",
     "long-outages",
     "lull",
-    "links",
+    ...kinds,
   ] as const;
   const other = others.find((name) => name !== kind && (values[name] ?? false) !== false);
-  if (values[kind] && other !== undefined) throw new UsageError(`--${kind} excludes --${other}`);
-  return values[kind];
+  if (kind !== undefined && other !== undefined) throw new UsageError(`--${kind} excludes --${other}`);
+  return kind;
 }
 
 function retriedIn({
@@ -172,6 +173,7 @@ function parse(argv: readonly string[]) {
         lull: { type: "boolean", default: false },
         links: { type: "boolean", default: false },
         applications: { type: "boolean", default: false },
+        administration: { type: "boolean", default: false },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

@@ -16,8 +16,6 @@ import {
   SCENARIO_SEEDS,
   QUESTIONS_OPEN,
   run,
-  runApplications,
-  runLinked,
   scenarios,
   shrink,
   Story,
@@ -30,6 +28,7 @@ import {
 } from "@kvorum/simulator";
 import type { ExcuseName, Played, RunConfig, RunSummary, Scenario, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
+import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 import { runSeeds } from "./pool.js";
 import { jsonReport, textReport, type Spent } from "./report.js";
 import { Totals } from "./totals.js";
@@ -53,7 +52,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "scenarios":
       return playAll(given);
     case "story":
-      return tell(given, given.links || given.applications ? undefined : scriptOf(given));
+      return tell(given, given.world ?? scriptOf(given));
     case "replay":
       return tell(given, decodeSavedRun(readFileSync(given.replay, "utf8")).script);
     case "shrink":
@@ -77,8 +76,8 @@ function listExcuses(isJson: boolean): void {
   console.log(isJson ? JSON.stringify(list) : lines.join("\n"));
 }
 
-/** Runs one script, or without one a seed of linked sites or of the applications, and prints its events as they happen. */
-async function tell(given: Arguments, script: Script | undefined): Promise<number> {
+/** Runs one script, or a seed of a world of its own, and prints its events as they happen. */
+async function tell(given: Arguments, script: Script | OwnWorld): Promise<number> {
   const primitives = await createPrimitives();
   const before = spending();
   const story = new Story((line) => console.log(line), {
@@ -86,13 +85,14 @@ async function tell(given: Arguments, script: Script | undefined): Promise<numbe
     hasFlushes: given.verbose,
     key: given.key,
   });
-  if (!given.json && script !== undefined) {
+  if (!given.json && typeof script !== "string") {
     console.log(`seed ${script.seed}: ${JSON.stringify(script.config)}`);
     for (const planned of script.plan.faults) console.log(`  planned: ${JSON.stringify(planned)}`);
   }
   const options = { primitives, plants: planted(given.plant), ...(!given.json && { story }) };
-  const runSeed = given.applications ? runApplications : runLinked;
-  const result = await (script === undefined ? runSeed(given.first, options) : run(script, options));
+  const result = await (typeof script === "string"
+    ? ownWorlds[script].run(given.first, options)
+    : run(script, options));
   const totals = new Totals(given.plant, optionsOf(given));
   totals.add(result);
   return finish(totals, given, before());
@@ -128,8 +128,7 @@ async function runMany(given: Arguments): Promise<number> {
   await runSeeds({
     plants: [...planted(given.plant)],
     given: configOf(given),
-    links: given.links,
-    applications: given.applications,
+    world: given.world,
     workers: given.workers,
     first: given.first,
     wants: (count) => (endsAt === undefined ? count < given.seeds : Date.now() < endsAt),
@@ -156,11 +155,11 @@ async function playAll(given: Arguments): Promise<number> {
 /** Plays the selected scenarios; with `aims`, only those written for the injected bug. */
 async function playScenarios(
   totals: Totals,
-  { plant, scenario, json, links, trace }: Arguments,
+  { plant, scenario, json, world, trace }: Arguments,
   aims?: (scenario: Scenario) => readonly Plant[],
 ): Promise<void> {
   const primitives = await createPrimitives();
-  const wanted = scenarios.filter(({ name }) => !links && name.includes(scenario));
+  const wanted = scenarios.filter(({ name }) => world !== "links" && name.includes(scenario));
   const add = (name: string, playWith: (excused: Tally<ExcuseName>) => Played): void => {
     const excused = new Tally<ExcuseName>();
     const played = playWith(excused);
@@ -202,7 +201,7 @@ function configOf({ nodes, erring, contending, ordering, retrying, longOutages, 
 }
 
 function optionsOf(given: Arguments): string[] {
-  const { nodes, erring, contending, ordering, retrying, longOutages, lull, links, applications } = given;
+  const { nodes, erring, contending, ordering, retrying, longOutages, lull, world } = given;
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
@@ -211,8 +210,7 @@ function optionsOf(given: Arguments): string[] {
     erring && "--erring",
     longOutages && "--long-outages",
     lull && "--lull",
-    links && "--links",
-    applications && "--applications",
+    world !== undefined && `--${world}`,
   ];
   return options.filter((option) => option !== false);
 }

@@ -28,11 +28,11 @@ class Pool {
     readonly resolve: () => void,
     readonly reject: (error: unknown) => void,
   ) {
-    const { workers, plants, given, links, applications } = options;
+    const { workers, plants, given, world } = options;
     const url = new URL("worker.js", import.meta.url);
     this.#workers = Array.from(
       { length: workers },
-      () => new Worker(url, { workerData: { plants, given, links, applications } satisfies WorkerSetup }),
+      () => new Worker(url, { workerData: { plants, given, world } satisfies WorkerSetup }),
     );
     for (const worker of this.#workers) {
       worker.on("error", (error) => this.#end(() => reject(error)));

@@ -1,7 +1,8 @@
 /** Sums up many runs: counts, violations, one digest, and whether the runs were hard enough to prove anything. */
 import { createHash } from "node:crypto";
-import { applicationEvents, families, linkedEvents, rarePaths } from "@kvorum/simulator";
+import { families, rarePaths } from "@kvorum/simulator";
 import type { Played, RunResult, RunSummary } from "@kvorum/simulator";
+import { ownWorlds } from "./own-worlds.js";
 
 export interface FoundViolation {
   readonly seed: number;
@@ -20,8 +21,6 @@ const SEEDS_FOR_PROOF = 200;
 const ACKNOWLEDGED_MIN = 200;
 /** After this many seeds every rare path should have been taken; if not, the runs have become too tame. */
 const SEEDS_FOR_RARE_PATHS = 2_000;
-/** What the runs of these options must have met. */
-const EVENTS: Record<string, readonly string[]> = { "--links": linkedEvents, "--applications": applicationEvents };
 
 export class Totals {
   seeds = 0;
@@ -95,7 +94,7 @@ export class Totals {
   /** Why these runs prove nothing: a fault without effect, or too few acknowledged writes. Always empty below 200 seeds. */
   get void(): string[] {
     if (this.seeds < SEEDS_FOR_PROOF) return [];
-    const events = this.options.map((option) => EVENTS[option]).find(Boolean);
+    const events = Object.entries(ownWorlds).find(([name]) => this.options.includes(`--${name}`))?.[1].events;
     if (events !== undefined)
       return events.flatMap((each) => (this.faults.has(each) || this.sometimes.has(each) ? [] : `never once: ${each}`));
     const reasons = [...this.#enabled].filter((kind) => !this.faults.has(kind)).map((kind) => `no ${kind} ever bit`);

@@ -2,23 +2,23 @@
 import { on } from "node:events";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { createPrimitives } from "@kvorum/client/internal";
-import { drawScript, run, runApplications, runLinked, type RunConfig, type Plant } from "@kvorum/simulator";
+import { drawScript, run, type RunConfig, type Plant } from "@kvorum/simulator";
+import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 
 export interface WorkerSetup {
   readonly plants: readonly Plant[];
   /** The part of the configuration that is fixed on the command line instead of drawn. */
   readonly given: Partial<RunConfig>;
-  readonly links: boolean;
-  readonly applications: boolean;
+  readonly world: OwnWorld | undefined;
 }
 
-const { plants, given, links, applications } = workerData as WorkerSetup;
+const { plants, given, world } = workerData as WorkerSetup;
 const primitives = await createPrimitives();
 const options = { primitives, plants: new Set(plants) };
 for await (const [seed] of on(parentPort as MessagePort, "message") as AsyncIterable<[number]>) {
   try {
-    if (applications) parentPort?.postMessage(await runApplications(seed, options));
-    else parentPort?.postMessage(links ? runLinked(seed, options) : await run(drawScript(seed, given), options));
+    const running = world === undefined ? run(drawScript(seed, given), options) : ownWorlds[world].run(seed, options);
+    parentPort?.postMessage(await running);
   } catch (error) {
     // An exception of the simulator itself is not a finding. Name the seed, so that it can be debugged.
     throw new Error(`seed ${seed} broke the simulation`, { cause: error });

@@ -19,6 +19,7 @@ export function inVirtualTime(
   return seeded(seed, async () => {
     const timers = Object.entries({
       setTimeout: (run: () => void, delayMs: number) => ({ cancel: timeline.after(delayMs, run) }),
+      setImmediate: (run: () => void) => void timeline.after(0, run),
       clearTimeout: (timer?: { cancel: () => void }) => timer?.cancel(),
       // The client's only interval keeps its process alive.
       setInterval: () => 0,

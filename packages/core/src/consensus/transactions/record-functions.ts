@@ -5,6 +5,7 @@
  * A record expires only to free its room. So while its expiry is in doubt, it counts as kept.
  */
 import { equalBytes } from "../../base/bytes.js";
+import { stampMs } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { READ } from "../functions.js";
 import type { Occasion, RegisterFunction, Step } from "../operation.js";
@@ -31,9 +32,11 @@ export const BEGIN: RegisterFunction<Proposal> = {
   apply(content, proposal, occasion) {
     const earlier = recordIn(occasion.primitives.text, content);
     if (earlier !== undefined && (earlier.state !== "aborted" || earlier.request !== proposal.request)) return SHOWN;
-    const begunAtMs = Math.floor(occasion.nowMs);
+    const nowMs = Math.floor(occasion.nowMs);
+    // The stamp exceeds every known deletion of a bucket, also if this clock is behind (I1145).
+    const begunAtMs = Math.max(nowMs, stampMs(occasion.stamp));
     const attempts = (earlier?.attempts ?? 0) + 1;
-    const times = { attempts, firstAtMs: earlier?.firstAtMs ?? begunAtMs, begunAtMs };
+    const times = { attempts, firstAtMs: earlier?.firstAtMs ?? nowMs, begunAtMs };
     const step = stored({ ...proposal, ...UNDECIDED, begun: occasion.ballot, ...times }, occasion);
     return { ...step, result: step.next?.value?.bytes };
   },

@@ -38,7 +38,7 @@ export interface TransactionRecord extends Proposal, Decision {
   readonly begun: Ballot;
   /** The number of attempts so far. */
   readonly attempts: number;
-  /** When the first and the current attempt began, in milliseconds since the epoch. They decide who gives way, never what is true. */
+  /** When the first and the current attempt began, in milliseconds since the epoch. They decide who gives way, and whether a deletion came later. */
   readonly firstAtMs: number;
   readonly begunAtMs: number;
 }

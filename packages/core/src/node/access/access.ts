@@ -15,6 +15,7 @@ import { limits } from "../../base/limits.js";
 import { operands } from "../../base/shell.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
+import type { Requester } from "../../base/requester.js";
 import { ThrottledLog, type Log } from "../../ports/log.js";
 import type { Certified, Remote } from "../../wire/handshake.js";
 import type { Hello } from "../../wire/messages.js";
@@ -221,9 +222,10 @@ export class Access implements AccessControl, TokenAdmin {
     return usable.sort((a, b) => (a.name === b.name ? a.createdAtMs - b.createdAtMs : a.name < b.name ? -1 : 1));
   }
 
-  addToken(token: NewToken, reply: Reply<TokenRecord>): void {
+  addToken(token: NewToken, reply: Reply<TokenRecord>, requester?: Requester): void {
     this.onQuorum((done) => this.addOwnToken(token, done), reply, {
       novelty: token.grants === true ? "grants" : undefined,
+      requester,
     });
   }
 
@@ -244,8 +246,8 @@ export class Access implements AccessControl, TokenAdmin {
   }
 
   /** Without a majority the caller gets an error, but the members that can be reached refuse the token all the same. */
-  revokeTokens(name: string, reply: Reply<number>): void {
-    this.onQuorum((done) => this.#revoke(name, done), reply, { isUrgent: true });
+  revokeTokens(name: string, reply: Reply<number>, requester?: Requester): void {
+    this.onQuorum((done) => this.#revoke(name, done), reply, { isUrgent: true, requester });
   }
 
   #revoke(name: string, reply: Reply<number>): void {

@@ -38,16 +38,7 @@ export class WriteNames implements Names {
     // Where a program gives no context, the command line says `current`.
     const checked = isPlain(put) && isCurrentContext(put.context) ? { ...put, context: NOTHING } : put;
     const sent = operationTag(primitives, idempotencyKey, checked, attempt);
-    let tag = this.#tagOf(token, put, sent);
-    if (token !== "" && tag.maybeRetry) {
-      const maskedBytes = isPlain(put) ? OPERATION_ID_BYTES : OPERATION_CLIENT_BYTES;
-      tag = {
-        id: tag.id,
-        check: tag.check,
-        maybeRetry: true,
-        idInOtherKind: () => this.#idOf(token, sent.id, maskedBytes),
-      };
-    }
+    const tag = this.#tagOf(token, put, sent);
     const former = (): OperationTag => formerTagOfKey(primitives, token, put, idempotencyKey);
     return { ...put, operation: isPlain(put) ? underBothNames(releases, put, tag, former) : tag };
   }

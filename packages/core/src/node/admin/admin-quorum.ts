@@ -7,11 +7,13 @@ import { Writer } from "../../base/bytes.js";
 import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, stampAt, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
+import type { Requester } from "../../base/requester.js";
 import type { Scope } from "../../base/scope.js";
 import { first, sleep, waitFor, type Task } from "../../base/task.js";
 import { encodeGossip } from "../../gossip/codec.js";
 import { isAhead, type Ack } from "../../gossip/messages.js";
 import { majority } from "../../quorum/needed.js";
+import type { Attempts } from "../api/attempts.js";
 import type { Environment } from "../environment.js";
 import { isWhole } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/fact-store.js";
@@ -29,9 +31,12 @@ export interface AdminQuorumOptions {
   readonly membership: Membership;
   readonly releases: Pick<Releases, "protocolOf">;
   readonly storage: Pick<WatchedStorage, "stalledMs">;
+  readonly attempts: Pick<Attempts, "refusalOfChange">;
 }
 
 export interface ChangeRules {
+  /** Undefined for a change that the node makes of its own accord. */
+  readonly requester?: Requester | undefined;
   /** Of which members a majority is needed. By default, all. */
   readonly counts?: (name: string) => boolean;
   /** Make the change also without a majority, and report that it is not certain. */
@@ -98,7 +103,10 @@ export class AdminQuorum {
     options.facts.watchAcks((from, ack) => this.#partners.get(from)?.acks?.push(ack));
   }
 
-  /** `make` begins when a majority has been heard. It checks the change, and ends when its facts are on this member's disk. */
+  /**
+   * `make` begins when a majority has been heard, unless the requester has given up by then. It checks the change, and ends when
+   * its facts are on this member's disk. If it waits before it publishes them, it must ask {@link lateRefusal} again.
+   */
   *change<T>(make: Task<Outcome<T>>, rules: ChangeRules = {}): Task<Outcome<T>> {
     const { environment, scope } = this.#options;
     if (environment.injectedBugs.has("admin-change-on-one-disk")) return yield* make;
@@ -111,6 +119,8 @@ export class AdminQuorum {
 
     const refusal = novelty === undefined ? undefined : yield* this.releaseRefusal(novelty);
     if (refusal !== undefined) return refusal;
+    const late = this.lateRefusal(rules.requester);
+    if (late !== undefined) return late;
 
     // A write cannot be taken back, so `make` is a task of its own, and goes on when a hanging disk does.
     const made = waitFor<Outcome<T>>(undefined, (done) => void scope.start(make, done));
@@ -119,6 +129,10 @@ export class AdminQuorum {
 
     const after = yield* this.#hear("a majority to store the change", counts, everyMember);
     return after.received >= after.needed ? outcome : notMet(after, "unknown");
+  }
+
+  lateRefusal(requester: Requester | undefined): Outcome<never> | undefined {
+    return this.#options.attempts.refusalOfChange(requester);
   }
 
   /**

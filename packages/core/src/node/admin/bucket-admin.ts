@@ -2,6 +2,7 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { bucketCommand, isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import type { Requester } from "../../base/requester.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
@@ -43,26 +44,30 @@ export class BucketAdmin {
     this.#options = options;
   }
 
-  *set(bucket: string, change: BucketChange): Task<Outcome<BucketConfig>> {
+  *set(bucket: string, change: BucketChange, requester?: Requester): Task<Outcome<BucketConfig>> {
     const { quorum, buckets } = this.#options;
     if (isTableBucket(bucket)) return ofTable(bucket, "UpdateTable");
-    const outcome = yield* quorum.change(this.#set(bucket, change));
+    const outcome = yield* quorum.change(this.#set(bucket, change, requester), { requester });
     return outcome.ok ? ok(buckets.config(bucket)) : outcome;
   }
 
-  *#set(bucket: string, change: BucketChange): Task<Outcome<true>> {
+  *#set(bucket: string, change: BucketChange, requester?: Requester): Task<Outcome<true>> {
     const { buckets, linkFacts } = this.#options;
     const refusal = changeRefusal(bucket, linkFacts.of(bucket), alteredBy(change, buckets.config(bucket)));
-    return refusal ?? (yield* this.apply(bucket, change));
+    return refusal ?? (yield* this.apply(bucket, change, requester));
   }
 
   /** The step of {@link set} on this member, without regard to the bucket's links. */
-  *apply(bucket: string, change: BucketChange): Task<Outcome<true>> {
+  *apply(bucket: string, change: BucketChange, requester?: Requester): Task<Outcome<true>> {
+    const { buckets, quorum } = this.#options;
     const refusal =
       this.#kindRefusal(bucket, change) ??
       (yield* this.#indexesRefusal(bucket, change)) ??
       (yield* this.#keysRefusal(bucket, change));
-    return refusal ?? (yield* wait<Outcome<true>>((done) => this.#options.buckets.set(bucket, change, done)));
+    return (
+      refusal ??
+      (yield* wait<Outcome<true>>((done) => buckets.set(bucket, change, done, () => quorum.lateRefusal(requester))))
+    );
   }
 
   /** A bucket stays ordered until it is deleted, so no later change can contradict a local index. */
@@ -114,30 +119,34 @@ export class BucketAdmin {
   }
 
   /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
-  *delete(bucket: string): Task<Outcome<BucketConfig>> {
+  *delete(bucket: string, requester?: Requester): Task<Outcome<BucketConfig>> {
     if (bucket === SYSTEM_BUCKET)
       return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be deleted`);
     if (this.#options.buckets.definitions.has(bucket)) return ofTable(bucket, "DeleteTable");
-    return yield* this.remove(bucket, NO_STAMP);
+    return yield* this.remove(bucket, NO_STAMP, requester);
   }
 
   /** {@link delete} for any bucket. The deletion's stamp exceeds `floor`. */
-  *remove(bucket: string, floor: Stamp): Task<Outcome<BucketConfig>> {
+  *remove(bucket: string, floor: Stamp, requester?: Requester): Task<Outcome<BucketConfig>> {
     const { quorum, buckets, afterDeletion } = this.#options;
     // The deletion's stamp must exceed those of all members' writes, also where a clock is a little ahead.
-    const outcome = yield* quorum.change(this.#publishDeletion(bucket, floor), { hearsAll: true });
+    const outcome = yield* quorum.change(this.#publishDeletion(bucket, floor, requester), {
+      hearsAll: true,
+      requester,
+    });
     if (!outcome.ok) return outcome;
     const config = buckets.config(bucket);
     yield* waitFor(`the members' servers to forget ${bucket}`, (done) => afterDeletion(bucket, done));
     return ok(config);
   }
 
-  *#publishDeletion(bucket: string, floor: Stamp): Task<Outcome<true>> {
+  *#publishDeletion(bucket: string, floor: Stamp, requester?: Requester): Task<Outcome<true>> {
     const { quorum, buckets, facts, linkFacts } = this.#options;
     const refusal = linkedRefusal(bucket, linkFacts.of(bucket), "it can't be deleted");
     if (refusal !== undefined) return refusal;
     if (facts.gossip.fullness > FULLNESS_MAX) return TOO_MANY;
-    return yield* wait((done) => buckets.delete(bucket, Math.max(floor, quorum.newestStamp) as Stamp, done));
+    const above = Math.max(floor, quorum.newestStamp) as Stamp;
+    return yield* wait((done) => buckets.delete(bucket, above, done, () => quorum.lateRefusal(requester)));
   }
 
   /** Answers when this member's facts are on its disk, and says of which deleted buckets it still has records. */

@@ -38,7 +38,7 @@ export class Confirmations {
   /** For a decision that cannot wait. It is false until the silence of the others is noticed. */
   seemsCutOff(): boolean {
     const { catchUp, membership } = this.#options;
-    return !catchUp.isDone() || !this.#areMost((name) => membership.seemsAlive(name));
+    return !catchUp.isDone() || !membership.seesMajority();
   }
 
   *confirm(timeoutMs: number): Task<Outcome<true>> {

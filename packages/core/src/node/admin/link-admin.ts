@@ -5,6 +5,7 @@ import { durationText } from "../../base/duration-text.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import { quote } from "../../base/names.js";
+import type { Requester } from "../../base/requester.js";
 import { noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { linkLimits } from "../../links/limits.js";
 import { FIRST_MERGE, isCalling, linkNameProblem, type LinkTerms, type SiteLink } from "../../links/link.js";
@@ -53,23 +54,31 @@ export class LinkAdmin implements LinkAdminApi {
     this.#checks = new LinkChecks(options);
   }
 
-  invite(name: string, invitation: Invitation, reply: Reply<LinkView>): void {
+  invite(name: string, invitation: Invitation, reply: Reply<LinkView>, requester?: Requester): void {
     const [leastMs, { keepDeletesMs }] = [this.options.environment.settings.keepDeletesMinMs, invitation];
     if (keepDeletesMs !== undefined && !(Number.isSafeInteger(keepDeletesMs) && keepDeletesMs >= leastMs))
       return reply(fail("bad-parameter", `a link keeps deletes for at least ${durationText(leastMs)}`));
-    this.#take(name, (id, known) => this.#invite(id, known, name, invitation), reply);
+    this.#take(name, (id, known) => this.#invite(id, known, name, invitation, requester), reply, requester);
   }
 
-  *#invite(id: string, known: SiteLink | undefined, name: string, invitation: Invitation): Task<Outcome<true>> {
+  *#invite(
+    id: string,
+    known: SiteLink | undefined,
+    name: string,
+    invitation: Invitation,
+    requester?: Requester,
+  ): Task<Outcome<true>> {
     const wanted = { name, buckets: [...new Set(invitation.buckets)].sort(), ...narrowingOf(invitation) };
-    const refusal = yield* this.#checks.refusalOf({ ...wanted, calls: false, merge: false }, known);
+    const refusal =
+      (yield* this.#checks.refusalOf({ ...wanted, calls: false, merge: false }, known)) ??
+      this.options.quorum.lateRefusal(requester);
     if (refusal !== undefined) return refusal;
     const secret = this.options.links.secretOf(invitation.token, false);
     const terms = { ...(known?.terms ?? NEW_TERMS), ...wanted, secret, tokenAt: this.#stamp(known) };
     return yield* this.#publish(id, { ...terms, keepDeletesMs: invitation.keepDeletesMs ?? terms.keepDeletesMs });
   }
 
-  add(name: string, given: LinkOrder, reply: Reply<LinkView>): void {
+  add(name: string, given: LinkOrder, reply: Reply<LinkView>, requester?: Requester): void {
     const { links, intake, requests } = this.options;
     const target = links.checkTarget({ ca: undefined, ...given });
     if (!target.ok) return reply(target);
@@ -82,7 +91,7 @@ export class LinkAdmin implements LinkAdminApi {
       const denial = order.forbids?.(buckets);
       if (denial !== undefined) return reply(fail("forbidden", denial));
       const wanted = { ...order, name, buckets, ...narrowingOf(greeting ?? order) };
-      this.#take(name, (id, known) => this.#add(id, known, wanted, greeting), reply);
+      this.#take(name, (id, known) => this.#add(id, known, wanted, greeting, requester), reply, requester);
     };
     if (order.buckets !== undefined) return add([...new Set(order.buckets)].sort());
     requests.run(this.#probe(name, target.value), (greeting) =>
@@ -123,10 +132,13 @@ export class LinkAdmin implements LinkAdminApi {
     known: SiteLink | undefined,
     order: LinkOrder & Pick<LinkTerms, "name" | "buckets" | keyof Narrowing>,
     greeting: Greeting | undefined,
+    requester: Requester | undefined,
   ): Task<Outcome<true>> {
-    const { links, linkFacts, adoption, reports } = this.options;
+    const { links, linkFacts, adoption, reports, quorum } = this.options;
     const { name, buckets, prefix, readOnly, to, token, ca = "", insecure = false, merge = false } = order;
-    const refusal = yield* this.#checks.refusalOf({ ...order, calls: true, merge: merge !== false }, known);
+    const refusal =
+      (yield* this.#checks.refusalOf({ ...order, calls: true, merge: merge !== false }, known)) ??
+      quorum.lateRefusal(requester);
     if (refusal !== undefined) return refusal;
     const tokenAt = this.#stamp(known);
     const terms = {
@@ -176,8 +188,8 @@ export class LinkAdmin implements LinkAdminApi {
     return isSameWay && terms.secret === this.options.links.secretOf(token, true);
   }
 
-  resync(name: string, merge: boolean, reply: Reply<LinkView>): void {
-    this.#take(name, (_, known) => this.#resync(known, name, merge), reply);
+  resync(name: string, merge: boolean, reply: Reply<LinkView>, requester?: Requester): void {
+    this.#take(name, (_, known) => this.#resync(known, name, merge), reply, requester);
   }
 
   *#resync(known: SiteLink | undefined, name: string, merge: boolean): Task<Outcome<true>> {
@@ -192,9 +204,9 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   /** This revokes a token, so the members that can be reached apply it also without a majority. */
-  remove(name: string, reply: Reply<true>): void {
+  remove(name: string, reply: Reply<true>, requester?: Requester): void {
     const { quorum, requests } = this.options;
-    requests.take(quorum.change(this.#endAll(name), { isUrgent: true }), reply, "unknown");
+    requests.take(quorum.change(this.#endAll(name), { isUrgent: true, requester }), reply, "unknown");
   }
 
   *#endAll(name: string): Task<Outcome<true>> {
@@ -215,19 +227,19 @@ export class LinkAdmin implements LinkAdminApi {
     return kept;
   }
 
-  #take(name: string, make: Make, reply: Reply<LinkView>): void {
-    this.options.requests.take(this.#change(name, make), reply, "unknown");
+  #take(name: string, make: Make, reply: Reply<LinkView>, requester: Requester | undefined): void {
+    this.options.requests.take(this.#change(name, make, requester), reply, "unknown");
   }
 
   /**
    * If two members make links that exclude each other, at least one hears of the other in its quorum, and takes its own back.
    * Both may do so. A random pause before the next attempt lets one of them win.
    */
-  *#change(name: string, make: Make): Task<Outcome<LinkView>> {
+  *#change(name: string, make: Make, requester: Requester | undefined): Task<Outcome<LinkView>> {
     const { environment, quorum, linkFacts, reports } = this.options;
     for (let attempt = 1; ; attempt++) {
       const newId = this.#newId();
-      const outcome = yield* quorum.change(this.#inTurn(name, newId, make));
+      const outcome = yield* quorum.change(this.#inTurn(name, newId, make, requester));
       const [made, [link]] = [linkFacts.get(newId), this.#named(name)];
       if (made && linkFacts.all().some((other) => areRivals(made, other))) {
         const ended = yield* quorum.change(this.#end(made), { isUrgent: true });
@@ -244,14 +256,14 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   /** This member makes one change at a time, so that each is checked against the result of the one before. */
-  *#inTurn(name: string, newId: string, make: Make): Task<Outcome<true>> {
+  *#inTurn(name: string, newId: string, make: Make, requester: Requester | undefined): Task<Outcome<true>> {
     const turn = new Signal();
     if (this.#turns.push(turn) > 1) {
       yield* turn.wait("an earlier change of a link");
       yield* sleep(this.options.environment.clock, 0, "an earlier change of a link");
     }
     const [known] = this.#named(name);
-    const outcome = yield* make(known?.id ?? newId, known);
+    const outcome = this.options.quorum.lateRefusal(requester) ?? (yield* make(known?.id ?? newId, known));
     this.#turns.shift();
     this.#turns[0]?.wake();
     return outcome;

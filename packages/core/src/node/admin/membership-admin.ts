@@ -5,6 +5,7 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { memberProblem } from "../../base/names.js";
+import type { Requester } from "../../base/requester.js";
 import { sleep, wait, type Task } from "../../base/task.js";
 import { lostMajority } from "../../consensus/majorities.js";
 import { majority } from "../../quorum/needed.js";
@@ -64,22 +65,22 @@ export class MembershipAdmin {
    * Records that the member shall leave, and answers when a majority has this on disk. The member then moves its data to
    * the others and ends.
    */
-  leave(name: string): Task<Outcome<ChangeView>> {
-    return this.#options.quorum.change(this.#leave(name));
+  leave(name: string, requester?: Requester): Task<Outcome<ChangeView>> {
+    return this.#options.quorum.change(this.#leave(name, requester), { requester });
   }
 
-  *#leave(name: string): Task<Outcome<ChangeView>> {
+  *#leave(name: string, requester?: Requester): Task<Outcome<ChangeView>> {
     const plan = yield* this.plan({ change: "leave", name });
     const members = this.#options.membership.memberTable.members();
     if (!plan.ok || members.some((member) => member.name === name && member.leaving)) return plan;
-    return yield* this.#record({ kind: "leaving", name }, plan.value);
+    return yield* this.#record({ kind: "leaving", name }, plan.value, requester);
   }
 
   /** Takes a leave back (I337). The member gets its partitions again. */
-  *cancelLeave(name: string): Task<Outcome<StayView>> {
+  *cancelLeave(name: string, requester?: Requester): Task<Outcome<StayView>> {
     const { environment, membership, quorum } = this.#options;
     const { clock } = environment;
-    const outcome = yield* quorum.change(this.#cancelLeave(name));
+    const outcome = yield* quorum.change(this.#cancelLeave(name, requester), { requester });
     if (!outcome.ok) return outcome;
     // A member that held nothing any more may have removed itself at the same moment. Its ring then differs from this one.
     const untilMs = clock.monotonicMs() + STAY_MS;
@@ -91,28 +92,32 @@ export class MembershipAdmin {
     return hasLeft(name);
   }
 
-  *#cancelLeave(name: string): Task<Outcome<StayView>> {
+  *#cancelLeave(name: string, requester?: Requester): Task<Outcome<StayView>> {
     const { membership } = this.#options;
     const problem = memberProblem(name);
     if (problem !== undefined) return fail("bad-parameter", problem);
     const member = membership.memberTable.members().find((each) => each.name === name);
     if (member === undefined) return hasLeft(name);
     if (!member.leaving) return ok({ name, wasLeaving: false });
-    return yield* this.#record({ kind: "staying", name }, { name, wasLeaving: true });
+    return yield* this.#record({ kind: "staying", name }, { name, wasLeaving: true }, requester);
   }
 
   /**
    * Removes a member. That is how a cluster whose majority is dead gets a new one, so members that are seen to be down
    * do not count. With `force`, the member may still be alive, and no other has to answer.
    */
-  remove(name: string, flags: RemovalFlags): Task<Outcome<RemovalView>> {
+  remove(name: string, flags: RemovalFlags, requester?: Requester): Task<Outcome<RemovalView>> {
     const { membership, quorum } = this.#options;
     const counts = (other: string): boolean =>
       flags.force !== true && other !== name && membership.seemsOf(other) !== "down";
-    return quorum.change(this.#remove(name, flags), { counts });
+    return quorum.change(this.#remove(name, flags, requester), { counts, requester });
   }
 
-  *#remove(name: string, { force = false, loseWrites = false }: RemovalFlags): Task<Outcome<RemovalView>> {
+  *#remove(
+    name: string,
+    { force = false, loseWrites = false }: RemovalFlags,
+    requester?: Requester,
+  ): Task<Outcome<RemovalView>> {
     const { membership } = this.#options;
     const change = { change: "remove", name } as const;
     const problem = this.#problemOf(change);
@@ -128,7 +133,7 @@ export class MembershipAdmin {
       return fail("majority-lost", `${this.#lossText(name)} ${advice}`);
     }
     const instance = membership.memberTable.instanceOf(name) ?? 0;
-    return yield* this.#record({ kind: "removed", name, instance }, view);
+    return yield* this.#record({ kind: "removed", name, instance }, view, requester);
   }
 
   #problemOf({ change, name }: MemberChange): Outcome<never> | undefined {
@@ -248,10 +253,13 @@ export class MembershipAdmin {
   *#record<View>(
     event: { kind: "leaving" | "staying"; name: string } | { kind: "removed"; name: string; instance: number },
     view: View,
+    requester: Requester | undefined,
   ): Task<Outcome<View>> {
-    const { environment, membership } = this.#options;
+    const { environment, membership, quorum } = this.#options;
     const { identity, log } = environment;
     const authored = { ...event, stamp: membership.stamp(membership.memberTable.newestStamp), by: identity.instance };
+    const late = quorum.lateRefusal(requester);
+    if (late !== undefined) return late;
     log("info", LOGGED[event.kind], { member: event.name });
     if (yield* wait<boolean>((done) => membership.memberTable.record(authored, done))) return ok(view);
     return fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown");

@@ -7,12 +7,14 @@ import type { Discard } from "../../merging/write/discard-codec.js";
 import type { ChangesSetting, MergeRules } from "../../merging/values/rules.js";
 import type { MergeSettings } from "../../merging/read/settings.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
+import type { Requester } from "../../base/requester.js";
 import type { RiskView } from "../../replication/risk.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
+import type { Attempts } from "./attempts.js";
 import type { BackupPauseApi } from "./backup-pause.js";
 import type { FindQuery, FoundPage, IndexView } from "./bucket-indexes.js";
 import type { CutApi } from "./cuts.js";
@@ -180,10 +182,10 @@ export interface NodeApi {
   bucketConfig(bucket: string): BucketConfig;
   /** The same for a client that asks: see {@link NodeApi.whenCaughtUp}. It waits for at most half of the time. */
   readBucketConfig(bucket: string, timeoutMs: number, reply: Reply<BucketConfig>): void;
-  /** Answers when the change is on this node's disk. Gossip then tells the other members. */
-  setBucketConfig(bucket: string, config: BucketChange, reply: Reply<BucketConfig>): void;
+  /** Answers when a majority of members has the change. Like every administrative change, it is not made once `requester` has given up. */
+  setBucketConfig(bucket: string, config: BucketChange, reply: Reply<BucketConfig>, requester?: Requester): void;
   /** Deletes the bucket's keys and settings. Answers with the default settings, when a majority of members has the change. */
-  deleteBucket(bucket: string, reply: Reply<BucketConfig>): void;
+  deleteBucket(bucket: string, reply: Reply<BucketConfig>, requester?: Requester): void;
 
   /** Returns the state of the key on every replica. Changes nothing. */
   explain(id: Uint8Array, timeoutMs: number, reply: Reply<Explanation>): void;
@@ -202,10 +204,10 @@ export interface NodeApi {
   /** What a change of the membership would move. Changes nothing. */
   planChange(change: MemberChange, reply: Reply<ChangeView>): void;
   /** Asks a member to leave. It gives its data to the others first. */
-  leave(name: string, reply: Reply<ChangeView>): void;
-  cancelLeave(name: string, reply: Reply<StayView>): void;
+  leave(name: string, reply: Reply<ChangeView>, requester?: Requester): void;
+  cancelLeave(name: string, reply: Reply<StayView>, requester?: Requester): void;
   /** Removes a member that is down. */
-  remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>): void;
+  remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>, requester?: Requester): void;
   /** Whether this node can serve requests: it is a member, its data folder is not an old copy, its disk works, and its order is built. */
   ready(): boolean;
   /** Undefined unless the node is building its order or an index. */
@@ -217,6 +219,8 @@ export interface NodeApi {
   whenCaughtUp(run: () => void, withinMs?: number): void;
   /** Whether {@link NodeApi.whenCaughtUp} would not wait. */
   isCaughtUp(): boolean;
+  /** Tells which attempts come too late. */
+  readonly attempts: Attempts;
   /** Whether this node has settings or keys of the bucket. */
   knowsBucket(bucket: string): boolean;
   /** Hears a majority of the members. Afterwards this node knows each table, setting and token that was acknowledged before. */

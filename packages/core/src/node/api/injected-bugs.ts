@@ -28,7 +28,7 @@ export const injectedBugs = {
   "repair-skips-journal": "a merge on the general path keeps no receipts (I588)",
   "loser-skips-journal": "the receipts of an arriving state that loses the merge are not kept (I588)",
   "sweep-skips-journal": "the records of a deleted bucket go without leaving their receipts (I955)",
-  "receipt-needs-state": "a write that had no effect, or went with its bucket, runs again (I954, I955)",
+  "receipt-needs-state": "a write that had no effect runs again (I954)",
   "only-own-journal": "a retry does not ask the other owners (I589)",
   "state-not-searched": "an owner searches its journal, but not the key's state (I589)",
   "uncovered-receipt-counts": "a write counts as done although the key's state does not cover its receipt (I589)",

@@ -1,5 +1,6 @@
 /** Links to other clusters, as the doors see them. */
 import type { Outcome } from "../../base/failure.js";
+import type { Requester } from "../../base/requester.js";
 import type { GivenNarrowing, Narrowing } from "../../links/narrowing.js";
 import type { LinkDialer, LinkListener, LinkSocket, LinkTargetCheck } from "../../ports/link-transport.js";
 
@@ -84,10 +85,10 @@ export interface LinkApi {
 }
 
 export interface LinkAdminApi {
-  invite(name: string, invitation: Invitation, reply: Reply<LinkView>): void;
-  add(name: string, order: LinkOrder, reply: Reply<LinkView>): void;
+  invite(name: string, invitation: Invitation, reply: Reply<LinkView>, requester?: Requester): void;
+  add(name: string, order: LinkOrder, reply: Reply<LinkView>, requester?: Requester): void;
   /** The checks of `add`, without the change. For a link that this member knows, it asks no other. */
   preview(name: string, order: StandingOrder, reply: Reply<LinkChange>): void;
-  resync(name: string, merge: boolean, reply: Reply<LinkView>): void;
-  remove(name: string, reply: Reply<true>): void;
+  resync(name: string, merge: boolean, reply: Reply<LinkView>, requester?: Requester): void;
+  remove(name: string, reply: Reply<true>, requester?: Requester): void;
 }

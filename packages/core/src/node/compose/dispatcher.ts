@@ -2,6 +2,7 @@
 import type { AdminParts } from "../admin/compose.js";
 import type { NodeApi } from "../api/api.js";
 import { Dispatcher, type DispatcherOptions } from "../dispatch.js";
+import { LateFrames } from "../requests/late-frames.js";
 import type { NodeParts } from "./parts.js";
 import type { RangeParts } from "./ranges.js";
 import type { RequestParts } from "./requests.js";
@@ -22,6 +23,7 @@ export function composeDispatcher(
     ...{ outbidding, registers, changes, streams, reapService, notes, rebalancing, api },
     antiEntropy: parts.repair.antiEntropy,
     cuts: parts.backups.cuts,
+    lateFrames: new LateFrames(parts),
     refusal: () => served.intake.refusal(),
   });
 }

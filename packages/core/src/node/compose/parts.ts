@@ -26,6 +26,7 @@ import { Jobs } from "../jobs.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { Buckets } from "../membership/buckets.js";
 import { CatchUp } from "../membership/catch-up.js";
+import { Pauses } from "../membership/pauses.js";
 import { ClusterClock } from "../membership/cluster-clock.js";
 import type { FactStore } from "../membership/fact-store.js";
 import { Fence } from "../membership/fence.js";
@@ -42,6 +43,8 @@ import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
 import { OverwrittenValues } from "../replica/overwritten-values.js";
 import { PartitionStats } from "../replica/partition-stats.js";
+import { KnownBuckets } from "../requests/known-buckets.js";
+import { LateAttempts } from "../requests/late-attempts.js";
 import { Replica } from "../replica/replica.js";
 import { States } from "../replica/states.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
@@ -87,11 +90,14 @@ export class NodeParts {
   readonly siteNames: SiteNames;
   readonly feedNumbers: FeedNumbers;
   readonly linkLosses: LinkLosses;
+  readonly pauses: Pauses;
   readonly catchUp: CatchUp;
+  readonly attempts: LateAttempts;
   readonly deleted: DeletedBuckets;
   readonly actors: Actors;
   readonly states: States;
   readonly stats: PartitionStats;
+  readonly knownBuckets: KnownBuckets;
   readonly trees: TreeKeeper;
   readonly overwritten: OverwrittenValues;
   readonly replica: Replica;
@@ -157,6 +163,7 @@ export class NodeParts {
       facts,
       stamp: (floor) => membership.stamp(floor),
       onDeleted: (bucket) => {
+        this.attempts.noteDeletion();
         this.tombstones.bucketSweeper.add(bucket);
         this.changes.invalidate(bucket);
         this.registers.dismissWrites(bucket);
@@ -181,7 +188,9 @@ export class NodeParts {
     const { memberTable } = membership;
     this.linkFacts = new LinkFacts(primitives, facts, (floor) => membership.stamp(floor));
     this.siteNames = new SiteNames(facts, this.linkFacts, membership);
-    this.catchUp = new CatchUp(clock, facts, membership);
+    this.pauses = new Pauses(clock, membership);
+    this.catchUp = new CatchUp(clock, facts, membership, this.pauses);
+    this.attempts = new LateAttempts({ clock, pauses: this.pauses, catchUp: this.catchUp, membership });
     this.releases = new Releases(facts, memberTable, environment.clock, options.isFromRelease02 === true);
     if (facts.damaged > 0 || facts.skipped.length > 0)
       memberTable.suspectLoss(assignments.all().flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
@@ -198,6 +207,7 @@ export class NodeParts {
     );
     this.deleted = new DeletedBuckets(this.states, buckets);
     this.stats = new PartitionStats(primitives, this.deleted.unswept);
+    this.knownBuckets = new KnownBuckets({ buckets, membership, placements, stats: this.stats });
     this.trees = composeTrees(this.jobs, this);
     const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);

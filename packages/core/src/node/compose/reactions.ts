@@ -18,6 +18,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { Membership } from "../membership/membership.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
+import type { KnownBuckets } from "../requests/known-buckets.js";
 import type { LinkHolds } from "../tombstones/link-holds.js";
 import type { OwnChanges } from "../watch/own-changes.js";
 
@@ -31,6 +32,7 @@ interface Parts {
   readonly streams: Streams;
   readonly buckets: Buckets;
   readonly catchUp: CatchUp;
+  readonly knownBuckets: KnownBuckets;
   readonly journal: Journal;
   readonly changes: OwnChanges;
   readonly entryCount: EntryCount;
@@ -54,6 +56,7 @@ export function gossipRound(parts: Parts, lateMs: number): void {
   // message should be.
   if (lateMs > settings.messageLifeMs / 2) parts.epochs.stalled(clock.monotonicMs());
   parts.catchUp.beginIfPaused();
+  parts.knownBuckets.tick();
   parts.registers.tick();
   parts.streams.tick();
   parts.boot.ask();

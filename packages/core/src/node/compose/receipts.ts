@@ -1,5 +1,5 @@
 /** Creates the parts that search and copy the journal. */
-import { DeletedWrites, type DeletedWritesOptions } from "../receipts/deleted-writes.js";
+import { DeletedTables, type DeletedTablesOptions } from "../receipts/deleted-tables.js";
 import { DotSearch, type DotSearchOptions } from "../receipts/dot-search.js";
 import { JournalCopies, type JournalCopiesOptions } from "../receipts/journal-copies.js";
 import { NoEffect, type NoEffectOptions } from "../receipts/no-effect.js";
@@ -12,7 +12,7 @@ export interface ReceiptParts {
   readonly secondDots: SecondDots;
   readonly journalCopies: JournalCopies;
   readonly noEffect: NoEffect;
-  readonly deletedWrites: DeletedWrites;
+  readonly deletedTables: DeletedTables;
 }
 
 type Given = Omit<
@@ -21,7 +21,7 @@ type Given = Omit<
     SecondDotsOptions &
     JournalCopiesOptions &
     NoEffectOptions &
-    DeletedWritesOptions,
+    DeletedTablesOptions,
   keyof ReceiptParts
 >;
 
@@ -35,6 +35,6 @@ export function composeReceipts(given: Given): ReceiptParts {
     dotSearch: new DotSearch({ ...given, receiptService }),
     journalCopies,
     noEffect: new NoEffect({ ...given, journalCopies }),
-    deletedWrites: new DeletedWrites({ ...given, receiptService }),
+    deletedTables: new DeletedTables({ ...given, receiptService }),
   };
 }

@@ -45,9 +45,11 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   };
   const replicaService = new ReplicaService(serving, parts.jobs.scope("conflict lists"));
   const sharedService = new SharedService({ placements, fence, replica, states });
-  const coordinator = coordinatorOf(parts, sharedService, replicaService);
+  const coordinator = coordinatorOf(parts, sharedService, replicaService, (timeoutMs, reply) =>
+    intake.confirm(timeoutMs, reply),
+  );
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
-  const intake = new Intake({
+  const intake: Intake = new Intake({
     clock,
     catchUp: parts.catchUp,
     settings,
@@ -64,15 +66,29 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
 
 // The objects below are written field by field: every request reads them, and V8 reads an object slowly if a spread created it.
 
-function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaService: ReplicaService): Coordinator {
-  const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors } = parts;
+function coordinatorOf(
+  parts: NodeParts,
+  sharedService: SharedService,
+  replicaService: ReplicaService,
+  confirm: Intake["confirm"],
+): Coordinator {
+  const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors, attempts } = parts;
   const { self, identity, settings, clock, rng, injectedBugs } = environment;
   const ownersAtRest = new OwnersAtRest({ environment, membership, placements });
   const { reading, putting } = driversOf(parts, ownersAtRest);
   const fastPath = { self, clock, calls: parts.calls, deadlines, replica, ownersAtRest, sharedService };
   const isFast = hasFastPath(environment);
   const fastWrites = isFast
-    ? new FastWrites({ self, actors, membership, buckets, replica, states, dotSearch: parts.receipts.dotSearch })
+    ? new FastWrites({
+        self,
+        actors,
+        membership,
+        buckets,
+        replica,
+        states,
+        attempts,
+        dotSearch: parts.receipts.dotSearch,
+      })
     : undefined;
   const { fence, releases } = parts;
   const silentOwners = new SilentOwners({ clock, peers, membership });
@@ -100,6 +116,7 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     injectedBugs,
     putting,
     fastWrites,
+    attempts,
     dotSearch: parts.receipts.dotSearch,
     noEffect: parts.receipts.noEffect,
     releases,
@@ -146,7 +163,8 @@ function coordinatorOf(parts: NodeParts, sharedService: SharedService, replicaSe
     forwarding,
     permitting: forwarding,
     fastPath,
-    deletedWrites: parts.receipts.deletedWrites,
+    knownBuckets: parts.knownBuckets,
+    confirm,
     siteNames: parts.siteNames,
     linkFacts: parts.linkFacts,
     releases,

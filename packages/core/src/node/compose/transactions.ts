@@ -22,10 +22,10 @@ export function composeTransactions(parts: NodeParts): Transactions {
 }
 
 export function composeFunctions(
-  { registers, placements, epochs, receipts: { deletedWrites } }: NodeParts,
+  { registers, placements, epochs, receipts: { deletedTables } }: NodeParts,
   { intake, coordinator }: RequestParts,
   { intents }: Transactions,
   functions: NodeOptions["functions"],
 ): FunctionCalls {
-  return new FunctionCalls({ intake, coordinator, registers, intents, placements, epochs, deletedWrites, functions });
+  return new FunctionCalls({ intake, coordinator, registers, intents, placements, epochs, deletedTables, functions });
 }

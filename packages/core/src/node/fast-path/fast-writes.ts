@@ -25,6 +25,7 @@ export interface FastWritesOptions {
   readonly actors: Actors;
   readonly membership: Pick<Membership, "stamp">;
   readonly buckets: Pick<Buckets, "floorOf">;
+  readonly attempts: { isInterrupted(request: Pick<Request, "startedAtMs">): boolean };
   readonly replica: Replica;
   readonly dotSearch: Pick<DotSearch, "mayHave">;
   readonly states: States;
@@ -59,13 +60,14 @@ export class FastWrites {
 
   /** Returns the state after the write, which must then be stored at once. Undefined if only the general path can compute it. */
   write(
-    { key, wantsContext }: Pick<Request, "key" | "wantsContext">,
+    request: Pick<Request, "key" | "wantsContext" | "startedAtMs">,
     version: Version,
     context: CausalContext,
     expiresAtMs: number | undefined,
     extend?: (held: () => KeyState) => Extension | undefined,
   ): FastWrite | undefined {
-    const { self, actors, buckets, membership, replica, states } = this.#options;
+    const { self, actors, buckets, membership, replica, states, attempts } = this.#options;
+    const { key, wantsContext } = request;
     const record = replica.glance(key);
     if (record === undefined || !this.#readReplaced(record, version, context)) return undefined;
     const before = this.#held;
@@ -77,6 +79,7 @@ export class FastWrites {
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
+    if (attempts.isInterrupted(request)) return undefined;
     const extension = extend?.(() => (record === "absent" ? EMPTY_STATE : states.decode(bodyIn(record))));
     if (extend !== undefined && extension === undefined) return undefined;
     const writer = this.#writer;

@@ -27,6 +27,11 @@ export interface BucketsOptions {
 /** Returns this member's new entry, given the one that changes nothing. */
 type Edit = (entry: BucketEntry) => Outcome<BucketEntry>;
 
+/** Why a change is too late. It is asked after the change has got its stamp, so no delay can come between the two. */
+export type LateCheck = () => Outcome<never> | undefined;
+
+const NEVER_LATE: LateCheck = () => undefined;
+
 export class Buckets {
   readonly definitions = new TableDefinitions();
   /** How many deletions this node has heard of since its start. */
@@ -74,6 +79,10 @@ export class Buckets {
     return [...this.#configs.keys()];
   }
 
+  isConfigured(bucket: string): boolean {
+    return this.#configs.has(bucket);
+  }
+
   config(bucket: string): BucketConfig {
     return { ...(this.#configs.get(bucket) ?? this.#default) };
   }
@@ -112,7 +121,11 @@ export class Buckets {
 
   /** Whether this node has heard of a deletion of the key's bucket since {@link deletionsHeard} was `heard`. For tables see {@link isDropped}. */
   isDeletedSince(id: Uint8Array, heard: number): boolean {
-    return heard < this.deletionsHeard && heard < (this.#heardAs.get(this.#names.of(id)) ?? 0);
+    return heard < this.deletionsHeard && this.isBucketDeletedSince(this.#names.of(id), heard);
+  }
+
+  isBucketDeletedSince(bucket: string, heard: number): boolean {
+    return heard < (this.#heardAs.get(bucket) ?? 0);
   }
 
   /** The bucket that a key's id names. */
@@ -139,7 +152,7 @@ export class Buckets {
     return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
   }
 
-  /** The stamp of the last deletion of the key's bucket, while a write from before it may be retried (I955). */
+  /** The stamp of the last deletion of the key's bucket, while the receipts of writes from before it may be found (I1145). */
   recentDeletionOf(id: Uint8Array): Stamp {
     const stamp = this.#lastDeletedAt.size === 0 ? undefined : this.#lastDeletedAt.get(this.#names.of(id));
     return stamp !== undefined && this.#isRecent(stamp) ? stamp : NO_STAMP;
@@ -172,7 +185,12 @@ export class Buckets {
   }
 
   /** Changes the named settings, and answers when that is on this member's disk. */
-  set(bucket: string, { consistency, ordered, ...settings }: BucketChange, reply: Reply<true>): void {
+  set(
+    bucket: string,
+    { consistency, ordered, ...settings }: BucketChange,
+    reply: Reply<true>,
+    late = NEVER_LATE,
+  ): void {
     const { environment, stamp } = this.#options;
     const { identity, injectedBugs } = environment;
     const edit: Edit = (entry) => {
@@ -188,7 +206,7 @@ export class Buckets {
       const values = injectedBugs.has("settings-published-whole") ? { ...this.config(bucket), ...change } : change;
       const at = stamp(this.#facts.newestStamp(bucket));
       const first = entryOf(defaultBucketSettings, (this.#facts.merged(bucket).resetAt + 1) as Stamp, 0);
-      return ok(mergeEntries(entry, named ? entryOf(values, at, identity.instance) : first));
+      return late() ?? ok(mergeEntries(entry, named ? entryOf(values, at, identity.instance) : first));
     };
     this.#edit(bucket, edit, reply);
   }
@@ -211,10 +229,11 @@ export class Buckets {
   }
 
   /** Deletes the settings and all versions up to a new stamp above `floor`. Answers when that is on this member's disk. */
-  delete(bucket: string, floor: Stamp, reply: Reply<true>): void {
+  delete(bucket: string, floor: Stamp, reply: Reply<true>, late = NEVER_LATE): void {
     const edit: Edit = () => {
       const deletedAt = this.#options.stamp(Math.max(floor, this.deletedAt(bucket)) as Stamp);
-      return ok({ ...NO_ENTRY, deletedAt, resetAt: Math.max(deletedAt, this.#facts.newestStamp(bucket)) as Stamp });
+      const resetAt = Math.max(deletedAt, this.#facts.newestStamp(bucket)) as Stamp;
+      return late() ?? ok({ ...NO_ENTRY, deletedAt, resetAt });
     };
     this.#edit(bucket, edit, reply);
   }

@@ -7,6 +7,7 @@ import type { Ack } from "../../gossip/messages.js";
 import type { Clock } from "../../ports/clock.js";
 import type { FactStore } from "./fact-store.js";
 import type { Membership } from "./membership.js";
+import type { Pauses } from "./pauses.js";
 
 /** Deltas get at least half of a message. If they leave room for the longest entry there, none was left out. */
 const WHOLE_BYTES = limits.gossipMessageBytesMax / 2 - limits.gossipValueBytesMax - 2 * limits.gossipKeyBytesMax;
@@ -23,9 +24,11 @@ export function isWhole({ deltas }: Ack): boolean {
 export class CatchUp {
   readonly #clock: Clock;
   readonly #membership: Membership;
+  readonly #pauses: Pauses;
   #waiting: (() => void)[] | undefined;
 
-  constructor(clock: Clock, facts: FactStore, membership: Membership) {
+  constructor(clock: Clock, facts: FactStore, membership: Membership, pauses: Pauses) {
+    this.#pauses = pauses;
     this.#clock = clock;
     this.#membership = membership;
     facts.watchAcks((_, ack) => {
@@ -49,7 +52,7 @@ export class CatchUp {
   }
 
   beginIfPaused(): void {
-    if (this.#membership.roundLateMs > limits.clockWaitMs) this.begin();
+    if (this.#pauses.notice()) this.begin();
   }
 
   /** Calls `run` when this node has caught up, or after `withinMs`. */

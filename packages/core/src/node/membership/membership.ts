@@ -10,6 +10,7 @@ import { waitFor, type Task } from "../../base/task.js";
 import type { AskStart, StartAnswer, StartMark } from "../../wire/start-messages.js";
 import type { Received } from "../../gossip/state.js";
 import type { Address, Link } from "../../ports/network.js";
+import { majority } from "../../quorum/needed.js";
 import type { Ring } from "../../ring/ring.js";
 import type { Gossip, Hello } from "../../wire/messages.js";
 import type { MemberHealth, MemberStatus } from "../api/api.js";
@@ -171,6 +172,13 @@ export class Membership {
 
   seemsAlive(name: string): boolean {
     return this.seemsOf(name) === "up";
+  }
+
+  /** Whether most members seem alive, with this one. It stays true until the silence of the others is noticed. */
+  seesMajority(): boolean {
+    const members = this.memberTable.members();
+    const { self } = this.#options.environment;
+    return members.filter(({ name }) => name === self || this.seemsAlive(name)).length >= majority(members.length);
   }
 
   /** The member has sent a request. That counts as a heartbeat only if those are overdue, because their rhythm judges it. */

@@ -2,7 +2,7 @@
 import { equalBytes, low32 } from "../../base/bytes.js";
 import { isFirstAttempt } from "../../base/call-check.js";
 import { fail, type Outcome } from "../../base/failure.js";
-import { NO_STAMP, stampMs } from "../../base/hlc.js";
+import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { inSeries } from "../../base/repeat.js";
@@ -63,11 +63,6 @@ export class DotSearch {
     const { dot } = this.#options.journal;
     const alias = this.#aliasOf(operation);
     return dot.mayHave(key, operation.id) || (alias !== undefined && dot.mayHave(key, alias.id));
-  }
-
-  /** Whether the key's bucket was deleted lately. Then a write may be done although its key has no state. */
-  isAfterDeletion({ id }: KeyId): boolean {
-    return this.#options.buckets.recentDeletionOf(id) !== NO_STAMP;
   }
 
   /** The ids under which an earlier attempt may have left its receipt. */
@@ -148,7 +143,7 @@ export class DotSearch {
 
   /**
    * An attempt that the state does not cover is on too few disks, so the write must run again. That does not hold for
-   * one that had no effect, or that went with its bucket. Receipts may have left this node's state since the search; those are still in memory.
+   * one that had no effect. Receipts may have left this node's state since the search; those are still in memory.
    */
   earlier(key: KeyId, named: Named, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
     const { clock, injectedBugs } = this.#options.environment;
@@ -159,7 +154,10 @@ export class DotSearch {
     const isSame = ({ operation }: PastOperation): boolean =>
       isSameCheck(named.check, operation.check) || operation.check === named.alias?.check;
     const isInState = ({ dot }: PastOperation): boolean => state.vector.covers(dot);
+    const deletedAt = this.#options.buckets.recentDeletionOf(key.id);
     const receipts = [...operationsOf(state), ...own, ...searched.receipts]
+      // An idempotency key belongs to one life of a bucket (I1145).
+      .filter((receipt) => receipt.stamp > deletedAt || isInState(receipt))
       .filter(({ operation }) => ids.some((id) => equalBytes(operation.id, id)))
       // A client may correct a refused write, and send it under the same key.
       .filter((receipt) => refusalIn(receipt) === undefined || isSame(receipt))
@@ -169,17 +167,15 @@ export class DotSearch {
       isFirstOfCall: isFirstAttempt(Number(named.check)),
       checkOf: ({ operation }) => low32(operation.check),
       isCovered: (receipt) =>
-        isInState(receipt) || this.needsNoState(key, receipt) || injectedBugs.has("uncovered-receipt-counts"),
+        isInState(receipt) || this.needsNoState(receipt) || injectedBugs.has("uncovered-receipt-counts"),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,
     });
   }
 
-  /** Whether the receipt is final although no state covers it (I954, I955). */
-  needsNoState({ id }: KeyId, receipt: PastOperation): boolean {
-    const { buckets, environment } = this.#options;
-    if (environment.injectedBugs.has("receipt-needs-state")) return false;
-    return hadNoEffect(receipt) || receipt.stamp <= buckets.recentDeletionOf(id);
+  /** Whether the receipt is final although no state covers it (I954). */
+  needsNoState(receipt: PastOperation): boolean {
+    return hadNoEffect(receipt) && !this.#options.environment.injectedBugs.has("receipt-needs-state");
   }
 
   #ask(name: string, question: FindReceipts, waitMs: number, done: (reply: Message | NoReply) => void): void {

@@ -4,6 +4,7 @@
  */
 import { Writer } from "../../base/bytes.js";
 import { failureCodes, type FailureCode } from "../../base/failure.js";
+import type { KeyId } from "../../base/key-id.js";
 import { noText } from "../../base/no-text.js";
 import { writeEntry } from "../../receipts/entries.js";
 import { ChainActor } from "../../versions/actor.js";
@@ -11,6 +12,7 @@ import { forwarderOf, type Operation } from "../../versions/operation.js";
 import { encodePast, type PastOperation } from "../../versions/past-operation.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
@@ -21,6 +23,7 @@ export interface NoEffectOptions {
   readonly deadlines: Deadlines;
   readonly peers: Peers;
   readonly membership: Pick<Membership, "seemsAlive" | "stamp">;
+  readonly buckets: Pick<Buckets, "floorOf">;
   readonly journalCopies: JournalCopies;
 }
 
@@ -41,10 +44,11 @@ export class NoEffect {
   constructor(private readonly options: NoEffectOptions) {}
 
   /** None for a write that its client has not named, and so cannot repeat. */
-  receiptsOf(operation: Operation | undefined, refusal?: FailureCode): PastOperation[] {
+  receiptsOf({ id }: KeyId, operation: Operation | undefined, refusal?: FailureCode): PastOperation[] {
     if (operation === undefined || forwarderOf(operation) !== undefined) return [];
     const n = refusal === undefined ? DONE : DONE + 1 + failureCodes.indexOf(refusal);
-    return [{ operation, dot: { actor: NO_ACTOR, n }, stamp: this.options.membership.stamp() }];
+    const { membership, buckets } = this.options;
+    return [{ operation, dot: { actor: NO_ACTOR, n }, stamp: membership.stamp(buckets.floorOf(id)) }];
   }
 
   /**

@@ -154,6 +154,16 @@ export class PartitionStats {
     return totals;
   }
 
+  /** Whether a bucket that is neither ordered nor consistent has a key with a value here. */
+  hasLiveKeys(bucket: string): boolean {
+    if (this.hidden.has(bucket)) return false;
+    for (const [partition, { buckets }] of this.#tallies) {
+      const { records = 0, dead = 0 } = buckets.get(bucket) ?? {};
+      if (records > dead + (this.ofEntries.partitions.get(partition)?.buckets.get(bucket)?.dead ?? 0)) return true;
+    }
+    return false;
+  }
+
   /** How many items with a value there are among the hashes that begin like `hash` (`hashesBeside`), the most first. */
   fullestBlocks(owned: (partition: number) => boolean, count: number): { hash: bigint; items: number }[] {
     let fullest: [block: number, items: number][] = [];

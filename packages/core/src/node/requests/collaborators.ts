@@ -2,11 +2,11 @@
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Message } from "../../wire/messages.js";
 import type { Settle } from "../../wire/replica-messages.js";
+import type { Reply } from "../api/api.js";
 import type { Registers } from "../consensus/registers.js";
 import type { EntryCheck } from "../due/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { OwnOrder } from "../order/own-order.js";
-import type { DeletedWrites } from "../receipts/deleted-writes.js";
 import type { NoEffect } from "../receipts/no-effect.js";
 import type { DotSearch } from "../receipts/dot-search.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
@@ -34,6 +34,8 @@ import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { Notes } from "../tombstones/notes.js";
 import type { MergedUpdates } from "./functions/merged-updates.js";
 import type { ReadRepair } from "./read-repair.js";
+import type { KnownBuckets } from "./known-buckets.js";
+import type { LateAttempts } from "./late-attempts.js";
 import type { SilentOwners } from "./silent-owners.js";
 
 /** One call to an owner, which may have a newer assignment of the partition. */
@@ -94,7 +96,8 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   /** Undefined if the fast path is off. */
   readonly fastWrites: FastWrites | undefined;
   readonly peers: Pick<Peers, "gather" | "askWithin">;
-  readonly membership: Pick<Membership, "stamp" | "clockOffMs" | "clockDoubt" | "memberTable" | "seemsAlive">;
+  readonly membership: Pick<Membership, "clockOffMs" | "clockDoubt" | "memberTable" | "seemsAlive">;
+  readonly attempts: Pick<LateAttempts, "stampOf">;
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
   readonly releases: Pick<Releases, "timeOfRelease02">;
@@ -175,8 +178,10 @@ export interface CoordinatorParts
   readonly permitting: PermitParts;
   readonly fastPath: FastReadsOptions;
   readonly deadlines: Deadlines;
-  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf">;
-  readonly deletedWrites: DeletedWrites;
+  readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf" | "recentDeletionOf">;
+  readonly knownBuckets: Pick<KnownBuckets, "has">;
+  /** Hears a majority of the members. */
+  readonly confirm: (timeoutMs: number, reply: Reply<true>) => void;
   readonly siteNames: Pick<SiteNames, "addedTo">;
   readonly releases: Pick<Releases, "addedTo">;
   readonly replica: Pick<Replica, "read" | "glance">;

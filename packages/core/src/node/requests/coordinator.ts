@@ -8,7 +8,6 @@ import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
-import type { Receipt } from "../../consensus/receipts.js";
 import { decodeRegister } from "../../consensus/register.js";
 import { IdempotencyMemory, USE_BYTES } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
@@ -45,7 +44,6 @@ import { planWrite } from "./write-plan.js";
 import { Writes } from "./writes.js";
 
 const NOTHING = new Uint8Array();
-const NO_RECEIPTS: readonly Receipt[] = [];
 
 type Counted = Pick<Got, "needed" | "received" | "fallbacks">;
 
@@ -152,15 +150,19 @@ export class Coordinator {
   }
 
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
-    const { operation } = command;
-    if (operation?.maybeRetry !== true || command.hops > 0) return this.#put(request, command, reply, NO_RECEIPTS);
-    this.node.deletedWrites.inBucket(request, operation, (found) =>
-      found.ok ? this.#put(request, command, reply, found.value) : reply(found),
+    if (!this.#mayBeConsistent(request, command)) return this.#put(request, command, reply);
+    this.node.confirm((request.deadlineAtMs - this.node.clock.monotonicMs()) / 2, (heard) =>
+      heard.ok ? this.#put(request, command, reply) : reply(heard),
     );
   }
 
-  /** `final`: a register's receipts for this write that its state may not cover, because its bucket was deleted. */
-  #put(request: Request, command: PutCommand, reply: Reply<PutDone>, final: readonly Receipt[]): void {
+  /** Whether a conditional write may be meant for a consistent bucket whose creation this node has missed (I1146). */
+  #mayBeConsistent({ door }: Request, { id, ifAbsent }: PutCommand): boolean {
+    const { knownBuckets, buckets } = this.node;
+    return ifAbsent && door !== "node" && !isRegister(id) && !knownBuckets.has(buckets.nameOf(id));
+  }
+
+  #put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
     const { key } = request;
     const refusal = writeRefusal(this.node, request);
     if (refusal !== undefined) return reply(refusal);
@@ -169,7 +171,7 @@ export class Coordinator {
     const planned = this.#plan(command);
     if (!planned.ok) return done(planned.failure.reason === "needs-versions" ? denial(planned) : planned);
     const plan = planned.value;
-    if (plan.kind === "register") return this.#registers.put(request, plan, done, final);
+    if (plan.kind === "register") return this.#registers.put(request, plan, done);
     const context = this.node.states.openContext(key, command.context);
     if (context === undefined) {
       const detail =
@@ -308,7 +310,8 @@ export class Coordinator {
   #remembering(command: PutCommand, reply: Reply<PutDone>): Reply<PutDone> | undefined {
     const { operation } = command;
     if (operation?.maybeRetry !== true || command.hops > 0) return reply;
-    const id = operation.id.join(".");
+    // An idempotency key belongs to one life of a bucket (I1145).
+    const id = `${operation.id.join(".")} ${this.node.buckets.recentDeletionOf(command.id)}`;
     const { check, alias } = operation;
     const nowMs = this.node.clock.monotonicMs();
     const end = this.#memory.use(id, check, nowMs) ?? (alias && this.#memory.use(id, alias.check, nowMs));

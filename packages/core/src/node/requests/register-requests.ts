@@ -1,7 +1,7 @@
 /** Clients' reads and writes in consistent buckets: turns a command into an operation on a register, and its answer into a result. */
 import { joined, low32 } from "../../base/bytes.js";
 import { compute } from "../../base/computation.js";
-import { fail, failureCodes, ok, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { quorumProblem } from "../../base/quorum-arg.js";
 import { compareBallots } from "../../consensus/ballot.js";
@@ -9,11 +9,10 @@ import type { Condition, Versions } from "../../consensus/conditions.js";
 import { expiryInResult, PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import type { Operation, Seen } from "../../consensus/operation.js";
-import { DRAWN_BY_NODE, type OperationName, type Receipt } from "../../consensus/receipts.js";
+import { DRAWN_BY_NODE, type OperationName } from "../../consensus/receipts.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Value } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
 import { CHECK_PATCH } from "../../merging/write/patching.js";
-import { MISMATCH, refusedBefore } from "../../receipts/earlier-attempt.js";
 import type { GetCommand, Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
@@ -59,8 +58,7 @@ export class RegisterRequests {
     );
   }
 
-  /** `final`: receipts under the write's name that need no round. */
-  put(request: Request, plan: RegisterPlan, reply: Reply<PutDone>, final?: readonly Receipt[]): void {
+  put(request: Request, plan: RegisterPlan, reply: Reply<PutDone>): void {
     const expiry = this.#expiryOf(request, plan);
     if (!expiry.ok) return reply(expiry);
     const operation = this.#operationOf(plan, expiry.value);
@@ -79,7 +77,6 @@ export class RegisterRequests {
       }
       this.#lines.written(request.key.hash, (got) => isMadeFrom(plan, got));
     };
-    if (final?.length) return end(repeated(final, operation.name as OperationName));
     if (typeof change === "string") return runPastIntents(this.node.registers, errand, end);
     // A proposer of release 0.2 takes an invalid patch for a damaged message.
     const { patch } = change;
@@ -162,15 +159,6 @@ export class RegisterRequests {
       fallbacks: 0,
     };
   }
-}
-
-function repeated(receipts: readonly Receipt[], { check }: OperationName): Outcome<Done> {
-  const own = receipts.filter((each) => each.check === check);
-  const receipt = own.find(({ isRefusal }) => !isRefusal) ?? own[0];
-  if (receipt === undefined) return MISMATCH;
-  const { ballot, result, isRefusal } = receipt;
-  if (isRefusal) return refusedBefore(failureCodes[result[0] ?? 0] ?? "condition-failed");
-  return ok({ kind: "done", ballot, result, seen: undefined });
 }
 
 /** The value that a write has made, if the answer shows the key and no later write has replaced it. */

@@ -105,7 +105,7 @@ export class Writes {
         this.#writeAfterRead({ ...order, searched }, outcome.value, state, reply);
       const { operation } = plan;
       // An empty state covers no receipt, so most writes of a new key need no search.
-      const isNew = merged === undefined && !mayHaveNoEffect(plan) && !this.node.dotSearch.isAfterDeletion(request.key);
+      const isNew = merged === undefined && !mayHaveNoEffect(plan);
       if (operation === undefined || isNew || this.#earlier(order, state).kind === "done") goOn();
       else if (operation.maybeRetry)
         this.node.dotSearch.searchOwners(request, this.node.dotSearch.idsOf(operation), received - fallbacks, goOn);
@@ -130,7 +130,7 @@ export class Writes {
     const seen = read.merged;
     const earlier = this.#earlier(order, state);
     if (earlier.kind === "done") {
-      if (!this.#isSettled(order, state, earlier.receipt)) return this.#write(order, seen, reply);
+      if (!this.#isSettled(state, earlier.receipt)) return this.#write(order, seen, reply);
       return reply(this.#settled(order, earlier.receipt, this.#liveCount(state), read));
     }
     if (earlier.kind === "mismatch") return reply(earlier.refusal);
@@ -161,13 +161,13 @@ export class Writes {
 
   #endWithoutEffect({ request, plan, copies }: WriteOrder, outcome: Outcome<PutDone>, reply: Reply<PutDone>): void {
     const { noEffect } = this.node;
-    const receipts = noEffect.receiptsOf(plan.operation, outcome.ok ? undefined : outcome.failure.code);
+    const receipts = noEffect.receiptsOf(request.key, plan.operation, outcome.ok ? undefined : outcome.failure.code);
     noEffect.keep(request, receipts, copies, () => reply(outcome));
   }
 
-  /** Whether the first attempt had no effect, or went with its bucket. Then there is no state to confirm. */
-  #isSettled({ request }: WriteOrder, state: KeyState, receipt: PastOperation): boolean {
-    return !state.vector.covers(receipt.dot) && this.node.dotSearch.needsNoState(request.key, receipt);
+  /** Whether the first attempt had no effect. Then there is no state to confirm. */
+  #isSettled(state: KeyState, receipt: PastOperation): boolean {
+    return !state.vector.covers(receipt.dot) && this.node.dotSearch.needsNoState(receipt);
   }
 
   /** The answer to such a write. Its context must not cover what was written since. */
@@ -346,9 +346,9 @@ export class Writes {
     const expiry = this.#expiryOf(order);
     if (!expiry.ok) return expiry;
     const expiresAtMs = expiry.value;
-    const stamp = this.node.membership.stamp(
-      Math.max(stampFloor(state, context), this.node.buckets.floorOf(order.request.key.id)) as Stamp,
-    );
+    const floor = Math.max(stampFloor(state, context), this.node.buckets.floorOf(order.request.key.id)) as Stamp;
+    const stamp = this.node.attempts.stampOf(order.request, floor);
+    if (!stamp.ok) return stamp;
     const extension = hasExtension(order)
       ? (extensionOf(this.node, order, () => state) ?? { changes: undefined, touch: touchOf(this.node, order) })
       : undefined;
@@ -358,7 +358,7 @@ export class Writes {
       lifetime: local.lifetime,
       fresh,
       context,
-      stamp,
+      stamp: stamp.value,
       deleted: plan.value === undefined,
       contentType: plan.contentType,
       value: plan.value ?? new Uint8Array(),
@@ -430,7 +430,7 @@ export class Writes {
    */
   #adopted(order: WriteOrder, state: KeyState): Outcome<CausalContext> | undefined {
     const earlier = this.#earlier(order, state);
-    if (earlier.kind === "done" && this.#isSettled(order, state, earlier.receipt)) return SETTLED;
+    if (earlier.kind === "done" && this.#isSettled(state, earlier.receipt)) return SETTLED;
     if (earlier.kind === "done") return ok(contextOfAdopted(order.context, earlier.receipt.dot, earlier.receipt.stamp));
     return earlier.kind === "mismatch" ? earlier.refusal : undefined;
   }

@@ -24,7 +24,7 @@ import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intent
 import type { Registers } from "../consensus/registers.js";
 import { WRITE_SIBLINGS } from "../requests/functions/write-siblings.js";
 import type { Placements } from "../membership/placements.js";
-import type { DeletedWrites } from "../receipts/deleted-writes.js";
+import type { DeletedTables } from "../receipts/deleted-tables.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import type { Intake } from "../requests/intake.js";
 import { firstAttemptName, runAsOwnCall } from "./first-attempts.js";
@@ -40,7 +40,7 @@ export interface FunctionCallsOptions {
   readonly intents: MetIntents;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
-  readonly deletedWrites: DeletedWrites;
+  readonly deletedTables: DeletedTables;
   readonly functions: readonly KeyFunction[];
 }
 
@@ -110,11 +110,11 @@ export class FunctionCalls implements Functions {
     reply: Reply<Ran>,
   ): void {
     request.operation = "put";
-    const { intake, deletedWrites } = this.#options;
+    const { intake, deletedTables } = this.#options;
     intake.takeWrite(request, 0, reply, (answer) => {
       const run = (): void => runAsOwnCall(operation, (named, done) => this.#run(request, named, ageMs, done), answer);
       if (ageMs === undefined || operation.name === undefined) run();
-      else deletedWrites.inTable(request, operation.name, (found) => (found.ok ? run() : answer(found)));
+      else deletedTables.search(request, operation.name, (found) => (found.ok ? run() : answer(found)));
     });
   }
 

@@ -3,6 +3,8 @@ import { equalBytes } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
+import type { Ballot } from "../../consensus/ballot.js";
+import { WRITE } from "../../consensus/functions.js";
 import type { Answer } from "../../consensus/operation.js";
 import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
 import { RESOLVE } from "../../consensus/transactions/key-functions.js";
@@ -20,6 +22,8 @@ import { eachOf } from "./each-of.js";
 export interface Stepped {
   readonly record: TransactionRecord | undefined;
   readonly isChanged: boolean;
+  /** The version of the record's register, if the step has only shown it. */
+  readonly version?: Ballot;
 }
 
 export class Records {
@@ -80,6 +84,12 @@ export class Records {
 
   reopen(name: Uint8Array, answer: Uint8Array, deadlineAtMs: number, done: Reply<unknown>): void {
     this.registers.run(this.#idOf(name), { function: REOPEN, argument: answer }, deadlineAtMs, done);
+  }
+
+  /** Deletes a finished record, so that its name is free again. It does nothing if the register has another version by now. */
+  forget(name: Uint8Array, version: Ballot, deadlineAtMs: number, done: Reply<unknown>): void {
+    const argument = { condition: { match: [version], noneMatch: undefined }, value: undefined };
+    this.registers.run(this.#idOf(name), { function: WRITE, argument }, deadlineAtMs, done);
   }
 
   resolve(id: Uint8Array, verdict: Verdict, deadlineAtMs: number, done: Reply<unknown>): void {
@@ -151,7 +161,8 @@ export class Records {
     const answer = outcome.value;
     if (answer.kind === "refused") return { ok: false, failure: answer.failure };
     if (answer.kind === "done") return ok({ record: changed(answer.result), isChanged: true });
-    return ok({ record: recordIn(this.primitives.text, answer.seen.content), isChanged: false });
+    const { content } = answer.seen;
+    return ok({ record: recordIn(this.primitives.text, content), isChanged: false, version: content.version });
   }
 
   #idOf(name: Uint8Array): Uint8Array {

@@ -1,11 +1,12 @@
 /** Takes a client's transaction (decision 70): checks it, runs it as a snapshot or by two-phase commit, and makes its answer. */
 import { Reader, Writer } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
+import { stampMs } from "../../base/hlc.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { consistentCommand, isTableBucket, notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
-import type { OperationResult } from "../../base/transaction.js";
+import type { Operation, OperationResult } from "../../base/transaction.js";
 import type { VersionTexts } from "../../consensus/ballot.js";
 import { onlyVersion, type Condition } from "../../consensus/conditions.js";
 import { droppingAll } from "../../consensus/transactions/key-functions.js";
@@ -38,7 +39,7 @@ export interface TransactionsOptions {
   readonly environment: Environment;
   readonly registers: RegisterAccess & { readonly versions: VersionTexts };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable" | "seemsAlive">;
-  readonly buckets: Pick<Buckets, "config" | "kindOf" | "deletionsHeard" | "isDeletedSince">;
+  readonly buckets: Pick<Buckets, "config" | "kindOf" | "deletionsHeard" | "isDeletedSince" | "recentDeletionOf">;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
   readonly backupPauses: BackupPauses;
@@ -199,6 +200,9 @@ export class Transactions {
       verdict: reserved && droppingAll(reserved),
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
       steps,
+      deletedAtMs: steps.flatMap(({ id }, at) =>
+        isWrite(operations[at] as Operation) ? stampMs(buckets.recentDeletionOf(id)) : [],
+      ),
       resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
       // A claim that has waited may have been stored after the deletion, and would show in the next bucket of that name (I233).
       obstacle: () => (steps.some(({ id }) => buckets.isDeletedSince(id, heard)) ? BUCKET_DELETED.failure : undefined),

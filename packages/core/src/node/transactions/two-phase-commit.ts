@@ -49,6 +49,8 @@ export interface Plan<Argument> {
   readonly resultBytesMax: number;
   /** Whether a key's bucket has a stream. */
   readonly isStreamed?: boolean;
+  /** For each bucket that it writes: when that was last deleted, in milliseconds since the epoch, or 0. */
+  readonly deletedAtMs?: readonly number[];
   /** Why it must not be decided after all. It is asked when the keys are claimed. */
   obstacle?(): Failure | undefined;
   /** Whether a step's function has said this. Other failures, such as `clock-skew`, decide nothing. */
@@ -60,6 +62,11 @@ export interface Plan<Argument> {
 const MISMATCH = fail(
   "idempotency-mismatch",
   "this idempotency key was used for another transaction in the last ten minutes; give each transaction its own",
+);
+
+const PARTLY_DELETED = fail(
+  "idempotency-mismatch",
+  "this idempotency key was used before some of the transaction's buckets were deleted; send the transaction with a new key",
 );
 
 const FORGOTTEN = fail(
@@ -111,17 +118,31 @@ export class TwoPhaseCommit<Argument> {
   }
 
   #attempt(): void {
-    const { name, request, steps, beginMs = Infinity } = this.plan;
+    const { name, request, steps, beginMs = Infinity, deletedAtMs = [] } = this.plan;
     const proposal = { request, keys: steps.map(({ id }) => id) };
     const untilMs = Math.min(this.deadlineAtMs, this.intents.environment.clock.monotonicMs() + beginMs);
     this.intents.records.begin(name, proposal, untilMs, (outcome) => {
       if (!outcome.ok) return this.#failAtRecord(outcome.failure);
       const record = outcome.value.record as TransactionRecord;
+      const { version } = outcome.value;
+      const deleted = deletedAtMs.filter((atMs) => atMs > record.begunAtMs).length;
+      if (version !== undefined && record.state !== "pending" && deleted > 0)
+        return deleted < deletedAtMs.length ? this.#end(PARTLY_DELETED) : this.#beginAnew(record, version);
       if (record.request !== request) return this.#end(MISMATCH);
       if (record.state !== "pending") return this.#answer(record);
       this.#mayCommit = !outcome.value.isChanged;
       this.#claimAll(record);
     });
+  }
+
+  /** All that the record's transaction has written went with its buckets, and so did its idempotency key (I1145). */
+  #beginAnew(record: TransactionRecord, version: Ballot): void {
+    const { records } = this.intents;
+    const { name } = this.plan;
+    if (record.keys.length > 0) return records.finish(name, record, () => this.#again(record));
+    records.forget(name, version, this.deadlineAtMs, (outcome) =>
+      outcome.ok ? this.#attempt() : this.#failAtRecord(outcome.failure),
+    );
   }
 
   #claimAll(record: TransactionRecord): void {

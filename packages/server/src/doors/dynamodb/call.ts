@@ -71,6 +71,7 @@ export function contextOf(
     accounts, provided, deadlineAtMs, obstacle, options, allowed, table,
     reading: (plan) => exchange.reading(plan),
     hotKeys: metrics.hotKeys,
+    requester: exchange.requester,
     host: headers.host ?? "",
     invocationId: invocationIdIn(headers),
     hasFixedId: hasFixedId(headers),

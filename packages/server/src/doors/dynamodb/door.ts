@@ -111,8 +111,10 @@ function carryOut(served: Served, exchange: Exchange, target: Target, senderOf: 
       return perform(target.run, json, contextOf(served, exchange, sender, { operation: target.name, body }));
     };
     const encoding = request.headers["content-encoding"]?.toLowerCase() ?? "identity";
-    const running = encoding === "identity" ? run(arrived) : unpacked(exchange, encoding, arrived).then(run);
-    running.then((answer) => exchange.succeed(answer)).catch((error: unknown) => exchange.caught(error));
+    exchange.unlessLate(served.node, () => {
+      const running = encoding === "identity" ? run(arrived) : unpacked(exchange, encoding, arrived).then(run);
+      running.then((answer) => exchange.succeed(answer)).catch((error: unknown) => exchange.caught(error));
+    });
   });
 }
 

@@ -1,5 +1,16 @@
 /** An operation of DynamoDB's API, and what it knows of its request beside the members. */
-import type { AccessControl, Caller, Clock, Failure, Log, Node, Primitives, RequestOptions, Right } from "@kvorum/core";
+import type {
+  AccessControl,
+  Caller,
+  Clock,
+  Failure,
+  Log,
+  Node,
+  Primitives,
+  Requester,
+  RequestOptions,
+  Right,
+} from "@kvorum/core";
 import type { Home } from "../../dynamodb/arn.js";
 import { Denial } from "../../dynamodb/errors.js";
 import type { Table } from "../../dynamodb/table.js";
@@ -63,6 +74,7 @@ export interface Context extends Home, Omit<Served, "access"> {
   /** Is told of each item that a client reads or writes alone. */
   readonly hotKeys?: Pick<HotKeys, "saw"> | undefined;
   readonly caller: Caller;
+  readonly requester?: Requester | undefined;
   /** The name and port by which the client has addressed this node. */
   readonly host: string;
   /** Its name, such as `PutItem`. */

@@ -108,11 +108,11 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
     readBucketConfig: (bucket, timeoutMs, reply) => {
       guard("read", bucket, "none", reply, () => api.readBucketConfig(bucket, timeoutMs, reply));
     },
-    setBucketConfig: (bucket, change, reply) => {
-      guard("configure", bucket, ALL_KEYS, reply, () => api.setBucketConfig(bucket, change, reply));
+    setBucketConfig: (bucket, change, reply, requester) => {
+      guard("configure", bucket, ALL_KEYS, reply, () => api.setBucketConfig(bucket, change, reply, requester));
     },
-    deleteBucket: (bucket, reply) => {
-      guard(["configure", "write"], bucket, ALL_KEYS, reply, () => api.deleteBucket(bucket, reply));
+    deleteBucket: (bucket, reply, requester) => {
+      guard(["configure", "write"], bucket, ALL_KEYS, reply, () => api.deleteBucket(bucket, reply, requester));
     },
   };
 }

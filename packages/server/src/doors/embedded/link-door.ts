@@ -92,8 +92,9 @@ export class LinkDoor {
 export function wordedApi(api: EmbeddedApi): EmbeddedApi {
   return {
     ...api,
-    setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, worded(reply)),
-    deleteBucket: (bucket, reply) => api.deleteBucket(bucket, worded(reply)),
+    setBucketConfig: (bucket, change, reply, requester) =>
+      api.setBucketConfig(bucket, change, worded(reply), requester),
+    deleteBucket: (bucket, reply, requester) => api.deleteBucket(bucket, worded(reply), requester),
   };
 }
 

@@ -42,8 +42,11 @@ export function enter(
   const isGrouped = operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
   begin(Exchange, door, { request, response, operation, isGrouped }, (exchange) => {
     if (!exchange.admitsPage(entry.path, CORS)) return;
-    if (mustWait(exchange, entry.needs)) whenCaughtUp(exchange, () => admit(exchange, entry, isGrouped, step));
-    else admit(exchange, entry, isGrouped, step);
+    const goOn = (): void => admit(exchange, entry, isGrouped, step);
+    const next =
+      request.method === "GET" || request.method === "HEAD" ? goOn : () => exchange.unlessLate(door.node, goOn);
+    if (mustWait(exchange, entry.needs)) whenCaughtUp(exchange, next);
+    else next();
   });
 }
 

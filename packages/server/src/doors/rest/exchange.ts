@@ -92,6 +92,10 @@ export class Exchange extends HttpExchange<DoorContext> {
     return /^\d+$/.test(text) ? Number(text) : (parseDuration(text) ?? super.timeoutMs);
   }
 
+  override afterBody(step: () => void): void {
+    this.unlessLate(this.door.node, step);
+  }
+
   /** Calls the node. If that fails, the failure is the answer; otherwise `answer` receives the result. */
   ask<T>(question: (reply: Reply<T>) => void, answer: (value: T) => void): void {
     this.asking();

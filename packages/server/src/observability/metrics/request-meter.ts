@@ -43,6 +43,8 @@ export class RequestMeter {
       address: link.address,
       isWebSocket: link.isWebSocket,
       reply: (id, answer) => {
+        // The request is counted when it comes again.
+        if (answer.kind === "send-again") return link.reply(id, answer);
         const failure = answer.kind === "failed" ? answer.failure : undefined;
         // Each value of a batch is a put. Those that were not stored come again alone.
         const puts =
@@ -88,8 +90,9 @@ export class RequestMeter {
       find: (query, options, reply) => api.find(query, options, counted("find", reply)),
       listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
       listBuckets: (timeoutMs, reply) => api.listBuckets(timeoutMs, reply),
-      setBucketConfig: (bucket, change, reply) => api.setBucketConfig(bucket, change, counted("set-bucket", reply)),
-      deleteBucket: (bucket, reply) => api.deleteBucket(bucket, counted("set-bucket", reply)),
+      setBucketConfig: (bucket, change, reply, requester) =>
+        api.setBucketConfig(bucket, change, counted("set-bucket", reply), requester),
+      deleteBucket: (bucket, reply, requester) => api.deleteBucket(bucket, counted("set-bucket", reply), requester),
     };
   }
 

@@ -198,7 +198,7 @@ export class VersionsRound {
   }
 
   #noteNoEffect({ operation }: Call, refusal?: FailureCode): void {
-    this.withoutEffect.push(...this.node.noEffect.receiptsOf(operation, refusal));
+    this.withoutEffect.push(...this.node.noEffect.receiptsOf(this.key, operation, refusal));
   }
 
   #noteUpdate({ versions, seen }: FunctionInput<unknown>): void {

@@ -158,9 +158,13 @@ interface Changed {
 
 /** Changes the table of that name or its tags, once for all attempts of the request. */
 export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Changed> {
-  const { registry, deadlineAtMs, obstacle } = context;
+  const { registry, deadlineAtMs, obstacle, requester } = context;
   const call = { name: operationName(context, 0), ageMs: earlierAttemptsMs(context), listedId: listedIdOf(context) };
-  const { table, deletedIndexes = [] } = await registry.change(name, { ...call, deadlineAtMs, obstacle }, edit);
+  const { table, deletedIndexes = [] } = await registry.change(
+    name,
+    { ...call, deadlineAtMs, obstacle, requester },
+    edit,
+  );
   return { table: found(table, name), deleted: deletedIndexes };
 }
 

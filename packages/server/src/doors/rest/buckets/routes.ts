@@ -79,7 +79,7 @@ function put(exchange: Exchange, target: Target): void {
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
     const change = changeOf(body, node.bucketConfig(bucket).n);
     exchange.ask<BucketConfig>(
-      (reply) => node.setBucketConfig(bucket, change, reply),
+      (reply) => node.setBucketConfig(bucket, change, reply, exchange.requester),
       (config) => answerConfig(exchange, config),
     );
   });
@@ -93,7 +93,7 @@ function remove(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
   exchange.ask<BucketConfig>(
-    (reply) => exchange.door.node.deleteBucket(bucket, reply),
+    (reply) => exchange.door.node.deleteBucket(bucket, reply, exchange.requester),
     () => exchange.send(204, {}, undefined),
   );
 }

@@ -58,7 +58,13 @@ function invite(exchange: Exchange, name: string, document: unknown): void {
   requireBuckets(exchange, buckets);
   const token = tokenText(randomBytes(TOKEN_BYTES));
   exchange.ask<LinkView>(
-    (reply) => exchange.door.node.linkAdmin.invite(name, { buckets, prefix, readOnly, token, keepDeletesMs }, reply),
+    (reply) =>
+      exchange.door.node.linkAdmin.invite(
+        name,
+        { buckets, prefix, readOnly, token, keepDeletesMs },
+        reply,
+        exchange.requester,
+      ),
     (view) => answer(exchange, view, { change: "invite", keepDeletesMs }, token),
   );
 }
@@ -67,7 +73,7 @@ function add(exchange: Exchange, name: string, document: unknown): void {
   const asked = checkDocument(linkOrder, document);
   const order = { ...asked, forbids: (buckets: readonly string[]) => denialOf(exchange, buckets) };
   exchange.ask<LinkView>(
-    (reply) => exchange.door.node.linkAdmin.add(name, order, reply),
+    (reply) => exchange.door.node.linkAdmin.add(name, order, reply, exchange.requester),
     (view) => answer(exchange, view, { change: "add", to: view.to, merge: asked.merge, insecure: asked.insecure }),
   );
 }
@@ -75,14 +81,14 @@ function add(exchange: Exchange, name: string, document: unknown): void {
 function resync(exchange: Exchange, name: string, body: Uint8Array): void {
   const merge = body.length > 0 && readDocument(resyncOrder, body, '{"merge":true}').merge === true;
   exchange.ask<LinkView>(
-    (reply) => exchange.door.node.linkAdmin.resync(name, merge, reply),
+    (reply) => exchange.door.node.linkAdmin.resync(name, merge, reply, exchange.requester),
     (view) => answer(exchange, view, { change: "resync", merge }),
   );
 }
 
 function remove(exchange: Exchange, name: string): void {
   exchange.ask<true>(
-    (reply) => exchange.door.node.linkAdmin.remove(name, reply),
+    (reply) => exchange.door.node.linkAdmin.remove(name, reply, exchange.requester),
     () => exchange.send(204, {}, undefined),
   );
 }

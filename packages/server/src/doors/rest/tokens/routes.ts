@@ -93,7 +93,7 @@ function order<S extends z.ZodType>(
     const key = dynamodb === true ? access.memberKey && accessKeyOf(access.memberKey, record) : undefined;
     const grantKey = record.grants === true ? access.grantKeyOf(record) : undefined;
     exchange.ask<TokenRecord>(
-      (reply) => access.addToken(record, reply),
+      (reply) => access.addToken(record, reply, exchange.requester),
       (added) => exchange.json(201, { ...documentOf(added), token: text, grantKey, ...key }),
     );
   });
@@ -108,8 +108,13 @@ function revoke(exchange: Exchange, target: Target): void {
     `and \`kvorum link invite ${name}\` replaces it`;
   exchange.ask<number>(
     (reply) =>
-      exchange.door.access.revokeTokens(name, (outcome) =>
-        reply(!outcome.ok && outcome.failure.code === "not-found" && isOfLink() ? fail("not-found", pointer) : outcome),
+      exchange.door.access.revokeTokens(
+        name,
+        (outcome) =>
+          reply(
+            !outcome.ok && outcome.failure.code === "not-found" && isOfLink() ? fail("not-found", pointer) : outcome,
+          ),
+        exchange.requester,
       ),
     (revoked) => exchange.json(200, { revoked, link: isOfLink() ? name : undefined }),
   );

@@ -1,0 +1,70 @@
+/**
+ * Finds the receipts of an SDK's write whose table was deleted after its first attempt (I955). No state covers them any more,
+ * and the item has another id now, because a new table has a new bucket.
+ */
+import { fail, ok } from "../../base/failure.js";
+import { idOf, isOrderedKind, isRegister, keyKinds, namesOf } from "../../base/key-id.js";
+import { together } from "../../base/repeat.js";
+import { idBytes, type OperationName } from "../../consensus/receipts.js";
+import { operationIdOf } from "../../wire/operation-tag.js";
+import type { FindReceipts } from "../../wire/receipt-messages.js";
+import type { Reply } from "../api/api.js";
+import type { Request } from "../api/request.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Membership } from "../membership/membership.js";
+import type { Placements } from "../membership/placements.js";
+import type { Peers } from "../rpc/peers.js";
+import type { ReceiptService } from "./receipt-service.js";
+
+export interface DeletedTablesOptions {
+  readonly environment: Environment;
+  readonly peers: Peers;
+  readonly membership: Pick<Membership, "seemsAlive">;
+  readonly placements: Pick<Placements, "of" | "keyOf">;
+  readonly buckets: Pick<Buckets, "predecessorsOf">;
+  readonly receiptService: ReceiptService;
+}
+
+/** A suite of tests may create one table hundreds of times in ten minutes. */
+const PREDECESSORS_MAX = 16;
+/** The write needs the rest of its time. */
+const SHARE_OF_TIME = 1 / 4;
+
+const TABLE_DELETED = fail("kind-fixed", "an earlier attempt of this write has run in a table that was deleted since");
+
+export class DeletedTables {
+  constructor(private readonly options: DeletedTablesOptions) {}
+
+  /** For a retry of a function. It fails if an attempt has run in a deleted table of the same name. */
+  search(request: Request, name: OperationName, reply: Reply<unknown>): void {
+    const { environment, buckets } = this.options;
+    const { primitives, clock } = environment;
+    const predecessors = buckets.predecessorsOf(request.key.id).slice(0, PREDECESSORS_MAX);
+    if (predecessors.length === 0) return reply(ok(undefined));
+    const { key, sort } = namesOf(primitives, request.key.id);
+    const questionOf = (id: Uint8Array): FindReceipts =>
+      isRegister(id)
+        ? { kind: "find-receipts", id, of: "ballot", ids: [idBytes(name.id)] }
+        : { kind: "find-receipts", id, of: "dot", ids: [operationIdOf(primitives, name.id.toString(16))] };
+    const questions = predecessors.flatMap((bucket) =>
+      keyKinds.filter(isOrderedKind).map((kind) => questionOf(idOf(primitives, bucket, key, kind, sort))),
+    );
+    const untilMs = clock.monotonicMs() + (request.deadlineAtMs - clock.monotonicMs()) * SHARE_OF_TIME;
+    together(
+      questions,
+      (question, end: (isFound: boolean) => void) => this.#ask(question, untilMs, end),
+      (found) => reply(found.includes(true) ? TABLE_DELETED : ok(undefined)),
+    );
+  }
+
+  /** Asks the owners that seem alive. */
+  #ask(question: FindReceipts, untilMs: number, done: (isFound: boolean) => void): void {
+    const { environment, peers, membership, placements, receiptService } = this.options;
+    const { all } = placements.of(placements.keyOf(question.id).partition);
+    const alive = all.filter((name) => name === environment.self || membership.seemsAlive(name));
+    peers.gather(alive, question, untilMs, receiptService.find.bind(receiptService, question), (replies) =>
+      done([...replies.values()].some((said) => said.kind === "receipts-reply" && said.receipts.length > 0)),
+    );
+  }
+}
