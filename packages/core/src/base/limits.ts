@@ -293,8 +293,11 @@ export const limits = /* @__PURE__ */ (() =>
     clocksApartMs: 2_000,
     /** How long a starting node waits for the other members' clocks. */
     clockWaitMs: 1_000,
-    /** If a round of gossip is later than this, the process was paused. */
-    pauseMs: 1_000,
+    /**
+     * If a timer is later than this, the process was paused. With the timer's own length, that is less than the second for which
+     * the deletion of a bucket waits for a silent member.
+     */
+    pauseMs: 700,
     /**
      * If no pending write becomes durable for this long, the disk is considered stalled, and fallback replicas take over
      * for its node.

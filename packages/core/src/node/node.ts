@@ -150,6 +150,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.boot.begin();
     this.#parts.catchUp.begin();
     membership.start(addresses);
+    this.#parts.jobs.add("pause watch", this.#parts.pauses.run(environment.settings.gossipIntervalMs));
     this.#parts.releases.start();
     this.#parts.jobs.add("zone change", settleOwnZone(this.#parts));
     this.#parts.order.start();

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { ok, type Outcome } from "../../src/base/failure.js";
 import { limits } from "../../src/base/limits.js";
 import type { NodeApi } from "../../src/node/api/api.js";
-import { serveClient } from "../../src/node/client-service.js";
+import { serveBucketChange, serveClient } from "../../src/node/client-service.js";
 import type { ClientRequest } from "../../src/wire/client-messages.js";
 import type { Message } from "../../src/wire/messages.js";
 
@@ -37,7 +37,11 @@ function fakeNode(): { readonly api: NodeApi; readonly asked: unknown[] } {
 
 function ask(api: NodeApi, request: ClientRequest): Outcome<Message> {
   const outcomes: Outcome<Message>[] = [];
-  serveClient(api, request, 700, (outcome) => outcomes.push(outcome));
+  const reply = (outcome: Outcome<Message>) => void outcomes.push(outcome);
+  const hello = { kind: "hello", role: "client", name: "", instance: 0, process: 0 } as const;
+  if (request.kind === "client-set-bucket" || request.kind === "client-delete-bucket")
+    serveBucketChange(api, request, {}, { hello }, reply);
+  else serveClient(api, request, 700, reply);
   expect(outcomes).toHaveLength(1);
   return outcomes[0] as Outcome<Message>;
 }

@@ -41,10 +41,17 @@ export interface Member {
   /** Whether it has left the cluster on request. */
   departed?: boolean;
   alive: boolean;
+  /** While it is paused: the timers and messages that wait for it. */
+  waiting?: (() => void)[] | undefined;
   /** The timers that it has set, and that have neither fired nor been cancelled. */
   readonly timers: Set<() => void>;
   /** How many messages it has sent of its own accord. */
   sent: number;
+}
+
+function inProcess(member: Member, run: () => unknown): void {
+  if (member.waiting !== undefined) member.waiting.push(() => inProcess(member, run));
+  else if (member.alive) run();
 }
 
 export class TestCluster {
@@ -160,12 +167,16 @@ export class TestCluster {
       monotonicMs: () => timeline.nowMs,
       wallMs: () => 1_700_000_000_000 + timeline.nowMs + member.skewMs,
       after: (delayMs, run) => {
+        let isCancelled = false;
         const cancel = timeline.after(delayMs, () => {
           member.timers.delete(cancel);
-          if (member.alive) run();
+          inProcess(member, () => isCancelled || run());
         });
         member.timers.add(cancel);
-        return () => void (member.timers.delete(cancel) && cancel());
+        return () => {
+          isCancelled = true;
+          if (member.timers.delete(cancel)) cancel();
+        };
       },
     };
     const rng = this.#rng.fork(`${member.name}/${member.address}/${timeline.nowMs}`);
@@ -220,9 +231,7 @@ export class TestCluster {
       },
     });
     const guarded = <A extends unknown[]>(run: (...args: A) => void) => {
-      return (...args: A): void => {
-        if (member.alive) run(...args);
-      };
+      return (...args: A): void => inProcess(member, () => run(...args));
     };
     member.endpoint = this.network.endpoint(member.address, {
       hello: (to) => starter.hello(to),
@@ -281,6 +290,17 @@ export class TestCluster {
     const removed = this.wait<Outcome<RemovalView>>((done) => this.node(by).remove(name, { force }, done));
     if (removed.ok) this.members.delete(name);
     return removed;
+  }
+
+  /** Lets the member stand still, as SIGSTOP does. The result wakes it, and calls `first` before all that has waited. */
+  pause(name: string): (first?: () => void) => void {
+    const member = this.member(name);
+    const waiting: (() => void)[] = (member.waiting = []);
+    return (first) => {
+      member.waiting = undefined;
+      first?.();
+      for (const run of waiting) run();
+    };
   }
 
   /** Loses all frames between two members until `heal` is called. */

@@ -1,6 +1,5 @@
-/** Scenarios of retries whose first attempt has left no version: it had no effect, or went with its bucket (I954, I955). */
-import { idOf, operationTag, type GetCommand, type KeyKind, type Message, type PutCommand } from "@kvorum/core";
-import { createBucket } from "../workload/create-bucket.js";
+/** Scenarios of retries whose first attempt has left no version, because it had no effect (I954). */
+import { idOf, operationTag, type GetCommand, type Message, type PutCommand } from "@kvorum/core";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
@@ -16,13 +15,13 @@ function ask(scene: Scene, node: string, command: GetCommand | PutCommand, tries
   return replies[0] ?? (triesLeft > 1 ? ask(scene, node, command, triesLeft - 1) : undefined);
 }
 
-const idIn = ({ world }: Scene, kind: KeyKind): Uint8Array => idOf(world.primitives, BUCKET, "k", kind);
+const idIn = ({ world }: Scene): Uint8Array => idOf(world.primitives, BUCKET, "k", "plain");
 
 /** Sends the first attempt of a write, which deletes if it has no value. The result sends a retry, which must get the same answer. */
-function write(scene: Scene, kind: KeyKind, value: string | undefined, ifAbsent = false): (node: string) => void {
+function write(scene: Scene, value: string | undefined, ifAbsent = false): (node: string) => void {
   const { primitives } = scene.world;
   const bytes = value === undefined ? undefined : Buffer.from(value);
-  const put = { kind: "put", id: idIn(scene, kind), value: bytes, contentType: "", context: NOTHING } as const;
+  const put = { kind: "put", id: idIn(scene), value: bytes, contentType: "", context: NOTHING } as const;
   const send = (node: string, attempt: number): string | undefined => {
     const operation = operationTag(primitives, value ?? "delete", put, attempt);
     const reply = ask(scene, node, { ...put, w: undefined, sloppy: false, ifAbsent, hops: 0, operation });
@@ -35,19 +34,13 @@ function write(scene: Scene, kind: KeyKind, value: string | undefined, ifAbsent 
   };
 }
 
-function demandValue(scene: Scene, kind: KeyKind, wanted: string): void {
-  const id = idIn(scene, kind);
+function demandValue(scene: Scene, wanted: string): void {
+  const id = idIn(scene);
   const reply = ask(scene, "n2", { kind: "get", id, r: undefined, sloppy: false, local: false, hops: 0 });
   const body = reply?.kind === "got" ? reply.body : undefined;
   const siblings = body?.length ? scene.clients.lens.state(body).siblings : [];
   const found = body && siblings.map(({ value }) => Buffer.from(value).toString()).join("");
   if (found !== wanted) scene.report("nothing-takes-effect-twice", `the key has "${found}", not "${wanted}"`);
-}
-
-function deleteBucket(scene: Scene): void {
-  let isDeleted = false;
-  scene.world.node("n2")?.deleteBucket(BUCKET, ({ ok }) => (isDeleted = ok));
-  scene.until("the bucket is deleted", () => isDeleted);
 }
 
 function cutAllPower(scene: Scene): void {
@@ -63,53 +56,23 @@ export const settledWrites: readonly Scenario[] = [
     name: "a delete finds nothing, all lose their power, and another client puts: the retried delete leaves the put",
     finds: ["receipt-needs-state"],
     play: (scene) => {
-      const retry = write(scene, "plain", undefined);
+      const retry = write(scene, undefined);
       cutAllPower(scene);
-      write(scene, "plain", "later");
+      write(scene, "later");
       scene.world.crash("n1", "kill");
       retry("n3");
-      demandValue(scene, "plain", "later");
+      demandValue(scene, "later");
     },
   },
   {
     name: "a put is refused because the key exists, and the key is deleted: the retried put is refused too",
     finds: ["receipt-needs-state"],
     play: (scene) => {
-      write(scene, "plain", "taken");
-      const retry = write(scene, "plain", "refused", true);
-      write(scene, "plain", undefined);
+      write(scene, "taken");
+      const retry = write(scene, "refused", true);
+      write(scene, undefined);
       retry("n2");
-      demandValue(scene, "plain", "");
-    },
-  },
-  {
-    name: "a put's bucket is deleted, and all lose their power: the retried put does not bring the value back",
-    finds: ["receipt-needs-state", "sweep-skips-journal"],
-    play: (scene) => {
-      const retry = write(scene, "plain", "gone");
-      deleteBucket(scene);
-      retry("n2");
-      scene.world.run(2_000);
-      cutAllPower(scene);
-      retry("n3");
-      demandValue(scene, "plain", "");
-    },
-  },
-  {
-    name: "a register's bucket is deleted and made again: the retried put gets its answer, and stays out of the new bucket",
-    finds: ["sweep-skips-journal"],
-    play: (scene) => {
-      createBucket(scene.world, BUCKET, { consistency: "consistent" });
-      const retry = write(scene, "consistent", "gone");
-      deleteBucket(scene);
-      createBucket(scene.world, BUCKET, { consistency: "consistent" });
-      retry("n2");
-      demandValue(scene, "consistent", "");
-      write(scene, "consistent", "later");
-      scene.world.run(2_000);
-      cutAllPower(scene);
-      retry("n3");
-      demandValue(scene, "consistent", "later");
+      demandValue(scene, "");
     },
   },
 ];

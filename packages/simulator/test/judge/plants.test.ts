@@ -67,7 +67,6 @@ const directedOnly: readonly InjectedBug[] = [
   "repair-skips-journal",
   "loser-skips-journal",
   "receipt-needs-state",
-  "sweep-skips-journal",
   "noted-after-sending",
   "note-ends-early",
   "actors-not-asked",

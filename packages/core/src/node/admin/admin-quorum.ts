@@ -115,7 +115,8 @@ export class AdminQuorum {
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
     const isMet = before.received >= before.needed;
     // An urgent change would wait for this member's disk too, while another member can make it at once.
-    if (!isMet && (!isUrgent || before.ownProblem !== undefined)) return notMet(before, "none");
+    if (!isMet && (!isUrgent || before.ownProblem !== undefined))
+      return this.lateRefusal(rules.requester) ?? notMet(before, "none");
 
     const refusal = novelty === undefined ? undefined : yield* this.releaseRefusal(novelty);
     if (refusal !== undefined) return refusal;

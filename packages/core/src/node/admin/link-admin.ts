@@ -239,7 +239,7 @@ export class LinkAdmin implements LinkAdminApi {
     const { environment, quorum, linkFacts, reports } = this.options;
     for (let attempt = 1; ; attempt++) {
       const newId = this.#newId();
-      const outcome = yield* quorum.change(this.#inTurn(name, newId, make, requester));
+      const outcome = yield* quorum.change(this.#inTurn(name, newId, make, requester), { requester });
       const [made, [link]] = [linkFacts.get(newId), this.#named(name)];
       if (made && linkFacts.all().some((other) => areRivals(made, other))) {
         const ended = yield* quorum.change(this.#end(made), { isUrgent: true });

@@ -27,7 +27,6 @@ export const injectedBugs = {
   "fast-path-skips-journal": "the fast path replaces a state without keeping its receipts (I588)",
   "repair-skips-journal": "a merge on the general path keeps no receipts (I588)",
   "loser-skips-journal": "the receipts of an arriving state that loses the merge are not kept (I588)",
-  "sweep-skips-journal": "the records of a deleted bucket go without leaving their receipts (I955)",
   "receipt-needs-state": "a write that had no effect runs again (I954)",
   "only-own-journal": "a retry does not ask the other owners (I589)",
   "state-not-searched": "an owner searches its journal, but not the key's state (I589)",

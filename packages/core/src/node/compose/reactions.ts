@@ -15,7 +15,6 @@ import type { Hints } from "../handoff/hints.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Backlog } from "../membership/backlog-report.js";
 import type { Buckets } from "../membership/buckets.js";
-import type { CatchUp } from "../membership/catch-up.js";
 import type { Membership } from "../membership/membership.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { KnownBuckets } from "../requests/known-buckets.js";
@@ -31,7 +30,6 @@ interface Parts {
   readonly upkeep: Upkeep;
   readonly streams: Streams;
   readonly buckets: Buckets;
-  readonly catchUp: CatchUp;
   readonly knownBuckets: KnownBuckets;
   readonly journal: Journal;
   readonly changes: OwnChanges;
@@ -55,7 +53,6 @@ export function gossipRound(parts: Parts, lateMs: number): void {
   // This process was paused. Messages that arrived in the meantime are handled only now, and may be older than any
   // message should be.
   if (lateMs > settings.messageLifeMs / 2) parts.epochs.stalled(clock.monotonicMs());
-  parts.catchUp.beginIfPaused();
   parts.knownBuckets.tick();
   parts.registers.tick();
   parts.streams.tick();

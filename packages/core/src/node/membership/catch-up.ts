@@ -40,8 +40,7 @@ export class CatchUp {
   }
 
   isDone(): boolean {
-    // After a pause, requests that have waited in the sockets may come before the round of gossip.
-    this.beginIfPaused();
+    this.#pauses.notice();
     return this.#waiting === undefined;
   }
 
@@ -51,8 +50,10 @@ export class CatchUp {
     this.#clock.after(limits.clockWaitMs, () => this.#end(waiting));
   }
 
-  beginIfPaused(): void {
-    if (this.#pauses.notice()) this.begin();
+  /** The next round of gossip may be almost an interval away. */
+  beginAfterPause(): void {
+    this.begin();
+    this.#membership.spread();
   }
 
   /** Calls `run` when this node has caught up, or after `withinMs`. */

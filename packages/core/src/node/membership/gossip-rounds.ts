@@ -51,7 +51,7 @@ export class GossipRounds {
   }
 
   /** For how long the next round has been due. It is far above 0 only if this process was paused. */
-  get lateMs(): number {
+  get #lateMs(): number {
     const { clock, scope, intervalMs } = this.#options;
     return this.#lastMs === undefined || scope.isStopped ? 0 : clock.monotonicMs() - this.#lastMs - intervalMs;
   }
@@ -115,7 +115,7 @@ export class GossipRounds {
   #round(): void {
     const { clock, facts, rng, peers, addressOf, onRound } = this.#options;
     const now = clock.monotonicMs();
-    onRound(this.lateMs);
+    onRound(this.#lateMs);
     this.#lastMs = now;
     facts.gossip.beat();
     const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);

@@ -112,10 +112,6 @@ export class Membership {
     this.memberTable.understand();
   }
 
-  get roundLateMs(): number {
-    return this.#rounds.lateMs;
-  }
-
   get gossipBytesSent(): number {
     return this.#rounds.bytesSent;
   }

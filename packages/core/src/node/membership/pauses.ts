@@ -1,17 +1,20 @@
 /**
- * Notices that this process has stood still, by a round of gossip that is late. Requests wait in the sockets meanwhile, and
- * look new when they are read. So a pause also covers the time in which the process reads what has piled up.
+ * Notices that this process has stood still, by a timer that is late. Requests wait in the sockets meanwhile, and look new
+ * when they are read. So a pause also covers the time in which the process reads what has piled up.
  */
 import { limits } from "../../base/limits.js";
+import { sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
-import type { Membership } from "./membership.js";
 
+const LOOKS_PER_ROUND = 4;
 /** The sockets count as read when a timer of this length fires in time, or after {@link READING_MAX_MS}. */
 const READING_STEP_MS = 50;
 const READING_MAX_MS = 1_000;
 
 export class Pauses {
-  /** On the monotonic clock: a moment within the last pause, and when that was noticed. */
+  /** On the monotonic clock: when the timer is due. */
+  #dueMs = Infinity;
+  /** A moment near the beginning of the last pause, and when that pause was noticed. */
   #stoodAtMs = -Infinity;
   #wokeAtMs = -Infinity;
   /** Infinity while the sockets are being read. */
@@ -20,52 +23,69 @@ export class Pauses {
 
   constructor(
     private readonly clock: Clock,
-    private readonly membership: Pick<Membership, "roundLateMs">,
+    private readonly onPause: () => void,
   ) {}
 
   get stoodAtMs(): number {
     return this.#stoodAtMs;
   }
 
-  /** Whether the process has just woken. Requests may be read before the late round runs, so they ask too. */
-  notice(): boolean {
-    const lateMs = this.membership.roundLateMs;
-    if (lateMs <= limits.pauseMs) return false;
-    this.#wokeAtMs = this.clock.monotonicMs();
-    this.#stoodAtMs = this.#wokeAtMs - lateMs;
-    if (this.#readAtMs !== Infinity) this.#awaitCalm();
-    this.#readAtMs = Infinity;
-    return true;
+  /** The last pause has taken at least so long. */
+  get lengthMs(): number {
+    return this.#wokeAtMs - this.#stoodAtMs;
   }
 
-  /** Whether what arrives now may have waited through a pause. */
-  isWaking(): boolean {
-    return this.notice() || this.#readAtMs === Infinity;
+  *run(gossipIntervalMs: number): Task {
+    const lookMs = gossipIntervalMs / LOOKS_PER_ROUND;
+    try {
+      for (; ; this.notice()) {
+        this.#dueMs = this.clock.monotonicMs() + lookMs;
+        yield* sleep(this.clock, lookMs, "its next look at the clock");
+      }
+    } finally {
+      this.#dueMs = Infinity;
+    }
   }
 
-  /** Whether a request that arrived then may have waited through a pause, in a socket or since. */
-  mayHaveDelayed(arrivedAtMs: number): boolean {
-    return this.notice() || arrivedAtMs < this.#readAtMs;
+  /** Requests may be read before the late timer fires, so they look too. */
+  notice(): void {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs - this.#dueMs <= limits.pauseMs) return;
+    // A further pause while the sockets are read delays the same requests.
+    if (this.#readAtMs !== Infinity) {
+      this.#stoodAtMs = this.#dueMs;
+      this.#readAtMs = Infinity;
+      this.#awaitCalm();
+    }
+    this.#wokeAtMs = this.#dueMs = nowMs;
+    this.onPause();
+  }
+
+  /** Whether a request that arrived then, or arrives now, may have waited through a pause. */
+  mayHaveDelayed(arrivedAtMs = Number.MAX_VALUE): boolean {
+    this.notice();
+    return arrivedAtMs < this.#readAtMs;
   }
 
   /** Whether the process has stood still since then. */
   hasInterrupted(startedAtMs: number): boolean {
     this.notice();
-    return startedAtMs <= this.#stoodAtMs;
+    return startedAtMs < this.#wokeAtMs - limits.pauseMs;
   }
 
   /** Calls `run` when the sockets are read, and so have shown which callers have hung up. */
   whenRead(run: () => void): void {
-    if (this.isWaking()) this.#waiting.push(run);
+    if (this.mayHaveDelayed()) this.#waiting.push(run);
     else run();
   }
 
   #awaitCalm(): void {
     const dueMs = this.clock.monotonicMs() + READING_STEP_MS;
     this.clock.after(READING_STEP_MS, () => {
+      this.notice();
       const nowMs = this.clock.monotonicMs();
       const isBusy = nowMs - dueMs > READING_STEP_MS / 2 && nowMs - this.#wokeAtMs < READING_MAX_MS;
-      if (this.notice() || isBusy) return this.#awaitCalm();
+      if (isBusy) return this.#awaitCalm();
       this.#readAtMs = nowMs;
       for (const run of this.#waiting.splice(0)) run();
     });

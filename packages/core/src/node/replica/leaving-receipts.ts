@@ -24,7 +24,7 @@ export class LeavingReceipts {
   constructor(
     readonly journal: Journal,
     readonly states: States,
-    readonly deleted: Pick<DeletedBuckets, "remainsOf" | "isUnswept">,
+    readonly deleted: Pick<DeletedBuckets, "remainsOf" | "isUnswept" | "deletions">,
     readonly injectedBugs: ReadonlySet<InjectedBug>,
   ) {}
 
@@ -38,9 +38,10 @@ export class LeavingReceipts {
     return this.#add(this.journal.ballot, key, this.#between(before, after));
   }
 
-  /** For a record that goes. Only if it goes with its bucket, no other member keeps its receipts (I955). */
+  /** For a record that goes. Only if it goes with its table, a retry needs receipts that no other member keeps (I955). */
   ofDeleted(key: KeyId, body: Uint8Array | undefined): readonly Addition[] {
-    if (body === undefined || !this.#isDeleted(key, body)) return NO_ADDITIONS;
+    if (body === undefined || !this.deleted.deletions.isDropped(key.id) || !this.#isDeleted(key, body))
+      return NO_ADDITIONS;
     const { journal, states } = this;
     const sinceMs = journal.clock.wallMs() - limits.receiptLifeMs;
     const [volume, receipts] = isRegisterBody(body)
@@ -53,16 +54,13 @@ export class LeavingReceipts {
         ];
     if (receipts.length === 0) return NO_ADDITIONS;
     if (journal.records.hasRoom) return this.#addNew(volume, key, receipts);
-    // Deleting a bucket is the way out of a full disk, and must need no space.
+    // Deleting a table is the way out of a full disk, and must need no space.
     journal.loseForSpace(volume);
     return NO_ADDITIONS;
   }
 
   #isDeleted({ id }: KeyId, body: Uint8Array): boolean {
-    const { deleted, injectedBugs } = this;
-    return (
-      deleted.isUnswept(id) && deleted.remainsOf(id, body) === undefined && !injectedBugs.has("sweep-skips-journal")
-    );
+    return this.deleted.isUnswept(id) && this.deleted.remainsOf(id, body) === undefined;
   }
 
   /** For any change. It includes the receipts of arriving states that have lost the merge. */

@@ -32,6 +32,9 @@ const GIVEN_UP = fail(
   "the request's time was over before this node could make the change; send it again",
 );
 
+/** Hardly any caller gives up sooner, and a busy machine can cause shorter pauses. */
+const LONG_PAUSE_MS = 1_500;
+
 export class LateAttempts implements Attempts {
   #deletionHeardAtMs = -Infinity;
 
@@ -42,11 +45,12 @@ export class LateAttempts implements Attempts {
     this.#deletionHeardAtMs = this.options.clock.monotonicMs();
   }
 
-  /** I1140. A proxy may hide that the caller is gone, so a pause alone is reason enough. */
+  /** I1140. A proxy may hide that the caller is gone, so a long pause alone is reason enough. */
   refusalOfChange(requester: Requester | undefined): Outcome<never> | undefined {
     const { clock, pauses } = this.options;
     const { arrivedAtMs, deadlineAtMs = Infinity, hangup } = requester ?? {};
-    if (arrivedAtMs !== undefined && pauses.mayHaveDelayed(arrivedAtMs)) return WAITED_THROUGH_PAUSE;
+    if (arrivedAtMs !== undefined && pauses.mayHaveDelayed(arrivedAtMs) && pauses.lengthMs > LONG_PAUSE_MS)
+      return WAITED_THROUGH_PAUSE;
     return hangup?.hasHappened === true || clock.monotonicMs() > deadlineAtMs ? GIVEN_UP : undefined;
   }
 

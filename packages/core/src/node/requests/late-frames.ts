@@ -51,7 +51,7 @@ export class LateFrames {
   /** The answer to a frame that must not run now (I1141, I1142). It says nothing about any bucket, so it needs no rights. */
   answerAtArrival({ kind }: Message, link: Link): Message | undefined {
     if (!CHANGING.has(kind)) return undefined;
-    if (this.options.pauses.isWaking()) {
+    if (this.options.pauses.mayHaveDelayed()) {
       const { failure } = link.hello.role === "member" ? ASK_ANOTHER : WAITED_THROUGH_PAUSE;
       return { kind: "failed", failure };
     }

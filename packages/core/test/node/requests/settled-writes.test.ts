@@ -1,4 +1,4 @@
-/** Retries of writes that had no effect, or whose effect is gone. None of them acts again. */
+/** Retries of writes that had no effect, or whose effect is gone. None of them acts again, unless its bucket was deleted. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { idOf, keyKinds, type KeyKind } from "../../../src/base/key-id.js";
@@ -25,8 +25,7 @@ class Bucket {
   }
 
   /** Sends a first attempt. `retry` sends it again through each member, to the bucket as it is then. */
-  write(value: string | undefined, more: Partial<PutCommand> = {}, token = "") {
-    const key = `write ${this.#writes++}`;
+  write(value: string | undefined, more: Partial<PutCommand> = {}, token = "", key = `write ${this.#writes++}`) {
     const send = (name: string, attempt?: number) => {
       const put = { ...this.cluster.putCommand("k", value), id: this.#id, ...more };
       return this.cluster.put(name, "k", value, this.cluster.node(name).names.keyedPut(token, put, key, attempt));
@@ -88,20 +87,27 @@ describe.each(["plain", "ordered-consistent"] as const)("in a bucket of the kind
     expect(bucket.values).toEqual(before === undefined ? ["{}"] : []);
   });
 
-  it("I955: no write returns after its bucket's deletion, at once or when that has ended", () => {
+  it("I1145: an idempotency key is free again after its bucket's deletion, and then counts once in the new bucket", () => {
     const bucket = new Bucket(kind);
-    const put = bucket.write("{}", JSON_TYPE);
+    const put = bucket.write('{"n":0}', JSON_TYPE);
     const patches = Array.from({ length: 4 }, () => bucket.write(INCREMENT, AS_PATCH));
-    const documents = ifPlain(0).map(() => bucket.write("{}", asDocument("put")));
-    bucket.replaceBy(kind);
     for (const waitMs of [0, 3 * 60_000]) {
+      bucket.replaceBy(kind);
       bucket.cluster.timeline.run(waitMs);
-      for (const { retry } of [put, ...patches, ...documents]) expect(retry()).toEqual(["ok"]);
-      expect(bucket.values).toEqual([]);
+      for (const { retry } of [put, ...patches, ...patches]) expect(retry()).toEqual(["ok"]);
+      expect(bucket.values).toEqual(['{"n":4}']);
     }
-    if (kind === "plain") expect(codeOf(put.send("n2", 1))).toBe("ok");
-    else expect(patches.map(({ send }) => send("n2"))).toEqual(patches.map(({ first }) => first));
-    expect(bucket.values).toEqual([]);
+  });
+
+  it("I1145: neither a refusal nor another value under the key outlives the bucket", () => {
+    const bucket = new Bucket(kind);
+    const other = bucket.write("old", {}, "", "seed");
+    const refused = bucket.write("wanted", { ifAbsent: true });
+    expect([other.retry(), refused.retry()]).toEqual([["ok"], ["exists"]]);
+    bucket.replaceBy(kind);
+    expect([refused.retry(), bucket.values]).toEqual([["ok"], ["wanted"]]);
+    bucket.replaceBy(kind);
+    expect([bucket.write("new", {}, "", "seed").retry(), bucket.values]).toEqual([["ok"], ["new"]]);
   });
 
   it("a put does not return after its value has expired, or was deleted by a write without a name", () => {
@@ -115,13 +121,12 @@ describe.each(["plain", "ordered-consistent"] as const)("in a bucket of the kind
   });
 });
 
-it.each(["", "token"])("I955: a retry is refused in a bucket of another kind (token: %j)", (token) => {
+it.each(["", "token"])("I1145: the same write is stored in a bucket of another kind (token: %j)", (token) => {
   const bucket = new Bucket("plain");
-  const writes = [];
+  const { retry } = bucket.write("seed", {}, token);
   for (const kind of [...keyKinds.slice(1), "plain"] as const) {
-    writes.push(bucket.write("gone", {}, token));
     bucket.replaceBy(kind);
-    expect([writes.at(-1)?.retry(), bucket.values]).toEqual([["idempotency-mismatch"], []]);
+    expect([retry(), bucket.values]).toEqual([["ok"], ["seed"]]);
   }
 });
 

@@ -180,6 +180,8 @@ export const clientMessages = {
   failed: fc.record({ kind: kind("failed"), failure }),
   ping: fc.record({ kind: kind("ping") }),
   pong: fc.record({ kind: kind("pong"), lastRead: fc.nat() }, { requiredKeys: ["kind"] }),
+  "send-again": fc.record({ kind: kind("send-again"), atMs: natural, deletionsHeard: natural }),
+  "sending-again": fc.record({ kind: kind("sending-again"), atMs: natural, deletionsHeard: natural }),
   ring: fc.record({ kind: kind("ring") }),
   "ring-table": fc.record({
     kind: kind("ring-table"),
