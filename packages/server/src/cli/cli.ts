@@ -69,7 +69,8 @@ export class Cli {
 
   /** Writes data to stdout, unchanged. */
   async print(data: string | Uint8Array): Promise<void> {
-    await write(this.io.stdout, data);
+    if (this.io.outlivesReader === true) this.io.stdout.write(data);
+    else await write(this.io.stdout, data);
   }
 
   async printJson(document: unknown): Promise<void> {

@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import { userInfo } from "node:os";
 import type { Readable, Writable } from "node:stream";
+import { prepareForHangup } from "./hangup.js";
 import { invocationOf } from "./invocation.js";
 
 export type InputStream = Readable & { readonly isTTY?: boolean };
@@ -22,12 +23,16 @@ export interface Io {
   /** The arguments before they were decoded; undefined if the system does not tell. */
   argumentBytes?(): readonly Buffer[] | undefined;
   /** Calls `listener` for each signal that asks the process to end, SIGHUP of a closed terminal included, until the returned function is called. */
-  onSignal(listener: () => void): () => void;
+  onSignal(listener: (signal?: NodeJS.Signals) => void): () => void;
+  /** Set by a command whose work is not its output, such as a node: it goes on when stdout can no longer be written. */
+  outlivesReader?: boolean;
   /** Ends the process immediately, without waiting for running operations. */
   exitNow(code: number): void;
 }
 
 export function processIo(): Io {
+  const signals: NodeJS.Signals[] = ["SIGTERM", "SIGINT", "SIGUSR2"];
+  if (prepareForHangup()) signals.push("SIGHUP");
   return {
     stdin: process.stdin,
     stdout: process.stdout,
@@ -40,7 +45,6 @@ export function processIo(): Io {
     },
     user: userName(),
     onSignal(listener) {
-      const signals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR2"] as const;
       for (const signal of signals) process.on(signal, listener);
       return () => signals.forEach((signal) => process.off(signal, listener));
     },

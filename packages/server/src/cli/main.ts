@@ -32,7 +32,9 @@ export async function main(argv: readonly string[]): Promise<void> {
   const io = Object.assign(processIo(), { argumentBytes });
   // The program that reads our output may have ended, as `head` does after some lines. Then no further output can
   // arrive.
-  io.stdout.on("error", () => io.exitNow(exitCodes.failed));
+  io.stdout.on("error", () => {
+    if (io.outlivesReader !== true) io.exitNow(exitCodes.failed);
+  });
   io.stderr.on("error", () => undefined);
   const exit = await run(argv.slice(2), io, services);
   await Promise.all([flushed(io.stdout), flushed(io.stderr)]);

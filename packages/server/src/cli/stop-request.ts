@@ -1,4 +1,4 @@
-/** Tells a long-running command to stop: after SIGTERM or SIGINT, or when its parent process has ended. */
+/** Tells a long-running command to stop: after SIGTERM or SIGINT, or when its terminal or its parent process has ended. */
 import type { Io } from "./io.js";
 
 const STOPPED_AT_ONCE = 1;
@@ -20,7 +20,9 @@ export class StopRequest {
     this.requested = new Promise((resolve) => {
       this.#request = () => resolve(undefined);
     });
-    this.#forget = io.onSignal(() => {
+    this.#forget = io.onSignal((signal) => {
+      // A closing terminal sends SIGHUP, and its shell sends it again. That is no request to hurry.
+      if (this.#asked && signal === "SIGHUP") return;
       if (this.#asked) return this.onRepeat === undefined ? io.exitNow(STOPPED_AT_ONCE) : this.onRepeat();
       this.#asked = true;
       this.#request();

@@ -46,6 +46,7 @@ export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Pr
   const destination: Destination = { store };
   if (every === undefined) return void (cli.exit = await backUpOnce(cli, destination, options));
   const stop = new StopRequest(cli.io);
+  cli.io.outlivesReader = true;
   try {
     let dueMs = await Promise.race([firstDueMs(cli, destination, options, every), stop.requested]);
     if (dueMs === undefined) return;

@@ -178,6 +178,7 @@ function handedOnArgs(dev: Command): string[] {
 
 async function runDev(cli: Cli, options: DevOptions, args: readonly string[], providesAll: boolean): Promise<ExitCode> {
   const stop = new StopRequest(cli.io);
+  cli.io.outlivesReader = true;
   // `npm start` passes SIGTERM on to a shell, and that ends without telling this process.
   if (cli.io.env["npm_lifecycle_event"] === "start") stop.whenParentEnds();
   const temporary = options.data === undefined ? mkdtempSync(join(tmpdir(), "kvorum-dev-")) : undefined;

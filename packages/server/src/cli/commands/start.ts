@@ -23,6 +23,7 @@ export function addNodeCommands(program: Command, cli: Cli): void {
   start.addHelpText("after", precedence).action(async () => {
     const found = await configOf(cli, start);
     const stop = new StopRequest(cli.io);
+    cli.io.outlivesReader = true;
     if (start.getOptionValue("exitWithParent") === true) stop.whenStdinEnds();
     const running = found.raw.has("processes") ? serveInProcesses(cli, found, stop) : serve(cli, found.config, stop);
     cli.exit = await running.finally(() => stop.dispose());
