@@ -59,6 +59,7 @@ export { entriesOf } from "./node/order/record-entries.js";
 export { treeDigest } from "./node/replica/index-entry.js";
 export { NO_VERSIONS } from "./node/requests/write-plan.js";
 export { reinstate, type Reinstated } from "./node/start/reinstating.js";
+export { adviceForDamage } from "./node/start/start-failure.js";
 export { OLD_MEMBERS_STEPS, oldMembersIn } from "./node/membership/old-members.js";
 export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start/restoring.js";
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";

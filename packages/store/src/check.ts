@@ -71,8 +71,11 @@ export function* checkStore(disk: Disk, primitives: Primitives): Task<CheckRepor
 
 function recoveryProblems({ losses, report }: Recovered): string[] {
   const problems: string[] = [];
-  if (report.isAdopted) problems.push("the manifest is damaged or gone: which segments make the store is a guess");
-  if (losses.records) problems.push("records were lost, and it is not known which");
+  if (report.isAdopted)
+    problems.push(
+      "the manifest is damaged or gone: the next start writes it again, and keeps all segments that it finds",
+    );
+  else if (losses.records) problems.push("records were lost, and it is not known which");
   if (losses.facts) problems.push("facts about the node may have been lost with them");
   return problems;
 }

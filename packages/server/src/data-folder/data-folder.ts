@@ -7,7 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import { refuseFormat2Holder } from "./format-2-lock.js";
 import { deniedBy, deniedIn } from "./denied.js";
 import { DataFolderError } from "./errors.js";
-import { createFormat, FORMAT, FORMAT_FILE, isFormatLeftover, readFormat } from "./format-file.js";
+import { createFormat, FORMAT, FORMAT_FILE, isFormatLeftover, missingFormat, readFormat } from "./format-file.js";
 import { HOLDER_FILE } from "./holder.js";
 import { lockFolder } from "./lock.js";
 import { judgeMount } from "./mount.js";
@@ -84,7 +84,10 @@ function isHarmless(name: string): boolean {
 async function refuseForeign(folder: string): Promise<void> {
   const names = await readdir(folder);
   if (names.includes(FORMAT_FILE) || names.every(isHarmless)) return;
-  throw new DataFolderError(`${folder} is not empty and not a Kvorum data directory: name an empty or a new one`);
+  throw (
+    missingFormat(folder) ??
+    new DataFolderError(`${folder} is not empty and not a Kvorum data directory: name an empty or a new one`)
+  );
 }
 
 /**

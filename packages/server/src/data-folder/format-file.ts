@@ -1,5 +1,6 @@
 /** The file `FORMAT` of a data folder, which names the format of all other files. See docs/formats/data-folder.md. */
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { link, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
@@ -76,12 +77,29 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
     );
   }
   const read = thisFormat.safeParse(json);
-  if (!read.success) {
-    throw new DataFolderError(
-      `${join(folder, FORMAT_FILE)} is damaged: restore it from a backup, or name a new directory`,
-    );
-  }
+  if (!read.success) throw formatLost(folder, "damaged");
   return read.data;
+}
+
+/** The storage engine whose files are in the folder. */
+function engineIn(folder: string): string | undefined {
+  if (existsSync(join(folder, "lmdb", "data.mdb"))) return "lmdb";
+  return ["MANIFEST", "LOCK"].some((name) => existsSync(join(folder, "log", name))) ? "log" : undefined;
+}
+
+/** For a folder without FORMAT: the error to give if it contains a store, whose data a new FORMAT makes usable again. */
+export function missingFormat(folder: string): DataFolderError | undefined {
+  return engineIn(folder) === undefined ? undefined : formatLost(folder, "missing");
+}
+
+/** The node does not write the file itself: only the operator knows which release has used the folder last. */
+function formatLost(folder: string, how: "damaged" | "missing"): DataFolderError {
+  const text = JSON.stringify({ format: FORMAT, engine: engineIn(folder) ?? "log", createdBy: `kvorum ${version}` });
+  return new DataFolderError(
+    `${join(folder, FORMAT_FILE)} is ${how}; keep the directory, since the file holds no data. If this release has ` +
+      `used the directory last, write ${text} into the file. Otherwise copy it from a directory or backup of the ` +
+      "release that has",
+  );
 }
 
 /**

@@ -22,7 +22,10 @@ export async function readMemberKey(folder: string): Promise<Uint8Array | undefi
     throw deniedBy(error, folder) ?? error;
   });
   if (text === undefined) return undefined;
-  if (!KEY.test(text.trim())) throw new DataFolderError(`${path} is damaged; copy the one of another member`);
+  if (!KEY.test(text.trim()))
+    throw new DataFolderError(
+      `${path} is damaged; copy the one of another member, or delete the file if this is the only member`,
+    );
   return new Uint8Array(Buffer.from(text.trim(), "hex"));
 }
 

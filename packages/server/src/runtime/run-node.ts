@@ -119,13 +119,24 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
         probing,
         await readMeta(config.engine, folder.storagePath, primitives).catch(asStorageError),
       );
+    // Before the store, which an error would leave open.
+    const memberKey = await readMemberKey(folder.path);
     const truncations = (): number => store.truncations?.() ?? 0;
     // Before the store, because the snapshots of an earlier process may hold space that the store needs.
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path, truncations) : undefined;
     const store = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const { storage, stats, snapshot } = store;
     if (snapshots !== undefined) snapshots.ofLog = snapshot;
-    const parts = { storage, stats, snapshot, snapshots, certificates, memory, availableBytes: available.bytes };
+    const parts = {
+      storage,
+      stats,
+      snapshot,
+      snapshots,
+      certificates,
+      memberKey,
+      memory,
+      availableBytes: available.bytes,
+    };
     return await startOn(config, folder, primitives, parts, log);
   } catch (error) {
     await folder.release();
@@ -142,13 +153,14 @@ interface Opened extends OpenedStorage {
   readonly availableBytes: number;
   readonly snapshots: FolderSnapshots | undefined;
   readonly certificates: Certificates | undefined;
+  readonly memberKey: Uint8Array | undefined;
 }
 
 async function startOn(
   config: RunConfig,
   folder: DataFolder,
   plainPrimitives: Primitives,
-  { storage, stats, snapshot, snapshots, certificates, memory, availableBytes }: Opened,
+  { storage, stats, snapshot, snapshots, certificates, memberKey, memory, availableBytes }: Opened,
   plainLog: Log,
 ): Promise<NodeInProcess> {
   const { scratch } = config;
@@ -203,7 +215,6 @@ async function startOn(
   if (certificates !== undefined) addCertificateMetrics(metrics.registry, () => certificates.report.endsAt);
   const meter = new RequestMeter(metrics, primitives.text, systemClock);
   const network = config.listen === undefined ? noNetwork : tcp;
-  const memberKey = await readMemberKey(folder.path);
   const disk = await diskSpace(folder.path);
   const onGone = (): void => {
     const detail = goneText(folder.path);

@@ -6,7 +6,7 @@ import { copyOf, type CopyOf, type Primitives } from "@kvorum/core";
 import { readFacts, run } from "@kvorum/store";
 import { deniedIn } from "../data-folder/denied.js";
 import { DataFolderError } from "../data-folder/errors.js";
-import { readFormat } from "../data-folder/format-file.js";
+import { missingFormat, readFormat } from "../data-folder/format-file.js";
 import { NodeDisk } from "../storage/node-disk.js";
 
 export const LOG_FOLDER = "log";
@@ -17,7 +17,8 @@ export const LOG_FOLDER = "log";
 export async function logFolderOf(data: string): Promise<string> {
   const folder = resolve(data);
   const format = await readFormat(folder);
-  if (format === undefined) throw new DataFolderError(`${folder} is not a Kvorum data directory`);
+  if (format === undefined)
+    throw missingFormat(folder) ?? new DataFolderError(`${folder} is not a Kvorum data directory`);
   if (format.engine !== LOG_FOLDER) {
     throw new DataFolderError(
       `${folder} was created for the storage engine "${format.engine}"; this works only with the engine "log"`,

@@ -1,7 +1,7 @@
 /** `kvorum reinstate`: allows a node to start again on a data folder that was refused as a copy. All data is kept. */
 import { resolve } from "node:path";
 import { systemClock } from "@kvorum/client/internal";
-import { reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
+import { adviceForDamage, reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
 import { engines } from "../config/engine.js";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
@@ -13,7 +13,7 @@ import { version } from "../version.js";
 import { createPrimitives } from "./log-folder.js";
 
 const problems = {
-  unreadable: "its identity or boot record is damaged; start with an empty data directory under the same name",
+  unreadable: `its identity or boot record is damaged; ${adviceForDamage()}`,
   full: "its disk has no space",
   failed: "its disk failed; see the system's log",
 } as const satisfies Record<StorageError | "unreadable", string>;

@@ -101,7 +101,7 @@ describe("opening a data folder", () => {
     ["\u0000\u0000\u0000", "of zeros"],
   ])("is refused if the file FORMAT is damaged: %j, %s", async (content) => {
     await put("FORMAT", content);
-    expect(await refusal()).toBe(`${folder}/FORMAT is damaged: restore it from a backup, or name a new directory`);
+    expect(await refusal()).toContain(`${folder}/FORMAT is damaged; keep the directory`);
   });
 
   it("is refused if another storage engine made it", async () => {

@@ -92,11 +92,9 @@ export function* recover(options: RecoverOptions): Task<Recovery> {
   const { disk, primitives } = options;
   const names = yield* wait<readonly string[] | undefined>((done) => disk.list(done));
   if (names === undefined) return "failed";
-  const found = names.flatMap((name) => (parseName(name)?.kind === "log" ? [parseName(name)?.segment as number] : []));
-  found.sort((a, b) => a - b);
   const read = yield* readManifest(disk, primitives, names);
   if (read === "failed") return "failed";
-  const manifest = read ?? (yield* adopt(disk, primitives, found));
+  const manifest = read ?? (yield* adopt(disk, primitives, names));
   if (manifest === "new" || manifest === "failed") return manifest;
   return yield* recoverFrom(options, manifest, new Set(names), read === undefined);
 }
@@ -111,16 +109,20 @@ function* readManifest(
   return bytes === undefined ? "failed" : decodeManifest(primitives, bytes);
 }
 
-/** Without a manifest, uses every segment found. If none has a record, the store is new. */
-function* adopt(disk: Disk, primitives: Primitives, found: readonly number[]): Task<Manifest | "new" | "failed"> {
+/**
+ * Without a manifest, uses every segment of which there is a file. So one that has left only its index file counts as missing, as it would with a
+ * manifest. If none has a record, the store is new.
+ */
+function* adopt(disk: Disk, primitives: Primitives, names: readonly string[]): Task<Manifest | "new" | "failed"> {
+  const found = [...new Set(names.flatMap((name) => parseName(name)?.segment ?? []))].sort((a, b) => a - b);
   const segments: number[] = [];
   let salt: bigint | undefined;
   for (const id of found) {
-    const bytes = yield* readWhole(disk, segmentFile(id));
+    const bytes = names.includes(segmentFile(id)) ? yield* readWhole(disk, segmentFile(id)) : new Uint8Array();
     if (bytes === undefined) return "failed";
     const header = decodeSegmentHeader(primitives, bytes);
     salt ??= header?.salt;
-    if (bytes.length > SEGMENT_HEADER_BYTES) segments.push(id);
+    if (bytes.length > SEGMENT_HEADER_BYTES || names.includes(indexFile(id))) segments.push(id);
   }
   if (segments.length === 0) return "new";
   return salt === undefined ? "failed" : { salt, nextSegment: Math.max(...found) + 1, segments };
@@ -153,7 +155,7 @@ function* recoverFrom(
     opened.push(one.index && roomBytes < 0 ? { ...one, index: { ...one.index, entries: DROPPED } } : one);
   }
   const closedEnds = yield* readOpenings(opened, hash64);
-  const losses = { records: isAdopted, facts: isAdopted };
+  const losses = { records: false, facts: false };
   const counts = { sequence: 0, facts: 0 };
   const read: ReadSegment[] = [];
   let empty: Segment | undefined;
@@ -193,6 +195,8 @@ function* recoverFrom(
     if (file.factsWritten > 0) counts.facts = file.factsWritten;
   }
   index.fit();
+  // Without the manifest, a segment may be gone without a trace. So the node compares all its records with the other replicas (I1162).
+  losses.records ||= isAdopted;
   return { ...{ salt, index, segments, losses, read, empty, report }, ...counts, nextSegment: manifest.nextSegment };
 }
 

@@ -1,11 +1,11 @@
 /**
- * Allows a data folder to be used again that was refused as a copy (decision 25). The node continues as the same member
- * with all its records. But since these may be old, it creates dots only with new actors, and proves no key absent
+ * Allows a data folder to be used again that was refused as a copy (decision 25), or because facts may be lost. The node
+ * continues as the same member with all its records. But since these may be old, it creates dots only with new actors, and proves no key absent
  * before it has merged every partition from the other owners.
  */
 import type { Primitives } from "../../base/primitives.js";
-import { run, type Task } from "../../base/task.js";
-import type { Storage, StorageError } from "../../ports/storage.js";
+import { run, wait, type Task } from "../../base/task.js";
+import type { Losses, Storage, StorageError } from "../../ports/storage.js";
 import { decodeDisowned, decodeIdentity, disownedMetaName, identityMetaName } from "../api/identity.js";
 import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
 import { UNCOUNTED_LOSS } from "../links/link-losses.js";
@@ -36,7 +36,9 @@ export function reinstate(
 
 function* allowAgain(folder: Folder, wallMs: number): Task<Result> {
   const { primitives } = folder;
-  const reason = yield* readMeta(folder, disownedMetaName, decodeDisowned);
+  const losses = yield* wait<Losses>((done) => folder.storage.losses(done));
+  const disowned = yield* readMeta(folder, disownedMetaName, decodeDisowned);
+  const reason = disowned ?? (losses.facts ? "a part of the store is lost" : undefined);
   if (reason === undefined) return "fine";
   const identity = yield* readMeta(folder, identityMetaName, decodeIdentity);
   const boot = yield* readMeta(folder, bootMetaName, decodeBoot);
@@ -50,5 +52,5 @@ function* allowAgain(folder: Folder, wallMs: number): Task<Result> {
     FORGET_FEED_HISTORY,
     UNCOUNTED_LOSS,
   ];
-  return (yield* write(folder, { meta })) ?? { name: identity.name, reason };
+  return (yield* write(folder, losses.facts ? { meta, heard: true } : { meta })) ?? { name: identity.name, reason };
 }

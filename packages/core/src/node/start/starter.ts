@@ -26,13 +26,14 @@ import {
 } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { Node } from "../node.js";
+import { bootMetaName } from "../replica/actors.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
 import { asFounder, asJoiner, type Identified } from "./first-records.js";
 import { bootFolder, type Known } from "./folder-boot.js";
 import { readMeta, write } from "./folder.js";
 import { Joining } from "./joining.js";
 import { OwnCredentials } from "./own-credentials.js";
-import { diskFailed, StartFailure, unusable } from "./start-failure.js";
+import { diskFailed, FACTS_LOST, StartFailure, unusable } from "./start-failure.js";
 import type { StartOptions } from "./start-options.js";
 
 const STILL_STARTING = "this node is still starting";
@@ -147,9 +148,13 @@ export class Starter implements NetworkHandler {
   *#run(): Task<StartFailure | undefined> {
     const options = this.#options;
     const losses = yield* wait<Losses>((done) => options.storage.losses(done));
-    if (losses.facts) return unusable("what it knew", "a part of the store that may have held facts about this member");
+    if (losses.facts) return FACTS_LOST;
     if (losses.records)
-      options.log("error", "records were lost; every partition is filled from the other members again", {});
+      options.log(
+        "error",
+        "records may be lost; this node keeps the rest, and compares it with any other replicas",
+        {},
+      );
 
     const identified = yield* this.#identify();
     if (identified instanceof StartFailure) return identified;
@@ -169,6 +174,9 @@ export class Starter implements NetworkHandler {
     const identity = yield* readMeta(this.#options, identityMetaName, decodeIdentity);
     if (identity === "damaged") return unusable("whose it is", "its identity record");
     if (identity !== undefined) return yield* this.#resume(identity);
+    // The first start stores both records in one batch. So this folder is not new, and its records belong to a cluster.
+    const wasStarted = yield* readMeta(this.#options, bootMetaName, (_, { kind }) => kind !== "absent");
+    if (wasStarted) return unusable("whose it is", "its identity record");
     return yield* this.#options.settings.seeds.length > 0 ? this.#join() : this.#found();
   }
 

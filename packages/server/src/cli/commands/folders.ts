@@ -32,7 +32,7 @@ export function addFolderCommands(program: Command, cli: Cli): void {
   addCommand(
     program,
     "reinstate",
-    "allow a data directory that was rejected as a copy to start again, with all its data",
+    "allow a data directory that was rejected as a copy, or as damaged, to start again with the data that it has",
   )
     .requiredOption("--data <dir>", "the data directory; no node may be running on it")
     .option("--json", "print the result as one JSON document")
@@ -44,7 +44,7 @@ const reinstateHelp =
   "\nA node rejects its data directory with exit code 5 if another process is running,\nor was started later, as " +
   "the same member. Stop that process permanently first:\nthe cluster accepts the copy that was reinstated last, " +
   "and rejects the other.\nAll data is kept. If this directory is an old copy, keys that were deleted since\nmay " +
-  "come back. If the other nodes have the data, start with an empty directory\ninstead.";
+  "come back. If the other nodes have the data, start with an empty directory\ninstead. The same holds for a directory that has lost a part of its log.";
 
 async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void> {
   const { reinstateFolder } = await import("../../tools/reinstate-folder.js");
