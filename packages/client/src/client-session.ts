@@ -97,6 +97,7 @@ export class ClientSession implements Dispatcher {
     readonly primitives: Primitives,
     readonly dialer: Dialer,
     options: ClientOptions,
+    clusterId: bigint = NO_CLUSTER,
   ) {
     this.#clock = options.clock ?? systemClock;
     this.writer = options.name;
@@ -115,7 +116,7 @@ export class ClientSession implements Dispatcher {
         queueBytesMax: sharedLimits.peerQueueBytesMax,
       },
       dialer,
-      clusterId: NO_CLUSTER,
+      clusterId,
       roundTripMs: 0,
     });
   }

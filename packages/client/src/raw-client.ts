@@ -44,6 +44,7 @@ import {
 import { dialerFor } from "./dialer.js";
 import { errorOf, KvorumError, UnreachableError, ValidationError } from "./errors.js";
 import { firstRing } from "./first-ring.js";
+import { clusterThatMisses } from "./lone-seed.js";
 import type { Key } from "./key.js";
 import { createPrimitives, nodeText } from "./primitives.js";
 import { ReadResult } from "./read-result.js";
@@ -97,11 +98,18 @@ export class RawClient implements Transport {
   }
 
   /** The second half of {@link connect}. The simulator gives the session sockets of its own. */
-  static async over(session: ClientSession, { signal, timeoutMs, tls }: ClientOptions = {}): Promise<RawClient> {
-    const { dialer } = session;
+  static async over(first: ClientSession, options: ClientOptions = {}): Promise<RawClient> {
+    const [{ signal, timeoutMs, tls }, { dialer }] = [options, first];
+    let session = first;
     try {
       signal?.throwIfAborted();
       await firstRing(session, timeoutMs, signal, tls === undefined && !dialer.hasUrls ? dialer.seeds : []);
+      const other = await clusterThatMisses(session, options);
+      if (other !== undefined) {
+        await session.close();
+        session = new ClientSession(session.primitives, dialer, options, other);
+        await firstRing(session, timeoutMs, signal);
+      }
       await session.warmUp();
     } catch (error) {
       await session.close();

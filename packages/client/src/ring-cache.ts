@@ -28,6 +28,11 @@ export class RingCache {
     this.#owners = table.owners.map((places) => places.map((place) => addressAt(table, place)).filter(isAddress));
   }
 
+  /** Whether the cluster has never had a second member. A version begins with the number of membership events. */
+  get isFirst(): boolean {
+    return this.version.startsWith("1-");
+  }
+
   /** In the order of the preference list. Empty if no owner's address is known. */
   owners(partition: number): readonly Address[] {
     return this.#owners[partition] ?? [];

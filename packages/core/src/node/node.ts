@@ -49,6 +49,7 @@ import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
 import { composeLinks, type LinkingParts } from "./links/compose.js";
 import type { Membership } from "./membership/membership.js";
+import { Namesake } from "./membership/namesake.js";
 import { oldMemberRefusal } from "./membership/old-members.js";
 import { settleOwnZone } from "./membership/own-zone.js";
 import { refusals } from "./membership/refusals.js";
@@ -89,6 +90,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #rangeParts: RangeParts;
   readonly #linking: LinkingParts;
   readonly #admin: AdminParts;
+  readonly #namesake: Namesake;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
   /** The old members that the log has named. They greet every second. */
@@ -98,6 +100,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   constructor(options: NodeOptions) {
     const parts = new NodeParts(options);
+    this.#namesake = new Namesake({
+      environment: parts.environment,
+      isOnlyMember: () => parts.membership.memberTable.members().length === 1,
+      hasKeys: () => parts.stats.hasKeys(parts.environment.identity.partitions),
+    });
     const requests = composeRequests(parts, () => this.#refusal());
     this.self = parts.environment.self;
     this.attempts = parts.attempts;
@@ -468,6 +475,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return isWriting && (build?.isAwaited !== true || build.isOutOfRoom) && this.canCoordinate();
   }
 
+  whyAside(): string | undefined {
+    const { refusal } = this.#namesake;
+    return refusal?.ok === false ? refusal.failure.detail : undefined;
+  }
+
   orderProgress(): OrderProgress | undefined {
     return this.#parts.order.progress();
   }
@@ -536,6 +548,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.membership.admit(hello);
   }
 
+  sought(hello: Hello): string | undefined {
+    return this.#namesake.greeted(hello);
+  }
+
   refused(address: Address, reason: string, kind: RefusalKind): void {
     const { environment, rebalancing, boot, facts } = this.#parts;
     const { departure } = rebalancing;
@@ -566,6 +582,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   #refusal(): Outcome<never> | undefined {
     if (this.#parts.failed) return fail("storage-failed", "this node's store has failed; ask another node");
     if (this.#stopping || this.#parts.ended) return STOPPING;
-    return undefined;
+    return this.#namesake.refusal;
   }
 }

@@ -35,6 +35,8 @@ export interface NetworkHandler {
   doubt?(hello: Hello, own?: Hello): string | undefined;
   /** See `Host.challenge`. Undefined where members prove nothing. */
   challenge?(hello: Hello): Hello | undefined;
+  /** See `Host.sought`. */
+  sought?(hello: Hello): string | undefined;
   /** See `Host.prove`. */
   prove?(own: Hello, answer: Hello): Proof | undefined;
   /**

@@ -90,6 +90,10 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
     return this.#identity.handler.doubt?.(hello, own);
   }
 
+  sought(hello: Hello): string | undefined {
+    return this.#identity.handler.sought?.(hello);
+  }
+
   greeted(): void {}
 
   receive(envelope: Envelope, session: Session<P>): void {

@@ -24,6 +24,8 @@ export interface Hello {
   readonly process: number;
   /** The token of a client or joiner, or the proof of a member. */
   readonly credential?: string | undefined;
+  /** From a member that opens a connection: the name of the member that it expects at that address (I1160). */
+  readonly sought?: string | undefined;
   /** Between members: what the other side's proof must cover. */
   readonly challenge?: Challenge | undefined;
   /**
@@ -46,6 +48,8 @@ export interface Refused {
 }
 
 const roles = ["member", "joiner", "client"] as const;
+/** Earlier releases refuse a further field. So the name follows the credential, in greetings whose credential they ignore. */
+const SOUGHT = "\n";
 export const CHALLENGE_BYTES = 16;
 
 export const greetingMessages = {
@@ -55,7 +59,8 @@ export const greetingMessages = {
     size: "small",
     senders: ["stranger"],
     write(writer, message) {
-      const { credential = "", challenge } = message;
+      const { credential: own = "", sought, challenge } = message;
+      const credential = sought === undefined ? own : own + SOUGHT + sought;
       writeOneOf(writer, roles, message.role);
       writer.string(message.name);
       writer.u48(message.instance);
@@ -71,9 +76,9 @@ export const greetingMessages = {
       };
       const hello = { kind: "hello", ...who, instance: reader.u48(), process: reader.u48() } as const;
       if (reader.remaining === 0) return hello;
-      const credential = reader.string();
-      if (reader.remaining === 0) return { ...hello, credential: present(credential) };
-      return { ...hello, ...(credential !== "" && { credential }), challenge: readChallenge(reader) };
+      const text = reader.string();
+      if (reader.remaining === 0) return { ...hello, ...credentialIn(present(text), hello.role) };
+      return { ...hello, ...credentialIn(text, hello.role), challenge: readChallenge(reader) };
     },
   }),
   proof: unserved<Proof>({
@@ -91,6 +96,12 @@ export const greetingMessages = {
     read: (reader) => ({ kind: "refused", reason: reader.string() }),
   }),
 };
+
+function credentialIn(text: string, role: Hello["role"]): Pick<Hello, "credential" | "sought"> {
+  const at = role === "member" ? text.indexOf(SOUGHT) : -1;
+  const credential = at < 0 ? text : text.slice(0, at);
+  return { ...(credential !== "" && { credential }), ...(at >= 0 && { sought: text.slice(at + 1) }) };
+}
 
 function writeChallenge(writer: Writer, { random, dialled }: Challenge): void {
   writer.blob(random);

@@ -43,6 +43,8 @@ export interface Host {
    * `own`: the answer that contained a challenge; the greeting's credential is then the proof that came after it.
    */
   admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
+  /** Hears of a member of another cluster that looks for a member here. May return a reason to refuse it with, in place of the usual one. */
+  sought?(hello: Hello, certified?: Certified): string | undefined;
   /** The reason not to believe the answer to this side's greeting, or undefined. Clients believe every node. */
   doubt?(hello: Hello, certified?: Certified, own?: Hello): string | undefined;
   /** This side's proof, which the answer to its greeting asks for. */
@@ -99,8 +101,12 @@ export class Handshake {
   #greet(frame: Frame, hello: Hello): Verdict {
     // Check this first. A node that connected to itself must not conclude that its data folder was copied, or that it
     // met another cluster.
-    const reason = this.#isOwn(hello) ? refusalWords["own-process"] : this.#foreign(frame.clusterId, hello);
-    if (reason !== undefined) return this.#refuse(reason);
+    if (this.#isOwn(hello)) return this.#refuse(refusalWords["own-process"]);
+    const foreign = this.#foreign(frame.clusterId, hello);
+    if (foreign !== undefined) {
+      const isSeeking = this.side === "acceptor" && hello.sought !== undefined;
+      return this.#refuse((isSeeking ? this.host.sought?.(hello, this.certified()) : undefined) ?? foreign);
+    }
     if (this.side === "opener") return this.#judge(hello);
     this.#own = this.host.challenge?.(hello);
     if (this.#own === undefined) return this.#judge(hello);

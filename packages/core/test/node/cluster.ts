@@ -241,6 +241,7 @@ export class TestCluster {
         doubt: (hello, own) => starter.doubt(hello, own),
         challenge: (hello) => starter.challenge(hello),
         prove: (own, answer) => starter.prove(own, answer),
+        sought: (hello) => starter.sought(hello),
         markers: () => starter.markers(),
         receive: guarded((envelope, link) => starter.receive(envelope, link)),
         refused: guarded((address, reason, kind) => starter.refused(address, reason, kind)),

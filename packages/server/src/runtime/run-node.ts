@@ -201,6 +201,7 @@ async function startOn(
       doubt: (hello, own) => starter.doubt(hello, own),
       challenge: (hello) => starter.challenge(hello),
       prove: (own, answer) => starter.prove(own, answer),
+      sought: (hello) => starter.sought(hello),
       markers: () => starter.markers(),
       receive: (envelope, link) => starter.receive(envelope, meter.link(envelope, link)),
       refused: (address, reason, kind) => starter.refused(address, reason, kind),

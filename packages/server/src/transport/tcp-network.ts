@@ -240,6 +240,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#nameProblem(hello, certified) ?? this.#options.handler.doubt?.(hello, own);
   }
 
+  sought(hello: Hello, certified?: Certified): string | undefined {
+    return this.#nameProblem(hello, certified) === undefined ? this.#options.handler.sought?.(hello) : undefined;
+  }
+
   greeted(session: TcpSession): void {
     if (session.side === "opener") return;
     const { frameBytesMax, clientFrameBytesMax } = this.#limits;

@@ -210,6 +210,8 @@ export interface NodeApi {
   remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>, requester?: Requester): void;
   /** Whether this node can serve requests: it is a member, its data folder is not an old copy, its disk works, and its order is built. */
   ready(): boolean;
+  /** The cause and the remedy, while this node serves nothing because another cluster misses a member at its address (I1160). */
+  whyAside?(): string | undefined;
   /** Undefined unless the node is building its order or an index. */
   orderProgress(): OrderProgress | undefined;
   /**

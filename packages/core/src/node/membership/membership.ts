@@ -310,6 +310,11 @@ export class Membership {
     return this.memberTable.refusalOf(hello.name, hello.instance);
   }
 
+  /** The other member that has published this address as its own. */
+  nameAt(address: Address): string | undefined {
+    return this.#saidToBeAt(address)[0]?.name;
+  }
+
   /** This node has connected to itself at `address`. */
   metItself(address: Address): void {
     this.#contact.metItself(address);

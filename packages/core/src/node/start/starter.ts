@@ -73,7 +73,16 @@ export class Starter implements NetworkHandler {
       return { ...who, role: "joiner", instance: this.#joining?.instance ?? 0, ...(credential && { credential }) };
     }
     const greeting = { ...who, role: "member", instance: this.#identity.instance } as const;
-    return to === undefined ? greeting : (this.#access?.proofs?.greet(greeting, to) ?? greeting);
+    if (to === undefined) return greeting;
+    const proven: Hello = this.#access?.proofs?.greet(greeting, to) ?? greeting;
+    // The name travels in the credential, which the other side must not need.
+    const hasRoom = proven.challenge !== undefined || this.#access?.isRequired !== true;
+    const sought = typeof to === "string" && hasRoom ? this.#node?.membership.nameAt(to) : undefined;
+    return sought === undefined ? proven : { ...proven, sought };
+  }
+
+  sought(hello: Hello): string | undefined {
+    return this.#node?.sought(hello);
   }
 
   challenge(hello: Hello): Hello | undefined {
@@ -111,6 +120,7 @@ export class Starter implements NetworkHandler {
     if (this.#node !== undefined)
       return (
         this.#node.oldMemberRefusal(hello) ??
+        this.#node.whyAside() ??
         this.#access?.refusalOf(hello, certified, own, remote) ??
         this.#node.admit(hello)
       );

@@ -20,6 +20,8 @@ function ready(exchange: Exchange): void {
   const { node, connections } = exchange.door;
   if (connections.isLeaving) throw new ProblemError("not-ready", "the node will stop soon; ask another one");
   if (node.ready()) return exchange.json(200, { status: "ready" });
+  const aside = node.whyAside?.();
+  if (aside !== undefined) throw new ProblemError("not-ready", aside);
   const build = node.orderProgress();
   const why =
     build?.isAwaited === true && !build.isOutOfRoom
