@@ -15,8 +15,8 @@ x-member: &member
   # Caches and buffers may take half of it, unless KVORUM_MEMORY says otherwise.
   mem_limit: 2g
 
-# All members have the same list of seeds. When none of them has data, they found the cluster together. Every program on this machine may use it:
-# docs/guide/access.md tells how to ask for tokens.
+# All members have the same list of seeds. When none of them has data, they bootstrap the cluster together, and one that has lost its volume joins again.
+# Every program on this machine may use the cluster: docs/guide/access.md tells how to ask for tokens.
 x-settings: &settings
   KVORUM_SEEDS: n1:7401,n2:7401,n3:7401
   KVORUM_INSECURE: "true"
