@@ -6,6 +6,7 @@ import { mergeVersions } from "../../src/merging/read/merge.js";
 import { recordChanges } from "../../src/merging/write/recording.js";
 import type { MergeRules } from "../../src/merging/values/rules.js";
 import { EMPTY_CONTEXT } from "../../src/versions/context.js";
+import { merge } from "../../src/versions/merge.js";
 import { compareAge } from "../../src/versions/sibling.js";
 import { count } from "../counts.js";
 import { bytesOf, forked, hashing, Key, mergeText, NOTHING_READ, plainText, Raw, textOf } from "./support.js";
@@ -130,6 +131,79 @@ test("an increment that was applied twice still counts once", () => {
     });
   }
   expect(imported(exported(key)).result()).toEqual({ n: 12 });
+});
+
+/** A write with a deduplication record, as each write of a document has. */
+function named(key: Key, name: string, value: object, read = key.read(), node = 1) {
+  const written = { value: bytesOf(JSON.stringify(value)), contentType: "application/json" };
+  const changes = recordChanges(read.versions, written, key.rules, { ...hashing, receipt: bytesOf(name.padEnd(8)) });
+  return key.store({ ...written, changes }, read.context, node);
+}
+
+/** The key, and the export of its two siblings. */
+function backedUp(start: object, ada: object, bob: object): [Key, Exported[]] {
+  const key = new Key(RULES);
+  const read = named(key, "start", start);
+  named(key, "ada", ada, read);
+  named(key, "bob", bob, read, 2);
+  return [key, exported(key)];
+}
+
+test("I1173: after each restore, a save that has read the key before it adds only its own increment", () => {
+  const [key, backup] = backedUp({ n: 10 }, { n: 11 }, { n: 12 });
+  for (const round of [1, 2, 3]) {
+    named(key, `set ${round}`, { n: 50 });
+    const read = key.read();
+    named(imported(backup, key), `save ${round}`, { n: 49 }, read);
+    expect(key.result(), `restore ${round}`).toEqual({ n: 12 });
+  }
+});
+
+test.each([
+  [0, 1],
+  [1, 0],
+])("I1173: saves from before and between two restores count once, also if they are retried (%i, %i)", (...order) => {
+  const [key, backup] = backedUp({ n: 10 }, { n: 11 }, { n: 12 });
+  const reads = [key.read(), imported(backup, key).read()];
+  imported(backup, key);
+  for (const at of order) for (const node of [1, 3]) named(key, `save ${at}`, { n: 113 + at }, reads[at], node);
+  expect(key.result()).toEqual({ n: 214 });
+  named(key, "next", { n: 215 });
+  expect(key.result()).toEqual({ n: 215 });
+});
+
+test("I1173: an increment counts once if its original arrives from another site after its copy", () => {
+  const here = new Key(RULES);
+  const read = here.put({ n: 10 });
+  const there = Object.assign(new Key(RULES), { state: here.state });
+  named(there, "ada", { n: 11 }, read, 2);
+  named(there, "bob", { n: 12 }, read, 3);
+  imported(exported(there), here).state = merge(here.state, there.state, "siblings");
+  expect(here.result()).toEqual({ n: 13 });
+});
+
+test.each([
+  ["removed", ["a"]],
+  ["replaced", ["a", "x", "y"]],
+])("I1173: a save that has read a list with %s elements does not take them out of a restored list", (_, spoiled) => {
+  const [key, backup] = backedUp({ list: ["a"] }, { list: ["a", "b"] }, { list: ["a", "c"] });
+  named(key, "script", { list: spoiled });
+  const read = key.read();
+  named(imported(backup, key), "save", { list: [...spoiled, "d"] }, read);
+  expect(key.merge().open.map(({ candidates }) => candidates.map(({ value }) => value))).toEqual([
+    [
+      ["a", "b", "c"],
+      [...spoiled, "d"],
+    ],
+  ]);
+});
+
+test("I1173: an element that such a save appends joins the restored list", () => {
+  const [key, backup] = backedUp({ list: ["a"] }, { list: ["a", "b"] }, { list: ["a", "c"] });
+  named(key, "script", { list: ["a", "b", "c", "junk"] });
+  const read = key.read();
+  named(imported(backup, key), "save", { list: ["a", "b", "c", "junk", "d"] }, read);
+  expect((key.result() as { list: string[] }).list.toSorted()).toEqual(["a", "b", "c", "d"]);
 });
 
 test("a copy beside another copy, or beside its original, is not added to it", () => {

@@ -17,13 +17,15 @@ import { unionOf } from "../record/marks.js";
 import { withoutRepeats } from "../record/receipts.js";
 import { leafOf, NO_EARLIER, type Total } from "../record/record.js";
 import type { PathRule } from "../values/rules.js";
+import { tallyBesideCopies } from "./copied-clocks.js";
 import type { Side } from "./merge-path.js";
 
 /** Adds to each side the increments that it lacks. A side that then has all of them lists them in `totals`. */
 export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefined): readonly Side[] {
   const latest = new Map<string, Total>();
-  for (const { at } of sides) {
-    for (const total of (carriedBy(at.node?.entry) && at.node?.entry?.tally?.totals) ?? []) {
+  for (const side of sides) {
+    const entry = side.at.node?.entry;
+    for (const total of carriedBy(entry) && entry?.tally ? tallyBesideCopies(side, sides).totals : []) {
       const known = latest.get(formatActor(total.dot.actor));
       // If two totals end at the same event, the one with fewer receipts is newer: a duplicate was subtracted from it.
       const lead = known === undefined ? 1 : total.dot.n - known.dot.n || known.receipts.length - total.receipts.length;

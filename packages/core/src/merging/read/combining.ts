@@ -9,11 +9,12 @@
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Ancestors } from "./ancestors.js";
-import { hasUnseenCopy, isBeforeAllWrites, mayCountTwice } from "./copied-clocks.js";
+import { isBeforeAllWrites, mayCountTwice, tallyBesideCopies } from "./copied-clocks.js";
 import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, type Json } from "../values/json.js";
 import { unseenAssignment } from "../record/assignments.js";
 import { amountIn, isCountable } from "../record/cursor.js";
+import { hasUnseenCopy } from "../record/marks.js";
 import {
   addUnseen,
   aligned,
@@ -75,10 +76,10 @@ function mergedText(path: MergePath, sides: readonly Side[], { ancestors, mergeT
 export function summed(path: MergePath, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
   const { rule } = path.trail.rules;
   if (!sides.every(({ at }) => amountIn(at.value, rule) !== undefined)) return undefined;
-  const counters = sides.map(({ at, version }) => ({
-    value: amountIn(at.value, rule) as Decimal,
-    tally: at.tally,
-    clock: version.clock,
+  const counters = sides.map((side) => ({
+    value: amountIn(side.at.value, rule) as Decimal,
+    tally: tallyBesideCopies(side, sides),
+    clock: side.version.clock,
   }));
   const isOfRelease02 = sides.every(({ version }) => version.release02 === "certainly");
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {

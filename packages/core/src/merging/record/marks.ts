@@ -4,7 +4,7 @@
  *
  *     the union of A1, B4 and A3, C1   is   A3, B4, C1
  */
-import { compareActors, compareDots, type Dot } from "../../versions/actor.js";
+import { COPIED_INSTANCE, compareActors, compareDots, type Actor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 
 /** Sorted by actor, with at most one dot for each actor. */
@@ -46,4 +46,9 @@ function unionOfTwo(a: Marks, b: Marks): Marks {
     if (order >= 0) j++;
   }
   return union;
+}
+
+/** Whether one of the lifetimes is that of a copy (copies/copies.ts) of which `other` knows nothing. */
+export function hasUnseenCopy(lifetimes: readonly Omit<Actor, "chain">[], other: VersionVector): boolean {
+  return lifetimes.some((each) => each.instance === COPIED_INSTANCE && other.runsOf(each.instance, each).length === 0);
 }

@@ -68,6 +68,18 @@ export function withoutRepeats(totals: readonly Total[]): { readonly totals: Tot
   return { totals: totals.map(once), excess };
 }
 
+/** The names in the receipts of these totals. */
+export function namesIn(totals: readonly Total[]): Set<bigint> {
+  return new Set(totals.flatMap(({ receipts }) => startsIn(receipts).map((at) => nameAt(receipts, at))));
+}
+
+/** The total without the receipts that have one of these names, up to event `n`. Its sum stays. */
+export function withoutNames(total: Total, names: ReadonlySet<bigint>, n: number): Total {
+  const { receipts } = total;
+  const kept = startsIn(receipts).filter((at) => numberAt(receipts, at).n > n || !names.has(nameAt(receipts, at)));
+  return { ...total, receipts: joined(kept.map((at) => receipts.subarray(at, endOf(receipts, at)))) };
+}
+
 /**
  * Drops old receipts of writes that are settled, which means that no unseen attempt of them can exist. Other receipts
  * are dropped only if they exceed the limit. Modifies the record.
@@ -120,6 +132,10 @@ function startsIn(receipts: Uint8Array): number[] {
 function endOf(receipts: Uint8Array, at: number): number {
   const end = at + ((receipts[at] ?? 0) << 8) + (receipts[at + 1] ?? 0);
   return end > at + NUMBER_AT && end <= receipts.length ? end : 0;
+}
+
+function nameAt({ buffer, byteOffset }: Uint8Array, start: number): bigint {
+  return new DataView(buffer).getBigUint64(byteOffset + start + NAME_AT);
 }
 
 function numberAt(receipts: Uint8Array, start: number): { readonly n: number; readonly end: number } {

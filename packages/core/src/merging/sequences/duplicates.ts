@@ -8,6 +8,7 @@
  *     Bob   x y       Bob   x z
  *           x y             x y x z
  */
+import { hasUnseenCopy } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
 import type { Item, VersionSequence } from "./sequence.js";
 import { knows, type Slot } from "./slots.js";
@@ -18,9 +19,7 @@ type Versions = readonly VersionSequence[];
 export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
   const named = slots.filter((slot) => !slot.isDisputed && slot.item !== undefined && slot.item.name !== 0);
   // The item of one attempt must not return where a version has since removed or replaced that of the other.
-  const past = versions.map(
-    ({ gone, items }) => new Set([...gone, ...items.filter(({ name, changed }) => name && changed.length).map(tagOf)]),
-  );
+  const past = versions.map(pastOf);
   for (const slot of named) {
     const { item, items } = slot as Slot & { readonly item: Item };
     const isOutdated = past.some((tags, at) => items[at] === undefined && tags.has(tagOf(item)));
@@ -34,6 +33,23 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
     const kept = other === undefined ? slot : join(other, slot, other.id < slot.id ? other : slot);
     first.set(name, [...equal.filter((each) => each !== other), kept]);
   }
+}
+
+/**
+ * Whether a copy has an item that a version which knows nothing of the copy has removed or replaced (I1173). Nothing tells
+ * which came first: a restore may have brought the item back on purpose, or a user may have removed it since.
+ */
+export function lacksRestoredItem(versions: Versions): boolean {
+  return versions.some((version) => {
+    const copies = versions.filter(({ clock }) => hasUnseenCopy(clock.lifetimes, version.clock));
+    const past = copies.length === 0 ? undefined : pastOf(version);
+    return copies.some(({ items }) => items.some((item) => item.name !== 0 && past?.has(tagOf(item))));
+  });
+}
+
+/** The tags of the items that the version has removed or replaced. */
+function pastOf({ gone, items }: VersionSequence): Set<number> {
+  return new Set([...gone, ...items.filter(({ name, changed }) => name && changed.length).map(tagOf)]);
 }
 
 /** `near`: neighbouring insertions. A version's run, compared with another's, is what it has of them and the other lacks. */

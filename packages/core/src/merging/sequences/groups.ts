@@ -8,6 +8,7 @@ import type { Trail } from "../record/trail.js";
 import { isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
 import { isKeyedRule, type PathRule, type RulesAt } from "../values/rules.js";
 import { isDated, withOneStart } from "./aligning.js";
+import { lacksRestoredItem } from "./duplicates.js";
 import { sequenceOfElements } from "./keyed-lists.js";
 import { mergeSequences } from "./merge-sequences.js";
 import { contentsOf, provenanceOf, sequenceKind, sequenceOf } from "./sequence.js";
@@ -34,7 +35,9 @@ export function sequenceGroups<S extends Sided>(
   for (const side of sorted) {
     const sequence = recordedSequenceOf(side, () => contentsOf(side.at.value));
     if (sequence === undefined || (isKeyedRule(rule) && sequence.revision === 1)) continue;
-    const group = groups.find((each) => [...each.values()].every((other) => haveOneStart(sequence, other)));
+    const fits = (other: VersionSequence): boolean =>
+      haveOneStart(sequence, other) && !lacksRestoredItem([sequence, other]);
+    const group = groups.find((each) => [...each.values()].every(fits));
     if (group?.set(side, sequence) === undefined) groups.push(new Map([[side, sequence]]));
   }
   return (rule === "text" ? groups : withDatedInOne(groups, sorted, trail)).filter(({ size }) => size > 1);
@@ -54,8 +57,8 @@ function withDatedInOne<S extends Sided>(
     const keyed = carriedBy(side.at.node?.entry) ? undefined : sequenceOfElements(trail, side.at);
     return keyed ? { side, sequence: ofVersion(keyed, side) } : [];
   });
-  if (members.length === dated[0]?.size) return groups;
   const sequences = members.map(({ sequence }) => sequence);
+  if (members.length === dated[0]?.size || lacksRestoredItem(sequences)) return groups;
   const aligned = withOneStart(sequences, trail.rules.rule).map((each, at) => [members[at]?.side as S, each] as const);
   return [...groups.filter((group) => !dated.includes(group)), new Map(aligned)];
 }
