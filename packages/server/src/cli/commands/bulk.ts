@@ -4,6 +4,7 @@ import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { TextDecoder } from "node:util";
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { UnwritableError } from "../../data-folder/unwritable.js";
 import type { KvorumApi } from "../api.js";
 import { exportAll, type ExportSummary, type SiblingRule } from "../bulk/exporter.js";
 import { shownItem, type ImportSource, type Rejected, type SourceItem } from "../bulk/entry.js";
@@ -112,6 +113,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         tables.importTable(cli, store, file ?? (options.dir as string), options.json === true),
       );
       if (table) return;
+      (await import("../bulk/internal-buckets.js")).refuseInternal(bucket);
       const source =
         options.dir === undefined ? await recordSource(cli, file as string, options) : await folderSource(options.dir);
       await cli
@@ -224,6 +226,7 @@ async function recordSource(cli: Cli, file: string, options: ImportCommandOption
   const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
     pieces.next().catch((error: unknown) => {
       stream.destroy();
+      if (error instanceof UnwritableError) throw error;
       if (!(error instanceof InputError)) throw usageError(`${name} cannot be read: ${messageOf(error)}`);
       throw failedError("bad-input", "Bad input", printable(`${name} ${error.message}${more}`));
     });

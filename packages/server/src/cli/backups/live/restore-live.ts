@@ -3,13 +3,14 @@
  * scratch cluster, and the live one changes only after all of the bucket or table was read from there (I973).
  */
 import type { LinkStatus } from "@kvorum/core";
-import { isTableBucket, narrowingText, quote, SYSTEM_BUCKET } from "@kvorum/core/checks";
+import { narrowingText, quote } from "@kvorum/core/checks";
 import { DataFolderError } from "../../../data-folder/errors.js";
 import { isName } from "../../../dynamodb/limits.js";
 import { bytesOf } from "../../../tools/backups/catalogue.js";
 import { lackOf, verdictOf } from "../../../tools/backups/choose.js";
 import { isGood } from "../../../tools/backups/coverage.js";
 import type { KvorumApi } from "../../api.js";
+import { refuseInternal } from "../../bulk/internal-buckets.js";
 import { tellRacedDeletes } from "../../bulk/raced-deletes.js";
 import type { Cli, ClientOptions } from "../../cli.js";
 import { CliError, exitCodes, failedError, usageError, type ExitCode } from "../../exit.js";
@@ -255,8 +256,7 @@ function checkName(noun: Collection["noun"], name: string): void {
     throw usageError(`${JSON.stringify(name)} is not a valid table name: use 3 to 255 letters, digits, _ - and .`);
   }
   bucketSegment(name);
-  if (name === SYSTEM_BUCKET) throw usageError(`${name} belongs to the cluster itself, and is restored only with it`);
-  if (isTableBucket(name)) throw usageError(`${name} holds the items of a table: give the table's name with --table`);
+  refuseInternal(name);
 }
 
 /** The source, as the backup has it. @throws CliError with the names that the backup has instead */
