@@ -3,8 +3,9 @@
  * messages for people to `stderr`.
  */
 import { once } from "node:events";
+import { fstatSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
-import type { Readable, Writable } from "node:stream";
+import { Writable, type Readable } from "node:stream";
 import { prepareForHangup } from "./hangup.js";
 import { invocationOf } from "./invocation.js";
 
@@ -35,7 +36,7 @@ export function processIo(): Io {
   if (prepareForHangup()) signals.push("SIGHUP");
   return {
     stdin: process.stdin,
-    stdout: process.stdout,
+    stdout: fstatSync(1).isFile() ? fileOutput() : process.stdout,
     stderr: process.stderr,
     env: process.env,
     get invocation() {
@@ -50,6 +51,20 @@ export function processIo(): Io {
     },
     exitNow: (code) => process.exit(code),
   };
+}
+
+/** If a disk takes only a part of a write, `process.stdout` drops the rest silently, and an export would end as if it were whole. */
+function fileOutput(): Writable {
+  return new Writable({
+    write(chunk: Buffer, _, done) {
+      try {
+        writeFileSync(1, chunk);
+      } catch (error) {
+        return done(error as Error);
+      }
+      done();
+    },
+  });
 }
 
 function userName(): string | undefined {

@@ -30,10 +30,14 @@ const services: Services = {
 /** Runs the command, then ends the process explicitly: an open connection or timer would keep it running. */
 export async function main(argv: readonly string[]): Promise<void> {
   const io = Object.assign(processIo(), { argumentBytes });
-  // The program that reads our output may have ended, as `head` does after some lines. Then no further output can
-  // arrive.
-  io.stdout.on("error", () => {
-    if (io.outlivesReader !== true) io.exitNow(exitCodes.failed);
+  io.stdout.on("error", ({ code, message }: NodeJS.ErrnoException) => {
+    if (io.outlivesReader === true) return;
+    // The program that reads our output may have ended, as `head` does after some lines. That needs no message.
+    if (code !== "EPIPE")
+      io.stderr.write(
+        `kvorum: the output is incomplete, because the destination of stdout can't be written (${message})\n`,
+      );
+    io.exitNow(exitCodes.failed);
   });
   io.stderr.on("error", () => undefined);
   const exit = await run(argv.slice(2), io, services);

@@ -9,6 +9,7 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
 import { PRIVATE_FILE, PRIVATE_FOLDER } from "../data-folder/private.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
+import { isFull, unwritable } from "../data-folder/unwritable.js";
 import { createPrimitives, LOG_FOLDER, logFolderOf, ownerOf, refuseExisting } from "./log-folder.js";
 
 export interface BackupReport {
@@ -33,7 +34,9 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
   const target = resolve(to);
   const formatFile = join(resolve(data), FORMAT_FILE);
   await refuseExisting(target);
-  await mkdir(join(target, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER });
+  await mkdir(join(target, LOG_FOLDER), { recursive: true, ...PRIVATE_FOLDER }).catch((error: unknown) => {
+    throw unwritable(error, "the backup destination", target) ?? error;
+  });
   try {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const format = await readFile(formatFile);
@@ -47,7 +50,9 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
   } catch (error) {
     await rm(target, { recursive: true, force: true });
     if (error instanceof DataFolderError) throw error;
-    throw new DataFolderError(`${from} can't be backed up to ${target}: ${(error as Error).message}`, { cause: error });
+    const full = isFull(error) ? unwritable(error, "the backup destination", target)?.message : undefined;
+    const text = full ?? `${from} can't be backed up to ${target}: ${(error as Error).message}`;
+    throw new DataFolderError(text, { cause: error });
   }
 }
 

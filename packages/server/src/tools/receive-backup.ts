@@ -5,6 +5,7 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
 import { PRIVATE_FILE, PRIVATE_FOLDER } from "../data-folder/private.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
+import { unwritable } from "../data-folder/unwritable.js";
 import type { BackupReport } from "./backup-folder.js";
 import { createPrimitives, LOG_FOLDER, ownerOf, refuseExisting } from "./log-folder.js";
 import { BrokenBackupError, readBackup, wholeOf } from "./read-backup.js";
@@ -32,8 +33,10 @@ export async function receiveBackup(source: AsyncIterable<Uint8Array>, to: strin
     return { to: target, ...owner, files: received.files - 1, bytes: received.bytes };
   } catch (error) {
     await rm(target, { recursive: true, force: true });
-    if (error instanceof BrokenBackupError || !isOfDisk(error)) throw error;
-    throw new DataFolderError(`${target} can't be written: ${(error as Error).message}`, { cause: error });
+    const known = unwritable(error, "the backup destination", target);
+    if (error instanceof BrokenBackupError || !isOfDisk(error)) throw known ?? error;
+    const text = known?.message ?? `${target} can't be written: ${(error as Error).message}`;
+    throw new DataFolderError(text, { cause: error });
   }
 }
 
@@ -64,7 +67,7 @@ async function receiveFiles(source: AsyncIterable<Uint8Array>, target: string): 
     }
     bytes += file.bytes;
     await written(join(target, file.name), async (handle) => {
-      for await (const chunk of file.contents) await handle.write(chunk);
+      for await (const chunk of file.contents) await handle.writeFile(chunk);
     });
   });
   if (format === undefined) throw new BrokenBackupError("what came has no file FORMAT");

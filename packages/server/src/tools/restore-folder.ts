@@ -101,8 +101,8 @@ async function told(
     beginJoining(primitives, storage, drawInstance(), (error) => done(error ?? owner));
   });
   if (typeof result === "object") return result;
-  const why =
-    result === "unreadable" ? "the backup's identity or boot record is damaged" : `the disk is or has ${result}`;
+  if (result === "full") throw Object.assign(new Error("the disk is full"), { code: "ENOSPC" });
+  const why = result === "unreadable" ? "the backup's identity or boot record is damaged" : "the disk has failed";
   throw new DataFolderError(`nothing was restored: ${why}`);
 }
 

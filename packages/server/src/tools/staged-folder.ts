@@ -10,6 +10,7 @@ import { DataFolderError } from "../data-folder/errors.js";
 import { FORMAT_FILE } from "../data-folder/format-file.js";
 import { keepOwner, makePrivateFolder } from "../data-folder/owner.js";
 import { syncFolder } from "../data-folder/sync-folder.js";
+import { isFull, unwritable } from "../data-folder/unwritable.js";
 import { LOG_FOLDER } from "./log-folder.js";
 
 /** While it is there without a FORMAT file, no node starts on the target, and the next restore begins anew. */
@@ -39,7 +40,7 @@ class StagedFolder {
       return staged;
     } catch (error) {
       if (error instanceof DataFolderError) throw error;
-      const { message } = deniedBy(error, target) ?? (error as Error);
+      const { message } = deniedBy(error, target) ?? unwritable(error, "the directory", target) ?? (error as Error);
       throw new DataFolderError(`nothing can be restored to ${target}: ${message}`, { cause: error });
     }
   }
@@ -83,7 +84,10 @@ export async function staged<T extends { readonly data: string }>(
     for (const [index, folder] of folders.entries()) made.push({ ...(await make(folder, index)), data: folder.target });
   } catch (error) {
     for (const folder of folders) await folder.discard();
-    throw error;
+    // Errors of reading the backup have the same codes as missing permissions here.
+    const target = folders.length === targets.length && isFull(error) ? folders[made.length]?.target : undefined;
+    const full = target && unwritable(error, "the directory", target);
+    throw full ? new DataFolderError(`nothing was restored: ${full.message}`, { cause: error }) : error;
   }
   for (const folder of folders) await folder.finish();
   return made;

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DataFolderError } from "../../data-folder/errors.js";
 import { lockFile, type Unlock } from "../../data-folder/kernel-lock.js";
+import { isFull, unwritableTemporary } from "../../data-folder/unwritable.js";
 import type { Cli } from "../cli.js";
 import { exitCodes } from "../exit.js";
 import { formatBytes } from "../output.js";
@@ -52,6 +53,9 @@ export async function inScratch<T>(
     unlock = await lockFile(join(folder, `${LOCK} soon`), true);
     await rename(join(folder, `${LOCK} soon`), join(folder, LOCK));
     return await work(folder);
+  } catch (error) {
+    const full = isFull(error) ? unwritableTemporary(error) : undefined;
+    throw full ? new DataFolderError(full.message, { cause: error }) : error;
   } finally {
     remove();
     janitor.kill("SIGKILL");

@@ -1,6 +1,7 @@
 /** `import` and `export` for a table, in DynamoDB's export format. */
 import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
+import { isFull, unwritable } from "../../data-folder/unwritable.js";
 import type { Rejected } from "../bulk/entry.js";
 import { InputError } from "../bulk/input/input-error.js";
 import { progressBar } from "../bulk/progress.js";
@@ -95,7 +96,8 @@ export async function exportTable(
     else await writeExport(folder, lines(), () => exported);
   } catch (error) {
     if (folder === undefined || error instanceof CliError) throw error;
-    throw failedError("not-written", "Not written", `${folder} cannot be written: ${messageOf(error)}`);
+    const full = isFull(error) ? unwritable(error, "the directory", folder)?.message : undefined;
+    throw failedError("not-written", "Not written", full ?? `${folder} cannot be written: ${messageOf(error)}`);
   } finally {
     bar.clear();
   }

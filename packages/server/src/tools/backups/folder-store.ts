@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { keepOwner, makePrivateFolder, otherOwnerOf, type Owner } from "../../data-folder/owner.js";
 import { PRIVATE_FILE } from "../../data-folder/private.js";
 import { syncFolder } from "../../data-folder/sync-folder.js";
+import { unwritable } from "../../data-folder/unwritable.js";
 import { CATALOGUES_FOLDER } from "./catalogue.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
@@ -17,6 +18,12 @@ export class FolderStore implements BackupStore {
   constructor(readonly place: string) {}
 
   async put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#write(name, contents).catch((error: unknown) => {
+      throw unwritable(error, "the backup destination", this.place) ?? error;
+    });
+  }
+
+  async #write(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
     const path = join(this.place, name);
     const folder = dirname(path);
     const unfinished = `${path}${UNFINISHED}`;

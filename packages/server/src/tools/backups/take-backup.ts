@@ -5,6 +5,7 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { limits, type CutView } from "@kvorum/core";
+import { UnwritableError } from "../../data-folder/unwritable.js";
 import type { Held } from "../../doors/rest/backups/snapshots.js";
 import { version } from "../../version.js";
 import { readBackup } from "../read-backup.js";
@@ -180,6 +181,7 @@ async function receiveAll(
   const snapshots: Promise<unknown>[] = [];
   const startedMs = performance.now();
   const missed = new AbortController();
+  let unwritable: UnwritableError | undefined;
   const receiving = Promise.all(
     members.map(async (member, place) => {
       const { name, away } = member;
@@ -194,6 +196,7 @@ async function receiveAll(
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");
         return { name, files: await receive(until(missed.signal, stream), { store, folder, held, recipients }) };
       } catch (error) {
+        if (error instanceof UnwritableError) unwritable = error;
         missing.push({ name, why: (error as Error).message });
         // Repeated attempts would fill the place. What can't be removed now is pruned after a day.
         await removeFolder(store, folder).catch(() => undefined);
@@ -210,6 +213,7 @@ async function receiveAll(
   }
   const complete = received.filter((member) => member !== undefined);
   if (complete.length > 0) return { members: complete, missing, paused };
+  if (unwritable !== undefined) throw unwritable;
   throw new NoBackupError(
     `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
   );

@@ -4,6 +4,7 @@ import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
+import { refuseTemporary } from "../../../data-folder/unwritable.js";
 import type { SourceItem } from "../entry.js";
 import { readInput, type InputOptions } from "./read-input.js";
 
@@ -16,10 +17,10 @@ export async function* readTwice(
   options: InputOptions,
   file: string | undefined,
 ): AsyncGenerator<readonly SourceItem[]> {
-  const copy = file === undefined ? await temporaryFile() : undefined;
+  const copy = file === undefined ? await temporaryFile().catch(refuseTemporary) : undefined;
   const copying = async function* (): AsyncGenerator<Buffer> {
     for await (const chunk of source as AsyncIterable<Buffer>) {
-      await copy?.appendFile(chunk);
+      await copy?.appendFile(chunk).catch(refuseTemporary);
       yield chunk;
     }
   };
