@@ -1,4 +1,4 @@
-/** A link's way through the forward proxy that HTTPS_PROXY or HTTP_PROXY names. */
+/** The way of links and of requests to S3 through the forward proxy that HTTPS_PROXY or HTTP_PROXY names. */
 import type { Agent } from "node:http";
 import { BlockList, isIP } from "node:net";
 import { fail, ok, type Outcome } from "@kvorum/core";

@@ -7,3 +7,9 @@ export class S3Error extends Error {
 
 /** The keys in the environment have expired. A process cannot get new ones there, so no later attempt can succeed. */
 export class ExpiredKeysError extends S3Error {}
+
+/** What to do about an archived file. */
+export const UNARCHIVE = "to use this backup, first fetch its files from the archive with `aws s3api restore-object`";
+
+/** The proxy opens no tunnel, or its variable is invalid. Another attempt would fail as well. */
+export class ProxyRefusal extends Error {}

@@ -15,6 +15,7 @@ import {
 } from "./catalogue.js";
 import { coverageOf, type Coverage } from "./coverage.js";
 import { Meter } from "./meter.js";
+import { UNARCHIVE } from "./place-errors.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
 export interface Catalogued {
@@ -102,6 +103,8 @@ export class Place implements Catalogues {
   readonly #checksums = new Map<string, Promise<string>>();
   /** The files that could not be read. */
   readonly #unread = new Set<string>();
+  /** What the store has said about the files that it may have archived. It holds only within one backup (I1176). */
+  #archived = new Map<string, Promise<boolean>>();
 
   private constructor(
     readonly store: BackupStore,
@@ -139,6 +142,7 @@ export class Place implements Catalogues {
   async again(): Promise<Place> {
     const place = await Place.read(this.store, { earlier: this });
     place.#learn(this, () => true);
+    place.#archived = this.#archived;
     for (const stored of this.#unread) place.#unread.add(stored);
     return place;
   }
@@ -168,7 +172,11 @@ export class Place implements Catalogues {
     const { stored } = piece;
     const listed = this.files.get(stored);
     if (listed === undefined) return `${stored} is gone`;
-    if (listed.isArchived) return `${stored} is archived`;
+    try {
+      if (listed.isArchived || (await this.#askIfArchived(listed))) return `${stored} is archived: ${UNARCHIVE}`;
+    } catch (error) {
+      return `${stored} can't be read: ${(error as Error).message}`;
+    }
     const known = backup.recipients.length === 0 ? piece : piece.encrypted;
     const bytes = known?.bytes ?? encryptedBytes(piece.bytes, backup.recipients.length);
     if (listed.bytes !== bytes) return `${stored} is damaged: it has ${listed.bytes} bytes instead of ${bytes}`;
@@ -182,6 +190,11 @@ export class Place implements Catalogues {
       this.#unread.add(stored);
       return `${stored} can't be read: ${(error as Error).message}`;
     }
+  }
+
+  #askIfArchived({ name, askIfArchived }: ListedFile): Promise<boolean> | undefined {
+    if (askIfArchived !== undefined && !this.#archived.has(name)) this.#archived.set(name, askIfArchived());
+    return this.#archived.get(name);
   }
 
   async #checksumOf(stored: string): Promise<string> {

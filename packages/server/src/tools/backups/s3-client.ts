@@ -1,7 +1,12 @@
 /** Sets up Amazon's client for S3 from the environment variables and profiles of the AWS command line. */
 import { readFileSync } from "node:fs";
+import type { Agent } from "node:http";
+import { Agent as HttpsAgent } from "node:https";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { ConfigError } from "../../config/config-error.js";
+import { proxyFor, Tunnel } from "../../links/proxy.js";
+import { trustFor } from "../../links/trust.js";
+import { ProxyRefusal } from "./place-errors.js";
 
 export interface S3Settings {
   /** From the environment. Without them the client looks for a profile, or the role of its pod or machine. */
@@ -13,6 +18,8 @@ export interface S3Settings {
   readonly ca: string | undefined;
   /** False if the environment has the keys and names no profile: a file in the home folder must not redirect them. */
   readonly readsProfile: boolean;
+  /** For HTTPS_PROXY, HTTP_PROXY and NO_PROXY. */
+  readonly env: NodeJS.ProcessEnv;
 }
 
 const REGION_DEFAULT = "us-east-1";
@@ -38,6 +45,7 @@ export function s3SettingsOf(env: Readonly<Record<string, string | undefined>>):
     region: env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || undefined,
     ca: bundle ? certificatesIn(bundle) : undefined,
     readsProfile: keys === undefined || Boolean(env["AWS_PROFILE"]),
+    env,
   };
 }
 
@@ -52,7 +60,8 @@ function certificatesIn(path: string): string {
 }
 
 /** Each new client reads the profile and asks for credentials again. */
-export async function createS3Client({ keys, endpoint, region, ca, readsProfile }: S3Settings): Promise<S3Client> {
+export async function createS3Client(settings: S3Settings): Promise<S3Client> {
+  const { keys, endpoint, region, readsProfile } = settings;
   // The client would say at every start which versions of Node.js its future releases need.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const profile = readsProfile ? new S3Client().config : undefined;
@@ -70,11 +79,44 @@ export async function createS3Client({ keys, endpoint, region, ca, readsProfile 
     // Many other servers do not understand checksums that follow the body.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
-    requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS, ...(ca && { httpsAgent: { ca } }) },
+    requestHandler: handlerFor(settings),
     // It warns of each failed upload, also of those that succeed at the next attempt.
     logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
   };
   return new S3Client(config);
+}
+
+type Handler = Pick<S3Client["config"]["requestHandler"], "handle">;
+
+/**
+ * Sends each request directly or through a tunnel, by the rule of links (I1177). Only the request tells its host, which may
+ * be that of the bucket or of Amazon's token service.
+ */
+function handlerFor({ ca, env }: S3Settings): Handler {
+  const direct = handlerWith(undefined, new HttpsAgent({ keepAlive: true, ...(ca && { ca }) }));
+  return {
+    async handle(request: { protocol: string; hostname: string; port?: number }, options) {
+      const url = new URL(`${request.protocol}//${request.hostname}:${request.port ?? ""}`);
+      const proxy = proxyFor(url, env);
+      if (!proxy.ok) throw new ProxyRefusal(proxy.failure.detail);
+      if (proxy.value === undefined) return await direct.handle(request, options);
+      const tunnel = await Tunnel.through(proxy.value, ca);
+      Object.assign((tunnel.agent as HttpsAgent).options, trustFor(url, undefined), ca && { ca });
+      const sending = handlerWith(tunnel.agent, tunnel.agent).handle(request, options);
+      const error = await sending.then(ignore, (each: Error) => each);
+      const ending = tunnel.ending(url.origin, error ?? undefined);
+      if (ending === undefined) return await sending;
+      tunnel.close();
+      throw ending.isRefused ? new ProxyRefusal(ending.reason) : new Error(ending.reason);
+    },
+  };
+}
+
+/** The client's package does not export the class of its handlers. */
+function handlerWith(httpAgent: Agent | undefined, httpsAgent: Agent): Handler {
+  const timeouts = { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS };
+  const requestHandler = { ...timeouts, httpAgent, httpsAgent } as NonNullable<S3ClientConfig["requestHandler"]>;
+  return new S3Client({ region: REGION_DEFAULT, requestHandler }).config.requestHandler;
 }
 
 function ignore(): void {}

@@ -12,6 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   DeleteObjectCommand,
   GetObjectCommand,
+  HeadObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
   type _Object as S3Object,
@@ -19,8 +20,9 @@ import {
   type S3ServiceException,
 } from "@aws-sdk/client-s3";
 import { PRIVATE_FILE } from "../../data-folder/private.js";
+import { refuseTemporary } from "../../data-folder/unwritable.js";
 import { resumed } from "../resumed.js";
-import { ExpiredKeysError, S3Error } from "./place-errors.js";
+import { ExpiredKeysError, ProxyRefusal, S3Error, UNARCHIVE } from "./place-errors.js";
 import { createS3Client, s3SettingsOf, type S3Settings } from "./s3-client.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
@@ -29,6 +31,8 @@ const PAUSES_MS: readonly number[] = [250, 500, 1_000, 2_000, 4_000];
 /** Refusals that may pass although their status is 400 or 403. The client corrects its clock after the last one. */
 const PASSING = new Set(["RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted", "RequestTimeTooSkewed"]);
 const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"]);
+/** Intelligent-Tiering archives a file after 90 days at the earliest. One day is left for the difference of clocks. */
+const UNARCHIVED_MS = 89 * 86_400_000;
 
 /** An error of the client: a refusal of the server, or one of Node.js. */
 type Failure = NodeJS.ErrnoException & Partial<Pick<S3ServiceException, "$metadata" | "$response">>;
@@ -36,6 +40,8 @@ type Failure = NodeJS.ErrnoException & Partial<Pick<S3ServiceException, "$metada
 export class S3Store implements BackupStore {
   readonly #bucket: string;
   readonly #prefix: string;
+  /** The files of Intelligent-Tiering that were not archived when this process last asked. */
+  readonly #unarchived = new Set<string>();
   #settings: S3Settings;
   #client: Promise<S3Client> | undefined;
 
@@ -52,10 +58,10 @@ export class S3Store implements BackupStore {
   }
 
   async put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
-    const folder = await mkdtemp(join(tmpdir(), "kvorum-upload-"));
+    const folder = await mkdtemp(join(tmpdir(), "kvorum-upload-")).catch(refuseTemporary);
     try {
       const path = join(folder, "file");
-      const { bytes, md5, sha256 } = await spool(contents, path);
+      const { bytes, md5, sha256 } = await spool(contents, path).catch(refuseTemporary);
       await this.#send("PUT", name, async (client) => {
         const body = createReadStream(path);
         // A bucket with Object Lock refuses files without this checksum.
@@ -99,7 +105,10 @@ export class S3Store implements BackupStore {
       for (const each of page.Contents ?? []) {
         const name = (each.Key ?? "").slice(this.#prefix.length);
         const stamp = `${each.ETag ?? ""}${each.LastModified?.getTime() ?? ""}` || undefined;
-        files.push({ name, bytes: each.Size ?? 0, isArchived: isArchived(each), stamp });
+        const isSafe = this.#unarchived.has(name) && Date.now() - Number(each.LastModified) < UNARCHIVED_MS;
+        const isInDoubt = each.StorageClass === "INTELLIGENT_TIERING" && !isSafe;
+        const askIfArchived = isInDoubt ? () => this.#isInArchiveTier(name) : undefined;
+        files.push({ name, bytes: each.Size ?? 0, isArchived: isArchived(each), askIfArchived, stamp });
       }
       token = page.NextContinuationToken;
     } while (token);
@@ -108,6 +117,14 @@ export class S3Store implements BackupStore {
 
   async remove(name: string): Promise<void> {
     await this.#send("DELETE", name, (client) => client.send(new DeleteObjectCommand(this.#object(name))));
+    this.#unarchived.delete(name);
+  }
+
+  async #isInArchiveTier(name: string): Promise<boolean> {
+    const command = new HeadObjectCommand(this.#object(name));
+    const { ArchiveStatus } = await this.#send("HEAD", name, (client) => client.send(command));
+    if (ArchiveStatus === undefined) this.#unarchived.add(name);
+    return ArchiveStatus !== undefined;
   }
 
   #object(name: string): { readonly Bucket: string; readonly Key: string } {
@@ -171,6 +188,7 @@ function isArchived({ StorageClass, RestoreStatus }: S3Object): boolean {
 }
 
 function mayPass(failure: Failure): boolean {
+  if (failure instanceof ProxyRefusal) return false;
   const status = failure.$metadata?.httpStatusCode;
   if (status === undefined) return failure.name !== "CredentialsProviderError" && !isDistrusted(failure);
   // With 200, the answer was cut.
@@ -187,6 +205,7 @@ function reasonOf(failure: Failure): string {
   if (name === "CredentialsProviderError") {
     return `${said}; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give the pod or machine a role`;
   }
+  if (name === "InvalidObjectState") return `it is archived: ${UNARCHIVE}`;
   if (isDistrusted(failure)) return `${said}; set AWS_CA_BUNDLE to a file with the CA certificates to trust`;
   return $metadata?.httpStatusCode === undefined ? said : `HTTP ${$metadata.httpStatusCode} ${name}, ${said}`;
 }

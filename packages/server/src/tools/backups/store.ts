@@ -9,6 +9,8 @@ export interface ListedFile {
   readonly bytes: number;
   /** It is in a storage class such as Glacier, and can't be read before it is restored from there. */
   readonly isArchived: boolean;
+  /** Set if the listing can't tell, as with S3 Intelligent-Tiering. Each call is a request. */
+  readonly askIfArchived?: (() => Promise<boolean>) | undefined;
   /** Changes when the file is written again. Without it, the file must be read to know that it is the same. */
   readonly stamp?: string | undefined;
 }

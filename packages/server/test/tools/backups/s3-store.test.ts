@@ -4,16 +4,20 @@ import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import type { AddressInfo } from "node:net";
+import { connect, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { issueAuthority, issueFor, type Issue } from "../../../src/tls/issue.js";
 import { ExpiredKeysError } from "../../../src/tools/backups/place-errors.js";
 import { S3Store } from "../../../src/tools/backups/s3-store.js";
 import { openStore } from "../../../src/tools/backups/open-store.js";
 import { wholeOf } from "../../../src/tools/read-backup.js";
+import { Place } from "../../../src/tools/backups/place.js";
+import { takeBackup } from "../../../src/tools/backups/take-backup.js";
+import { findBackup } from "../../../src/tools/backups/choose.js";
+import { memberOf } from "./memory-place.js";
 
 type Handler = (response: ServerResponse, request: IncomingMessage) => unknown;
 
@@ -26,7 +30,7 @@ let seen: { url: string; headers: IncomingMessage["headers"]; body: Buffer }[];
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvorum-s3-"));
   seen = [];
-  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) vi.stubEnv(name, undefined);
+  for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) vi.stubEnv(name, undefined);
   setEnv({ AWS_EC2_METADATA_DISABLED: "true", AWS_ENDPOINT_URL: "http://127.0.0.1:1" });
   setEnv({ AWS_CONFIG_FILE: join(folder, "config"), AWS_SHARED_CREDENTIALS_FILE: join(folder, "credentials") });
 });
@@ -200,4 +204,114 @@ it("says what is wrong with an address or a variable", async () => {
   await expect(opened("s3://bucket", { AWS_ENDPOINT_URL: "minio:9000" })).rejects.toThrow("a URL such as");
   await expect(opened("s3://bucket", { AWS_CA_BUNDLE: join(folder, "no") })).rejects.toThrow("AWS_CA_BUNDLE is");
   await expect(storeWith({}).list("")).rejects.toThrow("set AWS_ACCESS_KEY_ID");
+});
+
+/** A bucket in Intelligent-Tiering: its listing shows that class also for the files in `archived`. */
+async function serveTiered(ageDays: number) {
+  const bucket = { files: new Map<string, Buffer>(), archived: new Set<string>(), heads: 0 };
+  const modified = new Date(Date.now() - ageDays * 86_400_000).toISOString();
+  await serve([
+    (response, request) => {
+      const { pathname, searchParams } = new URL(request.url ?? "", "http://s3");
+      const [key, prefix] = [pathname.slice("/my.bucket/".length), searchParams.get("prefix")];
+      if (prefix !== null) {
+        const about = `<StorageClass>INTELLIGENT_TIERING</StorageClass><LastModified>${modified}</LastModified>`;
+        const listed = [...bucket.files].filter(([name]) => name.startsWith(prefix));
+        const xml = listed.map(
+          ([name, { length }]) => `<Contents><Key>${name}</Key><Size>${length}</Size>${about}</Contents>`,
+        );
+        return listing(xml.join(""))(response, request);
+      }
+      if (request.method === "PUT") bucket.files.set(key, seen.findLast(({ url }) => url === request.url)!.body);
+      if (request.method === "DELETE") bucket.files.delete(key);
+      if (request.method === "HEAD") bucket.heads++;
+      if (!bucket.archived.has(key)) return response.end(request.method === "GET" ? bucket.files.get(key) : "");
+      if (request.method === "GET") return refusal(403, "InvalidObjectState")(response, request);
+      return response.setHeader("x-amz-archive-status", "ARCHIVE_ACCESS").end();
+    },
+  ]);
+  return bucket;
+}
+
+const backUp = (store: S3Store, earlier?: Place) => {
+  const members = [memberOf("n1", { "1.log": "closed segment", "2.log": "open" })];
+  return takeBackup({ store, cluster: "c1", members, recipients: [], partitions: [], earlier });
+};
+
+it("I1176: stores a piece again that Intelligent-Tiering has archived, and says how to restore an older backup", async () => {
+  const bucket = await serveTiered(100);
+  const store = storeWith(KEYS);
+  const first = await backUp(store);
+  const piece = [...bucket.files.keys()].find((name) => name.endsWith("1.log"))!;
+  bucket.archived.add(piece);
+  bucket.heads = 0;
+  expect(await backUp(store, first.place)).toMatchObject({ newBytes: 14, taken: { state: "whole" } });
+  // One for each of the two old pieces, and for the new one.
+  expect(bucket.heads).toBe(3);
+  const advice = /1\.log.* is archived: .*aws s3api restore-object/;
+  await expect(findBackup(await Place.read(store), { at: first.taken.backup.at })).rejects.toThrow(advice);
+  await expect(store.get(piece.slice("k/".length))).rejects.toThrow(advice);
+});
+
+it("I1176: a process asks only once about a piece that is too young to be archived", async () => {
+  const bucket = await serveTiered(1);
+  const store = storeWith(KEYS);
+  await backUp(store, (await backUp(store)).place);
+  expect(bucket.heads).toBe(2);
+});
+
+/** A forward proxy to the server of the test. */
+async function openProxy(status = 200) {
+  const tunnels: string[] = [];
+  const proxy = createServer().on("connect", ({ url, headers }, near) => {
+    tunnels.push(`${url} ${headers["proxy-authorization"]}`);
+    onTestFinished(() => void near.destroy());
+    near.on("error", () => {}).write(`HTTP/1.1 ${status} -\r\nContent-Length: 0\r\n\r\n`);
+    const { port } = server!.address() as AddressInfo;
+    if (status === 200) near.pipe(connect(port, "127.0.0.1").on("error", () => {})).pipe(near);
+  });
+  onTestFinished(() => void proxy.close());
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  return { tunnels, url: `http://ada:secret@127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+}
+
+it.each(["HTTP_PROXY", "HTTPS_PROXY"])("I1177: follows %s, unless NO_PROXY has the host", async (variable) => {
+  const authority = await issueAuthority(1);
+  const tls = await issueFor({ role: "member", names: ["s3"] }, ["127.0.0.1"], authority, 1);
+  const { host } = new URL(
+    await serve([ok, (response) => response.end(FILE), ok], variable === "HTTP_PROXY" ? undefined : tls),
+  );
+  await writeFile(join(folder, "ca"), authority.cert);
+  const { tunnels, url } = await openProxy();
+  const store = storeWith({ ...KEYS, AWS_CA_BUNDLE: join(folder, "ca"), [variable]: url });
+  await store.put("f", Readable.from([FILE]));
+  expect([seen[0]?.body.equals(FILE), (await wholeOf(await store.get("f"))).equals(FILE)]).toEqual([true, true]);
+  expect(tunnels).toEqual(Array(2).fill(`${host} Basic ${btoa("ada:secret")}`));
+  await storeWith({ NO_PROXY: "127.0.0.0/8" }).put("f", Readable.from([FILE]));
+  expect([tunnels.length, seen.length]).toEqual([2, 3]);
+  if (variable === "HTTP_PROXY") return;
+  await expect(storeWith({ NO_PROXY: "", AWS_CA_BUNDLE: "" }).remove("f")).rejects.toThrow("set AWS_CA_BUNDLE");
+});
+
+it.each([
+  [407, 1, "needs the right login"],
+  [502, 6, "it can't reach"],
+])("I1177: names a proxy that responds with %i, without its password", async (status, attempts, why) => {
+  await serve([ok]);
+  const { tunnels, url } = await openProxy(status);
+  const error = await storeWith({ ...KEYS, HTTP_PROXY: url })
+    .remove("f")
+    .then(String, String);
+  expect(error).toContain(`the proxy ${new URL(url).origin} responds with ${status}`);
+  expect(error).toContain(why);
+  expect(error).not.toContain("secret");
+  expect([tunnels.length, seen.length]).toEqual([attempts, 0]);
+});
+
+it("uploads a large file to a server whose authority is in AWS_CA_BUNDLE", async () => {
+  const authority = await issueAuthority(1);
+  await serve([ok], await issueFor({ role: "member", names: ["s3"] }, ["127.0.0.1"], authority, 1));
+  await writeFile(join(folder, "ca"), authority.cert);
+  await storeWith({ ...KEYS, AWS_CA_BUNDLE: join(folder, "ca") }).put("f", Readable.from([FILE]));
+  expect(seen[0]?.body.equals(FILE)).toBe(true);
 });
