@@ -61,6 +61,7 @@ export { NO_VERSIONS } from "./node/requests/write-plan.js";
 export { reinstate, type Reinstated } from "./node/start/reinstating.js";
 export { adviceForDamage } from "./node/start/start-failure.js";
 export { OLD_MEMBERS_STEPS, oldMembersIn } from "./node/membership/old-members.js";
+export { restoredTokens, type RestoredToken } from "./node/start/restored-tokens.js";
 export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start/restoring.js";
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";
 export { Starter } from "./node/start/starter.js";

@@ -37,13 +37,18 @@ export async function refuseExisting(path: string): Promise<void> {
 
 /** The name and cluster of the member that the folder belongs to. Only reads, and rejects if this process may not. */
 export async function ownerOf(logFolder: string, primitives: Primitives): Promise<CopyOf | undefined> {
-  const facts = await new Promise<ReadonlyMap<string, Uint8Array | undefined> | "failed">((done) =>
-    run(readFacts(new NodeDisk(logFolder, undefined, "r"), primitives), done),
-  );
+  const facts = await factsOf(logFolder, primitives);
   const owner = facts === "failed" ? undefined : copyOf(primitives, facts.get("identity"));
   const denied = owner === undefined ? await deniedIn(logFolder, "r") : undefined;
   if (denied !== undefined) throw denied;
   return owner;
+}
+
+export function factsOf(
+  logFolder: string,
+  primitives: Primitives,
+): Promise<ReadonlyMap<string, Uint8Array | undefined> | "failed"> {
+  return new Promise((done) => run(readFacts(new NodeDisk(logFolder, undefined, "r"), primitives), done));
 }
 
 export { createPrimitives };

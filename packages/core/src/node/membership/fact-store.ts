@@ -291,6 +291,19 @@ export function storedOrigins(
   });
 }
 
+/** The readable and valid facts of all members, also the node's own, from the `meta` of a store that is not open. */
+export function storedFacts(
+  primitives: Primitives,
+  meta: ReadonlyMap<string, Uint8Array | undefined>,
+): Pick<PublishedEntry, "key" | "value">[] {
+  const own = [...meta]
+    .filter(([name]) => name.startsWith(ownPrefix))
+    .map(([name, value]) => ({ key: name.slice(ownPrefix.length), value: value && unseal(primitives, name, value) }));
+  return [...own, ...storedOrigins(primitives, meta).flatMap(({ entries }) => entries)].flatMap(({ key, value }) =>
+    value !== undefined && factProblem(primitives, key, value) === undefined ? { key, value } : [],
+  );
+}
+
 /** Encodes the facts of all members, for a node that joins. */
 export function encodeSnapshots(primitives: Primitives, snapshots: readonly OriginSnapshot[]): Uint8Array {
   const writer = new Writer(primitives.text);

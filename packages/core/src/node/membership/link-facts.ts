@@ -93,16 +93,12 @@ export class LinkFacts {
   }
 
   #learn(key: string, value: Uint8Array): void {
-    const [id = "", part = ""] = key.slice(linkPrefix.length).split("/");
-    if (!isKnownVersion(key, value) || !Object.hasOwn(EXAMPLE_PARTS, part)) return;
-    const reader = new Reader(this.primitives.text, value, 1);
-    const [stamp, known] = [readStamp(reader), this.#newest.get(key)];
+    const [fact, known] = [readLinkFact(this.primitives, key, value), this.#newest.get(key)];
+    if (fact === undefined) return;
+    const { id, stamp, part } = fact;
     if (known !== undefined && (stamp - known.stamp || compareBytes(value, known.value)) <= 0) return;
-    const [example, defaults] = [EXAMPLE_PARTS[part as keyof LinkParts], part === "terms" ? WIDE : undefined];
-    const content = unlessMalformed(() => parseLike(example, reader.string(), defaults));
-    const parts = { ...this.#parts.get(id), [part]: content };
+    const parts = { ...this.#parts.get(id), ...part };
     const { terms } = parts;
-    if (content === undefined || (terms && (linkNameProblem(terms.name) ?? linkBucketsProblem(terms.buckets)))) return;
     this.#newest.set(key, { stamp, value });
     this.#parts.set(id, parts);
     this.#apply(id, terms && parts.removed === undefined ? { ...parts, id, terms } : undefined);
@@ -123,6 +119,23 @@ export class LinkFacts {
     }
     for (const listener of this.listeners) listener();
   }
+}
+
+/** Undefined if the fact is invalid, or of a later release. */
+export function readLinkFact(
+  { text }: Primitives,
+  key: string,
+  value: Uint8Array,
+): { readonly id: string; readonly stamp: Stamp; readonly part: Partial<LinkParts> } | undefined {
+  const [id = "", name = ""] = key.slice(linkPrefix.length).split("/");
+  if (!isKnownVersion(key, value) || !Object.hasOwn(EXAMPLE_PARTS, name)) return undefined;
+  const reader = new Reader(text, value, 1);
+  const stamp = readStamp(reader);
+  const [example, defaults] = [EXAMPLE_PARTS[name as keyof LinkParts], name === "terms" ? WIDE : undefined];
+  const content = unlessMalformed(() => parseLike(example, reader.string(), defaults));
+  const part: Partial<LinkParts> = { [name]: content };
+  const problem = part.terms && (linkNameProblem(part.terms.name) ?? linkBucketsProblem(part.terms.buckets));
+  return content === undefined || problem ? undefined : { id, stamp, part };
 }
 
 const NOT_KEPT = fail("storage-failed", "this member could not write the link to its disk; ask another", "unknown");

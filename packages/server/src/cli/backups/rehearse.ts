@@ -2,6 +2,7 @@
  * `kvorum restore --rehearse`: restores a backup into a temporary folder, starts its members on this machine, and says
  * what they have. So a backup is known to come back before it is needed.
  */
+import type { RestoredToken } from "@kvorum/core";
 import { bytesOf } from "../../tools/backups/catalogue.js";
 import { verdictOf } from "../../tools/backups/choose.js";
 import { isGood } from "../../tools/backups/coverage.js";
@@ -14,6 +15,7 @@ import { formatBytes, plural, printable } from "../output.js";
 import { chosen, fetched, type ChoiceOptions } from "./restore.js";
 import { patiently, withScratchCluster } from "./scratch-cluster.js";
 import { inScratch } from "./scratch.js";
+import { tellTokens } from "./tokens.js";
 
 interface Member {
   readonly name: string;
@@ -35,6 +37,7 @@ export async function rehearsed(
   const { found, skipped } = choice;
   const { name: backup, state, missing } = found;
   const members: Member[] = [];
+  let tokens: readonly RestoredToken[] = [];
   const rehearse = async (scratch: string): Promise<readonly Bucket[]> => {
     const restored = await fetched(cli, choice, { data: scratch, member: undefined, newCluster: undefined });
     for (const { name, data } of restored) {
@@ -42,6 +45,7 @@ export async function rehearsed(
       const { keys, bytes, damagedRecords, damagedFacts, problems } = await checkFolder(data);
       members.push({ name, keys, bytes, damages: damagedRecords.length + damagedFacts.length + problems.length });
     }
+    tokens = await tellTokens(cli, restored);
     // Counting is repeated: for a moment after it has settled, a member may still refuse to list a partition.
     return await withScratchCluster(cli, restored, found.backup.at, (api) => patiently(cli, () => counted(cli, api)));
   };
@@ -60,6 +64,7 @@ export async function rehearsed(
       missing,
       skipped,
       buckets,
+      tokens,
     });
   }
   const verdict = !isGood(state) ? `is ${verdictOf(found)}` : isDamaged ? "has damage" : "comes back";

@@ -1,6 +1,7 @@
 /** `backup`, `backups`, `backup-key`, `restore`: copies of a cluster or of one node, and the way back. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
+import { UnwritableError } from "../../data-folder/unwritable.js";
 import type { BackupReport } from "../../tools/backup-folder.js";
 import type { Retention } from "../../tools/backups/prune.js";
 import type { Restored } from "../../tools/restore-folder.js";
@@ -203,7 +204,8 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
     try {
       report = await receiveBackup(body, options.to);
     } catch (error) {
-      if (!(error instanceof BrokenBackupError) && !body.errored) throw error;
+      // A failure of the destination ends the stream too.
+      if (error instanceof UnwritableError || (!(error instanceof BrokenBackupError) && !body.errored)) throw error;
       const detail = `the backup from ${api.http.url} failed, and nothing was saved: ${messageOf(error)}`;
       throw failedError("broken-backup", "The backup is incomplete", detail);
     }
@@ -249,9 +251,10 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
       restoreFolder({ from: folder as string, data: stage.data, newCluster, log: progressOn(cli) }),
     );
   }
+  const tokens = await (await import("../backups/tokens.js")).tellTokens(cli, restored);
   if (json === true) {
     const made = from === undefined || member !== undefined ? restored[0] : { members: restored };
-    return await cli.printJson({ ...made, ...source });
+    return await cli.printJson({ ...made, ...source, tokens });
   }
   for (const each of restored) cli.say(restoredText(each));
   if (from !== undefined && member === undefined) cli.say("start all of them, at their old addresses or with --seeds");

@@ -1,0 +1,54 @@
+// tier: more
+/** What backups, restores and exports tell the operator: the tokens that come back (I1175), and the directory that is full (I1178). */
+import { randomBytes } from "node:crypto";
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import { beforeAll, expect, it } from "vitest";
+import { useCluster } from "./support/cluster.js";
+import { kvorum } from "./support/program.js";
+import { expectDone, run, type Answer } from "./support/restoring.js";
+
+const cluster = useCluster({ count: 1, flags: ["--auth"] });
+const path = (name: string): string => join(cluster().folder, name);
+const env = () => ({ KVORUM_URL: cluster().node(0).http.url, KVORUM_TOKEN: cluster().node(0).http.token as string });
+const tokens: Record<string, Answer> = {};
+
+beforeAll(async () => {
+  const { http } = cluster().node(0);
+  for (const name of ["shop", "gone"])
+    tokens[name] = await run(["token", "create", name, "--right", "read", "--grants"], env());
+  for (const line of ["join-token n2", "link invite branch --bucket b", "link invite closed --bucket c"])
+    expectDone(await run(line.split(" "), env()));
+  for (const line of ["token revoke gone", "link remove closed"]) await kvorum(line.split(" "), { env: env() });
+  await http.put("/v1/kv/files/large", randomBytes(100_000).toString("hex"));
+  await mkdir(path("small"));
+  expectDone(await run(["backup", "--to", path("place")], env()));
+}, 120_000);
+
+it("a whole restore names the tokens that it brings back, and how to revoke each", async () => {
+  const said = await run(["restore", "--from", path("place"), "--data", path("restored")]);
+  const revoke = `kvorum token revoke ${tokens["shop"]?.["id"]}`;
+  expect(said["tokens"]).toMatchObject([
+    { name: expect.stringMatching(/^admin-n1/), kind: "access" },
+    { name: "branch", kind: "link", revoke: "kvorum link remove branch" },
+    { name: "n2", kind: "join" },
+    { name: "shop", kind: "access", revoke },
+  ]);
+  expect(said["stderr"]).toContain(`token shop: ${revoke}`);
+  expect(JSON.stringify(said)).not.toMatch(/kvorum_|grantKey|hash/);
+});
+
+it.each([
+  ["backup --to SMALL", "size=128k", 1, /^kvorum backup: the backup destination SMALL is full \(ENOSPC/],
+  ["backup --to SMALL", "ro", 1, /the backup destination SMALL can't be written: .*mount it read-write/],
+  ["backup --node --to SMALL/n1", "size=128k", 1, /the backup destination SMALL\/n1 is full/],
+  ["restore --from PLACE --data SMALL", "size=128k", 5, /nothing was restored: the directory SMALL\/n1 is full/],
+  // The disk takes a part of the export's only write.
+  ["export files > SMALL/files.jsonl", "size=128k", 1, /the output is incomplete.*ENOSPC/],
+])("%s on a disk with %s", async (line, options, code, message) => {
+  const [command = "", output] = line.replaceAll("SMALL", path("small")).replace("PLACE", path("place")).split(" > ");
+  const script = `mount -t tmpfs -o ${options} kvorum "$0" && exec "$@" ${output ? `> ${output}` : ""}`;
+  const wrapper = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, path("small")];
+  const ended = await kvorum(command.split(" "), { env: env(), wrapper });
+  expect([ended.code, ended.stderr.replaceAll(path("small"), "SMALL")]).toEqual([code, expect.stringMatching(message)]);
+});
