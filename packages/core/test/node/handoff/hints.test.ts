@@ -91,6 +91,8 @@ describe("a sloppy quorum", () => {
 
   it("accepts a retry although no owner can say whether the first attempt succeeded, and does not write it twice if a fallback has it", () => {
     const { cluster, key, owners } = five();
+    // Without a majority, a conditional write needs a bucket that its member knows (I1146).
+    expect(cluster.wait<{ ok: boolean }>((done) => cluster.node("n5").setBucketConfig("b", {}, done)).ok).toBe(true);
     kill(cluster, ...owners);
     const operation = { id: new Uint8Array(16).fill(7), check: 9n, maybeRetry: true };
     for (const name of ["n5", "n5"]) expect(cluster.put(name, key, "v", { operation }).ok).toBe(true);
