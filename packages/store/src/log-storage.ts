@@ -42,6 +42,8 @@ import type { SpaceBudget } from "./space-budget.js";
 export interface LogStats {
   readonly diskBytes: number;
   readonly liveBytes: number;
+  /** The share of each partition, by its number. Metadata has the rest. It changes with the store. */
+  readonly liveBytesByPartition: readonly number[];
   readonly segments: number;
   readonly keys: number;
   readonly indexBytes: number;
@@ -314,6 +316,7 @@ export class LogStorage implements Storage {
       ...{ diskBytes: segments.totalBytes, liveBytes: segments.liveBytes, segments: segments.all.length },
       ...{ keys: index.keys, indexBytes: index.bytes, flushes: writer.flushes, fileReads: reader.fileReads },
       ...{ merges: compactor.merges, mergedBytes: compactor.mergedBytes, damagedRecords: this.#damagedRecords },
+      liveBytesByPartition: index.liveBytes,
       cacheBytes: reader.cacheBytes,
       order: this.#parts.order.stats(),
     };

@@ -45,7 +45,7 @@ export class Segment extends SharedFile {
 
   /** The size of its live records, including their entries in an index file. */
   get liveBytes(): number {
-    return this.liveUnits * UNIT_BYTES + this.liveRecords * LISTED_BYTES;
+    return liveBytesOf(this.liveUnits, this.liveRecords);
   }
 
   get pinnedBytes(): number {
@@ -78,6 +78,10 @@ export class Segment extends SharedFile {
     this.pinnedRecords++;
     this.pinnedUnits += units;
   }
+}
+
+export function liveBytesOf(units: number, records: number): number {
+  return units * UNIT_BYTES + records * LISTED_BYTES;
 }
 
 const SLOTS_MAX = 0xffff;

@@ -101,6 +101,11 @@ export class Journal {
     return this.volumes.reduce((sum, { diskBytes }) => sum + diskBytes, 0);
   }
 
+  /** Of all receipts, also those that fill no page yet. With many partitions, these may be megabytes. */
+  get receiptBytes(): number {
+    return this.volumes.reduce((sum, { openBytes }) => sum + openBytes, this.diskBytes);
+  }
+
   /** For how long back it has every receipt; at most the ten minutes that retries may take. */
   get keptMs(): number {
     const { clock } = this;

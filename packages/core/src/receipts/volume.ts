@@ -68,8 +68,12 @@ export class Volume {
   }
 
   get memoryBytes(): number {
-    const openBytes = [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
-    return this.pages.memoryBytes + this.archive.memoryBytes + openBytes;
+    return this.pages.memoryBytes + this.archive.memoryBytes + this.openBytes;
+  }
+
+  /** Of the receipts that lie in slots. They are on disk too, outside the budget. */
+  get openBytes(): number {
+    return [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Takes a record that the start has read. */

@@ -1,6 +1,6 @@
 /** The index in memory: the entries of each partition, and all facts with their values. Also keeps each segment's count of live records. */
 import { high32, low32 } from "../format/hash.js";
-import type { SegmentSet } from "../segment.js";
+import { liveBytesOf, type SegmentSet } from "../segment.js";
 import { ENTRY_WORDS, FLAG_DAMAGED, isDamaged, SIZE_MAX, word, type EntryTable, type IsWanted } from "./entry-table.js";
 import { PartitionIndex } from "./partition-index.js";
 import type { GroupCounts } from "./table-plan.js";
@@ -29,6 +29,8 @@ export class KeyIndex {
   isLoading = false;
   /** While a store is opened: what the index files list, by partition. */
   readonly expected = new Map<number, GroupCounts>();
+  /** By partition, the size of its live records as a segment counts it. */
+  readonly #liveBytes: number[] = [];
   /** The size of all facts. */
   factUnits = 0;
   /** Is told the hash of each entry that is replaced, moved, removed or marked as damaged. */
@@ -50,6 +52,11 @@ export class KeyIndex {
     let bytes = 0;
     for (const { tables } of this.#partitions.values()) for (const table of tables) bytes += table.bytes;
     return bytes;
+  }
+
+  /** By partition. Facts take the rest of the segments' live bytes. */
+  get liveBytes(): readonly number[] {
+    return this.#liveBytes;
   }
 
   /** The table for the hashes with this upper half. Valid only until the index changes. */
@@ -92,13 +99,13 @@ export class KeyIndex {
       entry[from + hashLow] as number,
       entry[from + fingerprint] as number,
     );
-    this.#gain(entry, from);
+    this.#gain(partition, entry, from);
     if (at < 0) {
       entries.insert(entry, from, this.isLoading);
       return false;
     }
     const { words } = table;
-    this.#lose(words, at);
+    this.#lose(partition, words, at);
     if (before !== undefined) copyEntry(words, at, before, beforeAt);
     copyEntry(entry, from, words, at);
     return true;
@@ -111,7 +118,7 @@ export class KeyIndex {
     const table = entries.tableOf(high);
     const at = table.find(high, low, fingerprint);
     if (at < 0) return false;
-    this.#lose(table.words, at);
+    this.#lose(partition, table.words, at);
     if (before !== undefined) copyEntry(table.words, at, before, beforeAt);
     entries.removeAt(high, at);
     if (entries.isEmpty) this.#partitions.delete(partition);
@@ -123,7 +130,7 @@ export class KeyIndex {
     const dropped = this.#partitions.get(partition);
     this.#partitions.delete(partition);
     const entries = dropped?.all() ?? [];
-    for (let at = 0; at < entries.length; at += ENTRY_WORDS) this.#lose(entries as Uint32Array, at);
+    for (let at = 0; at < entries.length; at += ENTRY_WORDS) this.#lose(partition, entries as Uint32Array, at);
     return dropped;
   }
 
@@ -167,10 +174,10 @@ export class KeyIndex {
   move(partition: number, entry: Uint32Array, from: number, slot: number, offset: number): boolean {
     const { words, at } = this.#lookup(partition, entry, from);
     if (at < 0 || !isSamePlace(words, at, entry, from)) return false;
-    this.#lose(words, at);
+    this.#lose(partition, words, at);
     words[at + word.offset] = offset;
     words[at + word.slotAndSize] = ((slot << 16) | ((words[at + word.slotAndSize] as number) & SIZE_MAX)) >>> 0;
-    this.#gain(words, at);
+    this.#gain(partition, words, at);
     return true;
   }
 
@@ -232,17 +239,26 @@ export class KeyIndex {
     return { words: table.words, at };
   }
 
-  #gain(words: Uint32Array, at: number): void {
+  #gain(partition: number, words: Uint32Array, at: number): void {
     const slotAndSize = words[at + word.slotAndSize] as number;
     const segment = this.segments.at(slotAndSize >>> 16);
-    segment.gain(segment.unitsAt(words[at + word.offset] as number, slotAndSize & SIZE_MAX));
+    const units = segment.unitsAt(words[at + word.offset] as number, slotAndSize & SIZE_MAX);
+    segment.gain(units);
+    this.#count(partition, liveBytesOf(units, 1));
   }
 
-  #lose(words: Uint32Array, at: number): void {
+  #lose(partition: number, words: Uint32Array, at: number): void {
     this.onChange(words[at + word.hashHigh] as number, words[at + word.hashLow] as number);
     const slotAndSize = words[at + word.slotAndSize] as number;
     const segment = this.segments.at(slotAndSize >>> 16);
-    segment.lose(segment.unitsAt(words[at + word.offset] as number, slotAndSize & SIZE_MAX));
+    const units = segment.unitsAt(words[at + word.offset] as number, slotAndSize & SIZE_MAX);
+    segment.lose(units);
+    this.#count(partition, -liveBytesOf(units, 1));
+  }
+
+  #count(partition: number, bytes: number): void {
+    while (this.#liveBytes.length <= partition) this.#liveBytes.push(0);
+    this.#liveBytes[partition] = (this.#liveBytes[partition] as number) + bytes;
   }
 }
 

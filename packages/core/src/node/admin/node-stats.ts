@@ -25,7 +25,7 @@ export interface CountingParts {
   readonly membership: Membership;
   readonly placements: Placements;
   readonly replica: Replica;
-  readonly journal: { readonly diskBytes: number; readonly keptMs: number };
+  readonly journal: { readonly receiptBytes: number; readonly keptMs: number };
   readonly receipts: { readonly dotSearch: { readonly uncertainRetries: number } };
   readonly states: States;
   readonly stats: PartitionStats;
@@ -56,13 +56,14 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
   return {
     ...requests,
     ...parts.handoff.stats(),
+    partitions: parts.environment.identity.partitions,
     members: countMembers(parts.membership),
     settled: parts.membership.settled(),
     backgroundBytesPerSecond: parts.budget.pace.bytesPerSecond,
     backgroundWaiting: parts.budget.waiting,
     consensus: { ...parts.registers.stats },
     uncertainRetries: parts.receipts.dotSearch.uncertainRetries,
-    journalBytes: parts.journal.diskBytes,
+    journalBytes: parts.journal.receiptBytes,
     journalKeptMs: parts.journal.keptMs,
     readRepairs: parts.readRepair.count,
     ...parts.repair.stats(),

@@ -7,6 +7,8 @@ import type { WatchStats } from "./watch.js";
 
 /** Counters and gauges for the metrics page. */
 export interface NodeStats {
+  /** Of the ring. */
+  readonly partitions: number;
   /** How many members this node considers up, suspect and so on, itself included. */
   readonly members: Readonly<Record<MemberStatus, number>>;
   readonly settled: boolean;

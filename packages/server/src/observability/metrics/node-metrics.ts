@@ -86,7 +86,7 @@ export class NodeMetrics {
     }
     this.#addGauges(stats);
     this.#addTotals(stats);
-    if (storeStats !== undefined) addStoreMetrics(this.registry, storeStats);
+    if (storeStats !== undefined) addStoreMetrics(this.registry, storeStats, () => stats().partitions);
     if (processMetrics) collectDefaultMetrics({ register: this.registry });
   }
 
@@ -197,7 +197,11 @@ export class NodeMetrics {
         "Hints that this node stores for nodes that missed a write (hinted handoff)",
         (now) => now.hintsPending,
       ],
-      ["kvorum_journal_bytes", "Bytes of deduplication records in the journal", (now) => now.journalBytes],
+      [
+        "kvorum_journal_bytes",
+        "Bytes of deduplication records in the journal, without the overhead of the storage engine",
+        (now) => now.journalBytes,
+      ],
       [
         "kvorum_journal_kept_seconds",
         "How far back the journal's deduplication records are complete; 600 unless some were lost",

@@ -3,7 +3,7 @@ import type { LogStats } from "@kvorum/store";
 import { Gauge, type Registry } from "prom-client";
 import { addCounters, addGauges } from "./readings.js";
 
-export function addStoreMetrics(registry: Registry, stats: () => LogStats): void {
+export function addStoreMetrics(registry: Registry, stats: () => LogStats, partitions: () => number): void {
   new Gauge({
     name: "kvorum_store_bytes",
     help:
@@ -16,6 +16,23 @@ export function addStoreMetrics(registry: Registry, stats: () => LogStats): void
       this.set({ state: "live" }, liveBytes);
       this.set({ state: "dead" }, diskBytes - liveBytes);
       this.set({ state: "order" }, order.diskBytes);
+    },
+  });
+  new Gauge({
+    name: "kvorum_store_live_bytes",
+    help:
+      "The live data in the log, by what it is: records (values, tombstones and stream records), deduplication " +
+      "records in the journal, the history of overwritten values, and metadata with hints",
+    labelNames: ["kind"],
+    registers: [registry],
+    collect() {
+      const [{ liveBytes, liveBytesByPartition: all }, count] = [stats(), partitions()];
+      const sumOf = (from: number, to?: number): number => all.slice(from, to).reduce((sum, bytes) => sum + bytes, 0);
+      // The history and the journal have the two numbers behind the ring's last (docs/formats/data-folder.md).
+      this.set({ kind: "records" }, sumOf(0, count));
+      this.set({ kind: "history" }, sumOf(count, count + 1));
+      this.set({ kind: "journal" }, sumOf(count + 1));
+      this.set({ kind: "metadata" }, liveBytes - sumOf(0));
     },
   });
   addGauges(registry, stats, [
