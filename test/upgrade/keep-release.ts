@@ -1,7 +1,7 @@
 /**
  * `npm run keep-release [-- NAME CHECKOUT]`: stores a build for the tests of later ones, by default this one under its version.
  * `releases/NAME.json.br` gets its command (without the console and LMDB), its client, and the programs that were written for it.
- * Its public face is added to `public-face.txt`.
+ * `releases/NAME.types.json.br` gets its declarations. Its public face is added to `public-face.txt`.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,6 +10,7 @@ import { brotliCompressSync, constants } from "node:zlib";
 import { build, type Plugin } from "esbuild";
 import { answersOf } from "./face/answers.js";
 import { commandsOf } from "./face/commands.js";
+import { declarationsOf } from "./face/declarations.js";
 import { typesOf } from "./face/types.js";
 import type { Version } from "./releases.js";
 
@@ -64,6 +65,10 @@ const face = [...new Set([...before, ...typesOf(root), ...(await commandsOf(root
 const file = `test/upgrade/releases/${name}.json.br`;
 const params = { [constants.BROTLI_PARAM_QUALITY]: 11, [constants.BROTLI_PARAM_LGWIN]: 24 };
 writeFileSync(file, brotliCompressSync(JSON.stringify(files), { params }));
+writeFileSync(
+  `test/upgrade/releases/${name}.types.json.br`,
+  brotliCompressSync(JSON.stringify(declarationsOf(root)), { params }),
+);
 writeFileSync(list, `${face.join("\n")}\n`);
 
 const table = "test/upgrade/versions.json";

@@ -5,11 +5,14 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { brotliDecompressSync } from "node:zlib";
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { answersOf } from "./face/answers.js";
 import { commandsOf } from "./face/commands.js";
+import { declarationsOf } from "./face/declarations.js";
 import { typesOf } from "./face/types.js";
+import { wideningsOf, type Declarations } from "./face/widenings.js";
 import { releases, runsAll, useRelease } from "./releases.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -41,6 +44,93 @@ it("no exported name or type, flag, setting, route, field, exit code or metric o
   const today = new Set([...typesOf(root, recorded), ...(await commandsOf(root)), ...(await answersOf())]);
   const gone = recorded.filter((line) => !today.has(line) && !changed.some((pattern) => pattern.test(line)));
   expect(gone).toEqual([]);
+});
+
+/**
+ * The types that were widened after a release, by the last release whose programs that breaks. They cannot be narrowed again,
+ * because later programs use them. Do not add to this: give a wider type a new name.
+ */
+const WIDENED: Readonly<Record<string, readonly string[]>> = {
+  b8fd16d: ["Entry.context", "WriteOptions.context"],
+  e6a9945: ["Fault.operation", "FaultyOperation"],
+  cddfcbf4: ["KvorumError.code", "KvorumErrorCode", "MergeRule", "MergeRule.by", "MergeSettings.merge"],
+  e7eaa80e: [
+    ...["BucketChange", "BucketDefaults", "Entry", "LockOptions"].map((type) => `${type}.ttl`),
+    ...["PutOptions", "TransactionPutOptions", "UpdateOptions"].map((type) => `${type}.ttl`),
+    ...["BucketDefaults", "CallOptions", "ClientDefaults", "LockWaitOptions"].map((type) => `${type}.timeout`),
+    ...["BucketDefaults", "ClientDefaults", "ReadOptions"].map((type) => `${type}.hedge`),
+    ...["ConnectOptions.token", "RequestTrace.operation", "UnmergedPath.value"],
+  ],
+};
+
+describe("a program that reads the exported types of a release (I1170)", () => {
+  const stored = (release: string): Declarations =>
+    JSON.parse(
+      brotliDecompressSync(readFileSync(new URL(`releases/${release}.types.json.br`, import.meta.url))).toString(),
+    );
+
+  it("still compiles, except where the upgrade guide says so", () => {
+    const found = wideningsOf(
+      root,
+      declarationsOf(root),
+      Object.fromEntries(releases.map((each) => [each, stored(each)])),
+    );
+    const guide = readFileSync(join(root, "docs/guide/upgrading.md"), "utf8");
+    for (const [at, release] of releases.entries()) {
+      const excused = releases.slice(at).flatMap((each) => WIDENED[each] ?? []);
+      expect
+        .soft(
+          found[release]!.filter(({ name }) => !excused.includes(name)),
+          release,
+        )
+        .toEqual([]);
+      for (const name of WIDENED[release] ?? []) {
+        expect
+          .soft(
+            found[release]!.map((each) => each.name),
+            "an exception that is not needed",
+          )
+          .toContain(name);
+        expect.soft(guide.includes(`\`${name}\``), `the guide names ${name}`).toBe(true);
+      }
+    }
+  }, 180_000);
+
+  it("is known to break by each kind of widening, and by no addition", () => {
+    const packageOf = (text: string): Declarations =>
+      Object.fromEntries(
+        ["@kvorum/client", "kvorum"].flatMap((name) => [
+          [
+            `${name}/package.json`,
+            JSON.stringify({ type: "module", exports: { ".": "./a.js", "./testing": "./b.js" } }),
+          ],
+          [`${name}/a.d.ts`, name === "kvorum" ? text : "export {};"],
+          [`${name}/b.d.ts`, "export {};"],
+        ]),
+      );
+    const text = `
+      export interface Options { ttl?: number /* | string */; /* more?: string; */ }
+      export type Event = { type: "put"; value: string /* | null */ } | { type: "delete"; value?: null };
+      export type State = "up" | "down" /* | "gone" */;
+      interface Candidate<T> { value: T /* | undefined */; writers: /* readonly */ string[]; at/* ? */: number }
+      export declare class Bucket<T> {
+        #private;
+        get(key: string /* | number */, options?: Options): Promise<{ candidates: Candidate<T>[] }>;
+        /* get(keys: string[]): Promise<null>; */
+        update(change: (count: number /* | bigint */) => T /* | Promise<T> */): AsyncIterable<string /* | Error */>;
+      }`;
+    const { before } = wideningsOf(root, packageOf(text.replaceAll(/\/\*|\*\//g, "")), { before: packageOf(text) });
+    expect(before!.map(({ name, now }) => `${name}: ${now}`).sort()).toEqual([
+      "Bucket.update(): Error",
+      "Bucket.update(1)(1): bigint",
+      "Candidate.at: undefined",
+      "Candidate.value: undefined",
+      "Candidate.writers: readonly string[]",
+      "Event.value: null",
+      "Options.ttl: string",
+      'State: "gone"',
+    ]);
+  }, 60_000);
 });
 
 describe.each(releases)("the programs of %s", (release) => {

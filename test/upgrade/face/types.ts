@@ -6,7 +6,7 @@ import { join } from "node:path";
 import ts from "typescript";
 
 /** `kvorum/internal`, `@kvorum/client/internal`, `@kvorum/core` and `@kvorum/store` promise nothing (decision 28). */
-const entryPoints = {
+export const entryPoints = {
   "@kvorum/client": "client/dist/index.d.ts",
   "@kvorum/client/testing": "client/dist/testing.d.ts",
   kvorum: "server/dist/index.d.ts",
@@ -19,9 +19,9 @@ const other = { program: "kvorum", kvorum: "program", either: "either" } as cons
 /** Their members are computed from type arguments. So they are also walked as a program gets them that gives none. */
 const ALSO_BARE = ["ConflictError", "UnmergedPath"];
 const DEPTH_MAX = 6;
-const HIDDEN = ts.ModifierFlags.Private | ts.ModifierFlags.Protected;
+export const HIDDEN = ts.ModifierFlags.Private | ts.ModifierFlags.Protected;
 
-const isInternal = (declaration: ts.Node | undefined): boolean =>
+export const isInternal = (declaration: ts.Node | undefined): boolean =>
   declaration !== undefined && ts.getJSDocTags(declaration).some((tag) => tag.tagName.text === "internal");
 
 /** `root`: a checkout that is built. `recorded`: lines of releases. Where they spell a type out that has a name by now, it is spelled out again. */
