@@ -145,6 +145,24 @@ test.runIf(isLong)(
   300_000,
 );
 
+test.runIf(isLong)(
+  "I1165: so does that of named writes in a linked bucket, at both sites",
+  async () => {
+    const flags = ["--reap-interval", "1s"];
+    const [[hq, hqDisk], [shop, shopDisk]] = [await started({ count: 1, flags }), await started({ count: 1, flags })];
+    const node = hq.node(0);
+    const invited = await node.http.put("/v1/links/shop", '{"buckets":["big"]}');
+    const link = { to: node.http.url, token: JSON.parse(invited.body.toString()).token, insecure: true };
+    expect((await shop.node(0).http.put("/v1/links/hq", JSON.stringify(link))).status).toBeLessThan(300);
+    await fill(async (key) => {
+      const headers = { "Kvorum-TTL": "20", "Idempotency-Key": key };
+      return (await node.http.put(kv("big", key), "v".repeat(20_000), headers)).status === 204;
+    });
+    await spaceIsBack(node, hqDisk!, shopDisk!);
+  },
+  400_000,
+);
+
 test.each([
   ["its reserve", [], 3],
   ...(isLong ? [["no reserve", [], 3] as const] : []),

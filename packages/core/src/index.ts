@@ -49,6 +49,7 @@ export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./
 export type * from "./node/api/streams.js";
 export type * from "./node/api/table-buckets.js";
 export { adminPrefixes, factProblem } from "./node/membership/facts.js";
+export { sharedExpiryMeta } from "./node/membership/releases.js";
 export { Format2Records } from "./node/migration/format-2.js";
 export { Node } from "./node/node.js";
 export { decodeMark } from "./node/order/build-marks.js";
@@ -102,6 +103,7 @@ export {
   type ContentKind,
 } from "./versions/reading/conflict.js";
 export { operationsOf } from "./versions/retries.js";
+export { isEmptied } from "./versions/emptied.js";
 export { withSharedExpiry } from "./versions/shared-expiry.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";

@@ -9,8 +9,14 @@ export interface ExportedVersion extends ValueDocument {
   readonly history?: string | undefined;
 }
 
-export function exportedVersions(versions: readonly Sibling[], histories: readonly Uint8Array[]): ExportedVersion[] {
-  return withSharedExpiry(versions).map(({ value, contentType, expiresAtMs: expires }, at) => {
+/** `merging`: the settings in the response that had the versions. */
+export function exportedVersions(
+  versions: readonly Sibling[],
+  histories: readonly Uint8Array[],
+  merging: object,
+): ExportedVersion[] {
+  const { sharedFromMs } = merging as { readonly sharedFromMs?: number };
+  return withSharedExpiry(versions, sharedFromMs).map(({ value, contentType, expiresAtMs: expires }, at) => {
     const history = histories[at];
     return { ...valueDocument(value), contentType, expires, history: history && asBuffer(history).toString("base64") };
   });

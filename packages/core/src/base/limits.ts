@@ -217,6 +217,8 @@ export const limits = /* @__PURE__ */ (() =>
     stateBytesMax: 40 * 1024 * 1024,
     /** How long a client can safely retry a write with the same idempotency key. */
     operationMemoryMs: 10 * 60_000,
+    /** A smaller expired value, with its change record, stays until its record goes. Rewriting that would free next to nothing. */
+    emptiedBytesMin: 128,
     /** A register keeps a receipt for `operationMemoryMs`, and as much longer as two clocks may differ. */
     receiptLifeMs: 11 * 60_000 + 1_000,
     /** The journal of receipts may take a quarter of its disk, and this much if the disk does not tell its size. */

@@ -17,6 +17,7 @@ export type ReapStep = (typeof reapSteps)[number];
  * - `gone`: it has no record.
  * - `differs`: it holds another state.
  * - `unsure`: it can't tell, or has a reason to keep the record.
+ * - `expired`: it has this very state, and the values in question may be emptied. Only if it was asked about these.
  */
-export const reapAnswers = ["same", "marked", "gone", "differs", "unsure"] as const;
+export const reapAnswers = ["same", "marked", "gone", "differs", "unsure", "expired"] as const;
 export type ReapAnswer = (typeof reapAnswers)[number];

@@ -8,9 +8,15 @@ import { spanUnder } from "./span.js";
 /**
  * A bucket's entries lie in *lanes*, each in the order of time. In `dead` that is when the record may be reaped, in the
  * others when a value expires. The lane tells how much later the reaper has work, so one entry serves both purposes.
+ * A record that outlasts a large expired value has a further entry, in `value` or `edit`, by which the reaper empties that.
  */
-export const lanes = { dead: 0, register: 1, soon: 2, late: 3, kept: 4 } as const;
-const REAP_DELAYS_MS = [0, 0, limits.clockSkewMaxMs, limits.operationMemoryMs];
+export const lanes = { dead: 0, register: 1, soon: 2, late: 3, kept: 4, value: 5, edit: 6 } as const;
+const SKEW_MS = limits.clockSkewMaxMs;
+const REAP_DELAYS_MS = [0, 0, SKEW_MS, limits.operationMemoryMs, Infinity, SKEW_MS, SKEW_MS];
+
+export function isEmptyingLane(lane: number): boolean {
+  return lane >= lanes.value;
+}
 
 export function reapDelayMs(lane: number): number {
   return REAP_DELAYS_MS[lane] ?? Infinity;
@@ -18,9 +24,9 @@ export function reapDelayMs(lane: number): number {
 
 /**
  * What a record is counted as, as bits. An entry of `open` has those with which the record begins, and an entry of `due`
- * those that change at its time. `disputed` is a conflict, or a value that raced a delete.
+ * those that change at its time. `disputed` is a conflict, or a value that raced a delete. `stale`: it has a value to empty.
  */
-export const traits = { dead: 1, conflict: 2, disputed: 4, hidden: 8 } as const;
+export const traits = { dead: 1, conflict: 2, disputed: 4, hidden: 8, stale: 16 } as const;
 
 export const ALL_DUE = /* @__PURE__ */ spanUnder(/* @__PURE__ */ Uint8Array.of(spaces.due));
 

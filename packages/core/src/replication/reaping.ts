@@ -16,6 +16,8 @@ export interface DeadRecord {
   readonly digest: bigint;
   /** When its newest version was written: milliseconds since the epoch. */
   readonly sinceMs: number;
+  /** Set if the record stays, and only its values that had expired by this time are emptied. */
+  readonly expiredByMs?: number | undefined;
   /** The instances in its version vector. They have created the versions that it covers. */
   readonly actors: readonly number[];
   /** Whether it also deletes versions that its vector does not cover, as under last-write-wins. Any member may have one. */
@@ -73,6 +75,9 @@ const passes: Readonly<Record<ReapStep, ReadonlySet<ReapAnswer>>> = {
   remove: new Set<ReapAnswer>(["gone"]),
 };
 
+/** A member of protocol 4 takes the question about expired values for one about the record. It never gives this answer. */
+const passesForEmptying: ReadonlySet<ReapAnswer> = new Set<ReapAnswer>(["expired", "gone"]);
+
 /** Why a record can't be removed yet, and the owner responsible. */
 export interface ReapWait {
   readonly reason: "owner-away" | "owner-differs" | "owner-unsure" | "earlier-owner";
@@ -118,6 +123,11 @@ export class ReapBatch {
     return this.#records.some((record) => this.#lacking.has(record));
   }
 
+  /** Whether the records stay, and lose only their expired values. A batch has records of one sort. */
+  get isEmptying(): boolean {
+    return this.#records[0]?.expiredByMs !== undefined;
+  }
+
   /** Leaves out the records that must wait. */
   keep(mayGo: (record: DeadRecord) => boolean): void {
     this.#records = this.#records.filter(mayGo);
@@ -143,11 +153,12 @@ export class ReapBatch {
     at: number,
     answers: ReadonlyMap<string, readonly ReapAnswer[] | undefined>,
   ): ReapWait | undefined {
+    const passing = step === "ask" && record.expiredByMs !== undefined ? passesForEmptying : passes[step];
     for (const owner of this.owners) {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
       if (step === "ask" && this.earlier.has(owner) && answer !== "gone") return { reason: "earlier-owner", owner };
-      if (passes[step].has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;
+      if (passing.has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;
       return { reason: answer === "unsure" ? "owner-unsure" : "owner-differs", owner };
     }
     return undefined;

@@ -49,11 +49,11 @@ export function valued(state: KeyState): readonly Sibling[] {
   return seen.some((sibling) => sibling.deleted) ? seen.filter((sibling) => !sibling.deleted) : seen;
 }
 
-/** The versions whose value has not expired at `nowMs` (milliseconds since the epoch). */
-export function live(state: KeyState, nowMs: number): readonly Sibling[] {
+/** The versions whose value has not expired at `nowMs` (milliseconds since the epoch). `sharedFromMs`: see {@link withSharedExpiry}. */
+export function live(state: KeyState, nowMs: number, sharedFromMs = 0): readonly Sibling[] {
   const values = valued(state);
   if (!values.some((sibling) => isExpired(sibling, nowMs))) return values;
-  const shared = withSharedExpiry(values);
+  const shared = withSharedExpiry(values, sharedFromMs);
   return values.filter((_, at) => !isExpired(shared[at] as Sibling, nowMs));
 }
 
@@ -66,10 +66,10 @@ export function isDead(state: KeyState, nowMs: number): boolean {
  * The state as readers see it at `nowMs`: without expired versions, which the vector still covers. An edit that has outlived
  * its own expiry has the shared one. Never store the result.
  */
-export function withoutExpired(state: KeyState, nowMs: number): KeyState {
+export function withoutExpired(state: KeyState, nowMs: number, sharedFromMs = 0): KeyState {
   if (!state.siblings.some((sibling) => isExpired(sibling, nowMs))) return state;
   const values = valued(state);
-  const shared = new Map(withSharedExpiry(values).map((each, at) => [values[at], each]));
+  const shared = new Map(withSharedExpiry(values, sharedFromMs).map((each, at) => [values[at], each]));
   const siblings = state.siblings.flatMap((sibling) => {
     const shown = shared.get(sibling);
     if (shown === undefined) return sibling.deleted ? sibling : [];
@@ -82,7 +82,7 @@ export function withoutExpired(state: KeyState, nowMs: number): KeyState {
  * The stamp of the newest value that has passed its own expiry at `nowMs`; undefined if none has. `resolvers.lww()` hides
  * all older values (I282). If a shared expiry keeps that value alive, this adds one tick, so that the resolver hides it too.
  */
-export function newestExpired(state: KeyState, nowMs: number): Stamp | undefined {
+export function newestExpired(state: KeyState, nowMs: number, sharedFromMs = 0): Stamp | undefined {
   const newestOf = (values: readonly Sibling[], haveExpired: boolean): number =>
     values.reduce(
       (most, each) => (isExpired(each, nowMs) === haveExpired ? Math.max(most, valueStamp(each)) : most),
@@ -90,7 +90,7 @@ export function newestExpired(state: KeyState, nowMs: number): Stamp | undefined
     );
   const expired = newestOf(valued(state), true);
   if (expired < 0) return undefined;
-  const shown = live(state, nowMs);
+  const shown = live(state, nowMs, sharedFromMs);
   const isShown = newestOf(shown, true) === expired && newestOf(shown, false) < expired;
   return Math.min(expired + Number(isShown), STAMP_MAX) as Stamp;
 }

@@ -9,8 +9,13 @@ import { mayBeJson } from "./media-types.js";
 import { isRestoring } from "./operation.js";
 import type { Sibling } from "./sibling.js";
 
-/** The versions in the same order, each with the expiry that holds for it. Never store the result. */
-export function withSharedExpiry(versions: readonly Sibling[]): readonly Sibling[] {
+/**
+ * The versions in the same order, each with the expiry that holds for it. Never store the result.
+ *
+ * `sharedFromMs`: when the cluster left a release in which each edit expired by itself. What had ended by then is not
+ * prolonged (I1168). A state that a node has shown to a reader no longer has such versions, and needs no time.
+ */
+export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0): readonly Sibling[] {
   if (versions.every(({ expiresAtMs }) => expiresAtMs === versions[0]?.expiresAtMs)) return versions;
   const edits = versions.filter(isEdit).sort((a, b) => endOf(b) - endOf(a) || 0);
   const [last] = edits;
@@ -20,7 +25,7 @@ export function withSharedExpiry(versions: readonly Sibling[]): readonly Sibling
   for (const edit of edits) {
     if (endOf(edit) < endOf(last)) {
       // It belongs to an earlier value of the key, which a new one must not bring back (I918).
-      if (endOf(edit) <= createdAtMs) break;
+      if (endOf(edit) <= Math.max(createdAtMs, sharedFromMs)) break;
       prolonged.add(edit);
     }
     createdAtMs = Math.min(createdAtMs, stampMs(creationStamp(edit)));
@@ -29,7 +34,7 @@ export function withSharedExpiry(versions: readonly Sibling[]): readonly Sibling
 }
 
 /** A key's first update has a change record, and no context. A bucket without records has only contexts. */
-function isEdit(version: Sibling): boolean {
+export function isEdit(version: Sibling): boolean {
   const { deleted, changes, origin } = version;
   const hasRead = origin.context || (changes !== undefined && !expiresAlone(changes));
   return !deleted && hasRead && mayBeJson(version) && !isCopy(version);

@@ -12,6 +12,8 @@ export interface Reap {
   /** The epoch of the assignment that the sender knows. */
   readonly epoch: number;
   readonly records: readonly { readonly id: Uint8Array; readonly digest: bigint }[];
+  /** Since protocol 5, for each record: it stays, and the step concerns only its values that had expired by this time. */
+  readonly expiredByMs?: readonly number[] | undefined;
 }
 
 /**
@@ -63,8 +65,10 @@ export const reapMessages = {
     // A full batch of the longest ids of items has over 6 MB.
     size: "any",
     carries: "no-state",
-    check: ({ partition, records }, valid) =>
-      valid.partition(partition) ?? valid.each(records, ({ id }) => valid.idIn(partition, id)),
+    check: ({ partition, records, expiredByMs = records }, valid) =>
+      expiredByMs.length === records.length
+        ? (valid.partition(partition) ?? valid.each(records, ({ id }) => valid.idIn(partition, id)))
+        : "not one expiry for each record",
     write(writer, message) {
       writeOneOf(writer, reapSteps, message.step);
       writer.u16(message.partition);
@@ -73,6 +77,7 @@ export const reapMessages = {
         writer.blob(id);
         writer.u64(digest);
       });
+      if (message.expiredByMs !== undefined) writeList(writer, message.expiredByMs, (atMs) => writer.uvarint(atMs));
     },
     read: (reader) => ({
       kind: "reap",
@@ -80,6 +85,7 @@ export const reapMessages = {
       partition: reader.u16(),
       epoch: reader.uvarint(),
       records: readList(reader, () => ({ id: reader.blob(), digest: reader.u64() })),
+      expiredByMs: reader.remaining > 0 ? readList(reader, () => reader.uvarint()) : undefined,
     }),
   }),
   reaped: reply<Reaped>({

@@ -22,6 +22,7 @@ export function isFormatLeftover(name: string): boolean {
 /** The format that this version reads and writes. */
 export const FORMAT = 7;
 export const FORMAT_OF_RELEASE_02 = 4;
+export const FORMAT_OF_RELEASE_03 = 5;
 /** The format of the first release. Folders from this one on are migrated. */
 const OLDEST = 2;
 
@@ -36,7 +37,7 @@ const MIGRATING = 1_000;
 const formatNumber = z
   .int()
   .min(1)
-  .transform((format) => (format === MIGRATING + OLDEST ? OLDEST : format));
+  .transform((format) => (format >= MIGRATING + OLDEST && format < MIGRATING + FORMAT ? format - MIGRATING : format));
 const anyFormat = z.object({ format: formatNumber, createdBy: z.string() });
 const thisFormat = anyFormat.extend({ engine: z.string() });
 

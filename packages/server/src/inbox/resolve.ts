@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import {
   EMPTY_STATE,
   conflictStory,
+  isEmptied,
   isHiddenByDelete,
   live,
   isTokenOfNothing,
@@ -206,12 +207,15 @@ async function withExpired(
 ): Promise<readonly Sibling[]> {
   const seen = context.length === 0 ? undefined : peekContext(keys.primitives.text, context)?.vector;
   if (seen === undefined) return shown;
-  if (shown.length === 0 && !state.vector.dominates(seen))
+  const expired = hasExpired ? await keys.readExpired(name) : [];
+  const wasEmptied = expired.some(
+    (each) => isEmptied(each) && !seen.covers(each.dot) && seen.dominates(each.clock.before(each.dot)),
+  );
+  if (wasEmptied || (shown.length === 0 && !state.vector.dominates(seen)))
     throw refusal(
       "the versions that were shown have expired or were deleted; nothing was changed, so read the key again",
     );
-  const expired = hasExpired ? await keys.readExpired(name) : [];
-  return [...expired.filter(({ dot }) => seen.covers(dot)), ...shown];
+  return [...expired.filter((each) => seen.covers(each.dot) && !isEmptied(each)), ...shown];
 }
 
 function refusal(detail: string): NodeFailure {

@@ -13,7 +13,7 @@ import { beginJoining, beginNewCluster, type CopyOf, type Log, type Primitives, 
 import { isOrderFile, type LogStorage } from "@kvorum/store";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
-import { FORMAT, markMigrating, needsConversion, readFormat } from "../data-folder/format-file.js";
+import { FORMAT, markMigrating, readFormat } from "../data-folder/format-file.js";
 import { keepOwner, makePrivateFolder } from "../data-folder/owner.js";
 import { migrateFolder } from "../migration/migrate-folder.js";
 import { openLogStorage } from "../storage/open-log-storage.js";
@@ -48,11 +48,11 @@ export async function restoreFolder(options: RestoreOptions): Promise<Restored> 
     throw new DataFolderError(`${resolve(from)} does not identify its member: use another backup`);
   const format = (await readFormat(resolve(from)))?.format ?? FORMAT;
   const restored = await makeFolder(data, owner, newCluster, async (to) => {
-    if (needsConversion(format)) await markMigrating(resolve(data), format);
+    if (format < FORMAT) await markMigrating(resolve(data), format);
     await copyLog(source, to, move);
   });
   // Last, because the folder is complete now: if this is interrupted, the node's start continues it.
-  if (needsConversion(format)) await migrateFolder(data, log);
+  if (format < FORMAT) await migrateFolder(data, log);
   return restored;
 }
 

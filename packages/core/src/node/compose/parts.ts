@@ -202,8 +202,11 @@ export class NodeParts {
 
     // replica
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
-    this.states = new States(primitives, identity.secret, (key, id) =>
-      this.receipts.secondDots.receiptsAtHand(key, id),
+    this.states = new States(
+      primitives,
+      identity.secret,
+      (key, id) => this.receipts.secondDots.receiptsAtHand(key, id),
+      () => this.releases.sharedExpiryFromMs,
     );
     this.deleted = new DeletedBuckets(this.states, buckets);
     this.stats = new PartitionStats(primitives, this.deleted.unswept);

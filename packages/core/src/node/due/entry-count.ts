@@ -84,6 +84,7 @@ export class EntryCount {
     const counts = partitions.get(partition) ?? new Counts();
     partitions.set(partition, counts);
     if ((bits & traits.dead) !== 0) counts.add(bucket, "dead", by);
+    if ((bits & traits.stale) !== 0) counts.add(bucket, "stale", by);
     // An expiry can only end these.
     for (const trait of ["conflict", "disputed", "hidden"] as const)
       if ((bits & traits[trait]) !== 0) counts.add(bucket, trait, open === undefined ? -by : by);

@@ -47,7 +47,8 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const arrivalRules = new ArrivalRules(environment.primitives.text, environment.settings.siblingsMax);
   const shared = { ...parts, ...ofNode, linked, arrivalRules };
   const numbering = new Numbering(shared);
-  const feedService = new FeedService({ ...shared, scope: feedScope, numbering });
+  const reports = new LinkReports(shared);
+  const feedService = new FeedService({ ...shared, scope: feedScope, numbering, reports });
   const memberCalls = new MemberCalls({
     ...shared,
     scope: feedScope,
@@ -55,7 +56,6 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
     copyService: new CopyService(shared),
   });
   const majorities = new Majorities({ ...shared, memberCalls });
-  const reports = new LinkReports(shared);
   const positions = new SavedPositions(environment, feedScope, parts.states, node, parts.placements);
   const half = environment.settings.linkBytesMax / 2;
   const [sendingRoom, receivingRoom] = [new Room(half, environment.clock), new Room(half, environment.clock)];

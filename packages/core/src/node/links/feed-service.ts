@@ -14,6 +14,7 @@ import type { AskFeed, FeedPage, FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
+import type { SiteNames } from "../membership/site-names.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
@@ -21,6 +22,7 @@ import type { Replica } from "../replica/replica.js";
 import type { LinkHolds } from "../tombstones/link-holds.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
 import type { Numbering } from "./numbering.js";
+import type { LinkReports } from "./reports.js";
 
 export interface FeedServiceOptions {
   readonly environment: Environment;
@@ -34,6 +36,8 @@ export interface FeedServiceOptions {
   readonly numbering: Numbering;
   readonly linked: LinkedBuckets;
   readonly linkHolds: LinkHolds;
+  readonly reports: Pick<LinkReports, "syncedAtMs">;
+  readonly siteNames: Pick<SiteNames, "hasSitesBehind">;
   readonly boot: { readonly isInQuestion: boolean };
   /** The random number of this start. */
   readonly mark: number;
@@ -78,7 +82,7 @@ export class FeedService {
   }
 
   *#serve(ask: AskFeed): Task<Message> {
-    const { environment, linked, linkHolds, boot, feedNumbers } = this.#options;
+    const { environment, linked, linkHolds, boot, feedNumbers, reports, siteNames } = this.#options;
     const { clock, injectedBugs } = environment;
     const [link, history] = [linked.agreedOn(ask), this.#history];
     if (link === undefined) return NOT_AGREED;
@@ -91,6 +95,8 @@ export class FeedService {
     if (ask.limit === 0) return this.#said("fits");
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
+    // A link's time of sync says nothing about sites beyond its other end. The site between them empties their edits.
+    linkHolds.noteEdits(link, siteNames.hasSitesBehind(link) ? 0 : reports.syncedAtMs(link));
     const [askedMs, { end }] = [clock.monotonicMs(), feedNumbers];
     const said = yield* this.#read(ask, askedMs);
     if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) return said;

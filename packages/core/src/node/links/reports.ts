@@ -79,6 +79,10 @@ export class LinkReports {
       .map(({ via }) => via);
   }
 
+  syncedAtMs(link: SiteLink): number {
+    return this.#times(this.#heard(link)).syncedAtMs;
+  }
+
   view(link: SiteLink): LinkView {
     const { identity, clock } = this.options.environment;
     const [{ name, to, buckets, prefix, readOnly, tokenAt }, all] = [link.terms, this.#heard(link)];

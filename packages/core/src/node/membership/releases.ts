@@ -1,13 +1,15 @@
-/** Says which protocol a member speaks, and when the cluster has stopped running release 0.2 (decision 47). */
+/** Says which protocol a member speaks, and when the cluster has stopped running releases 0.2 and 0.3 (decision 47). */
 import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
+import type { Primitives } from "../../base/primitives.js";
 import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import type { Clock } from "../../ports/clock.js";
+import type { MetaWrite } from "../../ports/storage.js";
 import type { Ring } from "../../ring/ring.js";
-import type { FactStore } from "./fact-store.js";
-import { allProtocol3Key, protocol4Key, upgradedKey, YES } from "./facts.js";
+import { FactStore } from "./fact-store.js";
+import { allProtocol3Key, protocol3Key, protocol4Key, sharedExpiryKey, upgradedKey, YES } from "./facts.js";
 import type { MemberTable } from "./member-table.js";
 
 /** A member's fact that no member runs release 0.2 any more. */
@@ -20,6 +22,7 @@ interface Upgraded {
 
 export class Releases {
   #upgrades: readonly Upgraded[] | undefined;
+  #sharedFromMs: number | undefined;
   /** Every read asks for it, and it changes only with these two. */
   #last: { readonly upgrades: readonly Upgraded[]; readonly ring: Ring; readonly time: TimeOfRelease02 } | undefined;
 
@@ -31,6 +34,7 @@ export class Releases {
     readonly isDirect: boolean,
   ) {
     facts.watch(allProtocol3Key, () => (this.#upgrades = undefined));
+    facts.watch(sharedExpiryKey, () => (this.#sharedFromMs = undefined));
   }
 
   /**
@@ -41,9 +45,21 @@ export class Releases {
     const { facts, clock, isDirect } = this;
     // If this disk refuses a fact, another member or the next start publishes it.
     if (facts.entries(upgradedKey).length === 0) facts.publish(upgradedKey, YES, () => {});
+    // A node that joins members of 0.3 begins their upgrade, and has no folder whose migration would note that.
+    const isOther = ({ instance }: { readonly instance: number }): boolean => instance !== facts.options.instance;
+    const isBeside03 = facts.entries(protocol3Key).some(isOther) && !facts.entries(protocol4Key).some(isOther);
+    if (isBeside03 && facts.entries(sharedExpiryKey).length === 0)
+      facts.publish(sharedExpiryKey, encodeTime(clock.wallMs()), () => (this.#sharedFromMs = undefined));
     if (this.#earliestFirst.length > 0) return;
     const fact = encodeUpgraded({ atMs: clock.wallMs(), isDirect });
     facts.publish(allProtocol3Key, fact, () => (this.#upgrades = undefined));
+  }
+
+  /** When the cluster's upgrade from release 0.3 or earlier began; 0 if it has run 0.4, or began later (I1168). */
+  get sharedExpiryFromMs(): number {
+    if (this.#sharedFromMs !== undefined) return this.#sharedFromMs;
+    const times = this.facts.entries(sharedExpiryKey).map(({ value }) => decodeUpgraded(value).atMs);
+    return (this.#sharedFromMs = times.length === 0 ? 0 : Math.min(...times));
   }
 
   /** Whether a write may still be retried whose first attempt has reached a member of 0.2. */
@@ -70,11 +86,12 @@ export class Releases {
 
   /** `Got.merging` with {@link timeOfRelease02}, for readers that merge. */
   addedTo(merging: string | undefined): string | undefined {
-    const time = this.timeOfRelease02;
-    if (time === undefined) return merging;
-    // Every read passes here, so the object is not parsed to add one member.
-    const rest = merging === undefined ? "}" : `,${merging.slice(1)}`;
-    return `{"release02":{"certainFrom":${time.certainFrom},"until":${time.until}}${rest}`;
+    const [time, fromMs] = [this.timeOfRelease02, this.sharedExpiryFromMs];
+    // A node that reads a backup has the backup's time. It shows edits that have ended since, which the reader must not prolong.
+    const known =
+      fromMs > 0 && fromMs > this.clock.wallMs() ? withMember(merging, `"sharedFromMs":${fromMs}`) : merging;
+    if (time === undefined) return known;
+    return withMember(known, `"release02":{"certainFrom":${time.certainFrom},"until":${time.until}}`);
   }
 
   /** The latest protocol that the member is known to speak. Until its facts arrive, that is the oldest one in a cluster. */
@@ -91,6 +108,11 @@ export class Releases {
   }
 }
 
+/** Every read passes here, so the object is not parsed to add one member. */
+function withMember(json: string | undefined, member: string): string {
+  return json === undefined ? `{${member}}` : `{${member},${json.slice(1)}`;
+}
+
 /** Since when the cluster had several members at `endMs`, without a break; `endMs` if it had only one. */
 function severalMembersSince({ events }: Ring, endMs: number): number {
   const members = new Set<string>();
@@ -102,6 +124,15 @@ function severalMembersSince({ events }: Ring, endMs: number): number {
     sinceMs = members.size < 2 ? endMs : Math.min(sinceMs, stampMs(stamp));
   }
   return sinceMs;
+}
+
+/** What a migration stores: its time, or 0 for a folder of release 0.4, which has shown all edits as prolonged already. */
+export function sharedExpiryMeta(primitives: Primitives, fromMs: number): MetaWrite {
+  return FactStore.ownMeta(primitives, sharedExpiryKey, encodeTime(fromMs));
+}
+
+function encodeTime(atMs: number): Uint8Array {
+  return encodeUpgraded({ atMs, isDirect: false });
 }
 
 function encodeUpgraded({ atMs, isDirect }: Upgraded): Uint8Array {

@@ -29,6 +29,8 @@ export class SiteNames {
   #changes = 0;
   #own: { readonly ring: Ring; readonly instances: ReadonlySet<number> } | undefined;
   #ownName: string | undefined;
+  /** The links over which this site has heard of sites that are not its neighbours. */
+  #relaying: ReadonlySet<string> | undefined;
 
   constructor(
     readonly facts: FactStore,
@@ -45,6 +47,12 @@ export class SiteNames {
     if (this.links.of(bucket).length === 0) return merging;
     const sites = Object.fromEntries(vector.lifetimes.map(({ instance }) => [instance, this.#nameOf(instance)]));
     return JSON.stringify({ ...mergeSettingsOf(merging), sites });
+  }
+
+  /** Whether the link's other site passes on the writes of further sites. */
+  hasSitesBehind({ id }: SiteLink): boolean {
+    this.#relaying ??= new Set([...this.#known.values()].flatMap(({ fact }) => (fact.hops > 1 ? fact.link : [])));
+    return this.#relaying.has(id);
   }
 
   /** For one connection. Each call of the result sends what is new since the last. */
@@ -159,7 +167,7 @@ export class SiteNames {
     count(fact, 1);
     if (fact === undefined) this.#known.delete(key);
     else this.#known.set(key, { fact, change: ++this.#changes });
-    this.#ownName = undefined;
+    this.#ownName = this.#relaying = undefined;
   }
 }
 

@@ -1,22 +1,26 @@
 /** A record's entries in `due` and `open`. A key with one lasting value has none, and a record without one has at least one (I567). */
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import { decodeRegister, isRegisterBody, reapableAtMs } from "../../consensus/register.js";
 import { dueEntry, lanes, reapDelayMs, traits } from "../../ordering/due-entries.js";
 import { conflictAt, isConflict, openEntry, openKinds } from "../../ordering/open-entries.js";
+import { expiringValues, type ExpiringValue } from "../../versions/emptied.js";
 import { newestStamp } from "../../versions/key-state.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
+import type { EnteredRecord } from "../replica/entries-to-keep.js";
 import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
 
 /** Deletes and writes with a TTL take the fast path too, which decodes no state. */
 const plain = /* @__PURE__ */ new PlainState();
 
-export function addPendingEntries(states: States, key: KeyId, body: Uint8Array, entries: Uint8Array[]): void {
+export function addPendingEntries(states: States, key: KeyId, record: EnteredRecord, entries: Uint8Array[]): void {
+  const { body } = record;
   const outline = states.outline(body);
   if (outline === ONE_VALUE) return;
-  if (!isRegisterBody(body)) return addOfVersions(states, key, body, entries);
+  if (!isRegisterBody(body)) return addOfVersions(states, key, record, entries);
   const [atMs] = outline.expiries;
   if (atMs !== undefined) entries.push(dueEntry(key, { lane: lanes.register, atMs, traits: traits.dead, sinceMs: 0 }));
   if (outline.needsUpkeep === true) {
@@ -28,7 +32,7 @@ export function addPendingEntries(states: States, key: KeyId, body: Uint8Array, 
   }
 }
 
-function addOfVersions(states: States, key: KeyId, body: Uint8Array, entries: Uint8Array[]): void {
+function addOfVersions(states: States, key: KeyId, { body, number }: EnteredRecord, entries: Uint8Array[]): void {
   const state = plain.readToReplace(body) ? undefined : states.decode(body);
   const reapMs = state === undefined ? plain.reapableFromMs : reapableFromMs(state);
   const sinceMs = stampMs(state === undefined ? plain.stamp : newestStamp(state));
@@ -46,6 +50,19 @@ function addOfVersions(states: States, key: KeyId, body: Uint8Array, entries: Ui
   }
   if (lane === lanes.kept && reapMs !== Infinity)
     entries.push(dueEntry(key, { lane: lanes.dead, atMs: reapMs, traits: 0, sinceMs }));
+  // Only records of linked buckets have a number. Other records in `soon` go as early as their last value could.
+  const goesMs = lane === lanes.soon && number === undefined ? (expiries.at(-1) as number) : Infinity;
+  const mayHaveValues = state !== undefined || body.length > limits.emptiedBytesMin;
+  if (mayHaveValues && (expiries[0] ?? Infinity) < goesMs)
+    addOfValues(expiringValues(state ?? states.decode(body), states.sharedFromMs()), key, goesMs, entries);
+}
+
+/** Edits wait for more than other values do, so each kind has a lane. */
+function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: number, entries: Uint8Array[]): void {
+  for (const lane of [lanes.value, lanes.edit]) {
+    const atMs = values.find(({ isEdit }) => isEdit === (lane === lanes.edit))?.endMs ?? Infinity;
+    if (atMs < goesMs) entries.push(dueEntry(key, { lane, atMs, traits: traits.stale, sinceMs: 0 }));
+  }
 }
 
 /** `delayMs`: from the expiry of the last value until the record may be reaped. */

@@ -8,7 +8,7 @@ import { addPendingEntries } from "./pending-entries.js";
 
 export function entriesOf(states: States, key: KeyId, record: EnteredRecord): Uint8Array[] {
   const entries = listingEntries(states, key, record);
-  addPendingEntries(states, key, record.body, entries);
+  addPendingEntries(states, key, record, entries);
   return record.number === undefined ? entries : entries.concat(feedEntries(key, record));
 }
 

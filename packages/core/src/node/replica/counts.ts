@@ -1,7 +1,7 @@
 /** The numbers of one partition's records, by the name under which their bucket is counted (`countedAs`). */
 
 /** Beside `records`, these are the traits of ordering/due-entries.ts. */
-export type Counted = "records" | "dead" | "conflict" | "disputed" | "hidden";
+export type Counted = "records" | "dead" | "conflict" | "disputed" | "hidden" | "stale";
 
 export class Counts {
   /** Only buckets with a number other than 0. */
@@ -11,7 +11,7 @@ export class Counts {
     if (by === 0) return;
     let numbers = this.buckets.get(bucket);
     if (numbers === undefined) {
-      numbers = { records: 0, dead: 0, conflict: 0, disputed: 0, hidden: 0 };
+      numbers = { records: 0, dead: 0, conflict: 0, disputed: 0, hidden: 0, stale: 0 };
       this.buckets.set(bucket, numbers);
     }
     numbers[what] += by;

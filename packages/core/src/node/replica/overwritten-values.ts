@@ -18,7 +18,7 @@ import type { MergeVersion } from "../../merging/types.js";
 import { HASH_MAX, type IndexEntry, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
 import { OverwrittenList, type OverwrittenEntry } from "../../replication/overwritten-list.js";
 import { bodyIn, decodeRecord, digestOf, RecordEncoder, type LocalRecord } from "../../replication/record.js";
-import { holdsDot, live, type ConflictMode } from "../../versions/key-state.js";
+import { holdsDot, type ConflictMode } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
@@ -128,7 +128,7 @@ export class OverwrittenValues {
     const { states, environment, modeOf, placements } = this.#options;
     if (!this.#isOpen || modeOf(key.id) !== "lww") return NOTHING;
     const { siblings } = states.decode(after);
-    const values = live(states.decode(before.body), environment.clock.wallMs());
+    const values = states.live(states.decode(before.body), environment.clock.wallMs());
     const isMissing = ({ dot }: Sibling): boolean =>
       !holdsDot(siblings, dot) && placements.actsFor(key.partition, dot.actor.instance);
     if (!values.some(isMissing)) return NOTHING;
@@ -249,7 +249,7 @@ export class OverwrittenValues {
     if (checkOf(states, id) !== check) return [];
     const record = decodeRecord(primitives, hash, reader.raw(reader.remaining));
     const body = record && this.#options.deleted.remainsOf(id, record.body);
-    return body === undefined ? [] : live(states.decode(body), nowMs);
+    return body === undefined ? [] : states.live(states.decode(body), nowMs);
   }
 
   /** Removes the values of deleted buckets. `done` gets false if that must be tried again. */

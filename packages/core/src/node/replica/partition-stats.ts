@@ -191,6 +191,11 @@ export class PartitionStats {
     return tombstones + (this.ofEntries.partitions.get(partition)?.sum("dead") ?? 0);
   }
 
+  /** Whether the reaper may have work: dead records, or expired values beside live ones. */
+  hasGarbage(partition: number): boolean {
+    return this.deadIn(partition) > 0 || (this.ofEntries.partitions.get(partition)?.sum("stale") ?? 0) > 0;
+  }
+
   bucketsWithDead(partitions: readonly number[]): string[] {
     const found = new Set<string>();
     for (const counts of partitions.flatMap((each) => [this.#tallies.get(each), this.ofEntries.partitions.get(each)]))

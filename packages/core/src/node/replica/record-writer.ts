@@ -18,6 +18,7 @@ import {
   unlistedIn,
   type LocalRecord,
 } from "../../replication/record.js";
+import { isEmptied, isOnlyEmptied } from "../../versions/emptied.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { DamagedKeys } from "./damaged-keys.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
@@ -183,11 +184,26 @@ export class RecordWriter {
     let kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
     if (change.displacements !== undefined) kept = overwritten.keepDiscarded(key, change.displacements);
     const entries = this.#options.entries.changes(key, before, record);
-    const stored = sameBody ? done : this.#options.onChange(key, before?.body, body, digest, done);
+    // Emptying changes nothing for watchers, and a full disk must take it, whether this node does it or learns of it.
+    const isEmptying =
+      isReplaced &&
+      change.state?.siblings.some(isEmptied) === true &&
+      isOnlyEmptied(change.state, states.vectorOf(before.body));
+    const stored = sameBody || isEmptying ? done : this.#options.onChange(key, before?.body, body, digest, done);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
     // The reaper's mark adds nothing, and an expired value goes only after it (I940).
     const isMark = sameBody && reaped === true && meta.length === 0;
-    this.#apply(key, record, summary, entries, kept, receipts, meta, stored, isMark ? "removal" : undefined);
+    this.#apply(
+      key,
+      record,
+      summary,
+      entries,
+      kept,
+      receipts,
+      meta,
+      stored,
+      isMark ? "removal" : isEmptying ? "tombstone" : undefined,
+    );
   }
 
   remove(key: KeyId, held: Held, { meta = [] }: Removal, done: (status: StoredStatus) => void): void {

@@ -25,6 +25,7 @@ import { isCurrentContext, openContext, sealContext, sealEncoded } from "../../v
 import {
   divergentDots,
   EMPTY_STATE,
+  live,
   newestExpired,
   valued,
   withoutExpired,
@@ -36,6 +37,7 @@ import { PlainState } from "../../versions/plain/plain-state.js";
 import { reapableFromMs } from "../../versions/reapable.js";
 import { operationsLeaving } from "../../versions/retries.js";
 import { withSharedExpiry } from "../../versions/shared-expiry.js";
+import type { Sibling } from "../../versions/sibling.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { decodeVector } from "../../versions/vector-codec.js";
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -90,6 +92,8 @@ export class States {
     readonly secret: Uint8Array,
     /** From the journal. Every join asks, so that a read shows no duplicate that a repair would remove. */
     readonly receiptsOf: (key: KeyId, id: Uint8Array) => readonly PastOperation[] = () => [],
+    /** See {@link withSharedExpiry}. */
+    readonly sharedFromMs: () => number = () => 0,
   ) {
     this.#writer = new Writer(primitives.text, 4096);
   }
@@ -172,6 +176,16 @@ export class States {
     return decodeVector(reader);
   }
 
+  /** The versions of a stored state whose value has not expired at `nowMs`. */
+  live(state: KeyState, nowMs: number): readonly Sibling[] {
+    return live(state, nowMs, this.sharedFromMs());
+  }
+
+  /** A stored state as readers see it at `nowMs`. Never store the result. */
+  withoutExpired(state: KeyState, nowMs: number): KeyState {
+    return withoutExpired(state, nowMs, this.sharedFromMs());
+  }
+
   /** The least number of values that are shown at `nowMs` (milliseconds since the epoch); 0 only if none is. */
   liveCount(body: Uint8Array, nowMs: number): number {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
@@ -209,7 +223,7 @@ export class States {
     const state = decoded ?? this.decode(body);
     // Only deletes depend on the bucket.
     const bucket = outline.valued === state.siblings.length ? "" : namesOf(this.primitives, id).bucket;
-    const values = withSharedExpiry(valued(state));
+    const values = withSharedExpiry(valued(state), this.sharedFromMs());
     const shown = [...values, ...racedDeletes(bucket, state)];
     if (shown.length < 2) return outline;
     const versions = shown
@@ -230,8 +244,8 @@ export class States {
   ): Parsed & { readonly expiredStamp: Stamp | undefined; readonly expired: number } {
     const state = this.decode(body);
     const normal = normalize(state, mode);
-    const shown = withoutExpired(normal, nowMs);
-    const expiredStamp = newestExpired(normal, nowMs);
+    const shown = this.withoutExpired(normal, nowMs);
+    const expiredStamp = newestExpired(normal, nowMs, this.sharedFromMs());
     return {
       body: shown === state && !isRegisterBody(body) ? body : this.encode(shown),
       state: shown,

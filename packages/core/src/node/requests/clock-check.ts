@@ -2,8 +2,9 @@
 import { clockErrorText, durationText } from "../../base/duration-text.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { expiryAt } from "../../base/ttl.js";
-import { live, type KeyState } from "../../versions/key-state.js";
+import type { KeyState } from "../../versions/key-state.js";
 import { isWide, type ClockDoubt } from "../membership/cluster-clock.js";
+import type { States } from "../replica/states.js";
 
 const GUIDE = "which needs no restart (docs/guide/clocks.md)";
 
@@ -39,8 +40,9 @@ export function agreedExpiry(
 }
 
 /** For a read of a key with a value that has expired by one clock and not by another. */
-export function timedReadRefusal(doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
-  const isUnclear = isWide(doubt) && live(state, doubt.earliestMs).length !== live(state, doubt.latestMs).length;
+export function timedReadRefusal(states: States, doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
+  const isUnclear =
+    isWide(doubt) && states.live(state, doubt.earliestMs).length !== states.live(state, doubt.latestMs).length;
   return isUnclear ? disagreement(doubt, "this key has expired by one member's clock only") : undefined;
 }
 

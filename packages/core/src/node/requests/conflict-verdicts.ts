@@ -11,7 +11,6 @@ import type { MergeRules } from "../../merging/values/rules.js";
 import { bytesOfText } from "../../merging/record/contents.js";
 import { WAITING_SINCE } from "../../merging/read/waiting.js";
 import { conflictAt, openIn, openKinds, openSpan, type Conflict, type Open } from "../../ordering/open-entries.js";
-import { live } from "../../versions/key-state.js";
 import { recordOf } from "../replica/held.js";
 import { Pacing } from "../replica/pacing.js";
 import type { ServiceParts } from "./collaborators.js";
@@ -128,7 +127,10 @@ export class ConflictVerdicts {
     const key = placements.keyOf(open.id);
     const isSettled = open.versions.every(({ writtenAtMs }) => Math.abs(clock.wallMs() - writtenAtMs) >= SETTLED_MS);
     replica.read(key, (held) => {
-      const versions = withReleases(live(states.stateOf(recordOf(held)), clock.wallMs()), releases.timeOfRelease02);
+      const versions = withReleases(
+        states.live(states.stateOf(recordOf(held)), clock.wallMs()),
+        releases.timeOfRelease02,
+      );
       if (versions.length < 2) {
         entryCheck.suspect(key, entry);
         return done(null);

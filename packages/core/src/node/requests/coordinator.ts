@@ -229,7 +229,8 @@ export class Coordinator {
       if (!outcome.ok) return done(outcome);
       const { merged } = outcome.value;
       const siblings = merged === undefined ? [] : states.decode(Uint8Array.from(merged.body)).siblings;
-      done(ok(withSharedExpiry(siblings).filter((sibling) => isExpired(sibling, clock.wallMs()))));
+      const shared = withSharedExpiry(siblings, states.sharedFromMs());
+      done(ok(shared.filter((sibling) => isExpired(sibling, clock.wallMs()))));
     });
   }
 
@@ -279,7 +280,7 @@ export class Coordinator {
 
   #unclear(held: Copy | undefined): Outcome<never> | undefined {
     const doubt = this.node.membership.clockDoubt;
-    return doubt && held && timedReadRefusal(doubt, this.node.states.decode(held.body));
+    return doubt && held && timedReadRefusal(this.node.states, doubt, this.node.states.decode(held.body));
   }
 
   #got(key: KeyId, held: Copy | undefined, counted: Counted, clock: Pick<Clock, "wallMs"> = this.node.clock): Got {

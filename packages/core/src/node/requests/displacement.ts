@@ -3,7 +3,7 @@ import { namesOf } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { withReleases } from "../../merging/record/release-0.2.js";
 import { compareDots, type Dot } from "../../versions/actor.js";
-import { valued, versionsOf, withoutExpired, type KeyState } from "../../versions/key-state.js";
+import { valued, versionsOf, type KeyState } from "../../versions/key-state.js";
 import { isHiddenByDelete, racedDeletes } from "../../versions/reading/conflict.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Sibling } from "../../versions/sibling.js";
@@ -26,8 +26,8 @@ export function displacementOf(node: WriteParts, id: Uint8Array, write: Write): 
   const { bucket } = namesOf(node.states.primitives, id);
   if (conflicts === "lww" || changes === "paths" || changes === "off" || bucket === SYSTEM_BUCKET) return undefined;
   const nowMs = node.clock.wallMs();
-  const standing = withoutExpired(write.before, nowMs);
-  const left = withoutExpired(write.after, nowMs);
+  const standing = node.states.withoutExpired(write.before, nowMs);
+  const left = node.states.withoutExpired(write.after, nowMs);
   // In a table, the next write starts without the item that a delete hides.
   const losesWhole =
     isHiddenByDelete(bucket, standing) || (valued(left).length === 0 && racedDeletes(bucket, standing).length > 0);

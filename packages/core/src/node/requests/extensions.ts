@@ -81,7 +81,7 @@ export function versionsRead(
   const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
   if (read === undefined) return undefined;
   const nowMs = node.clock.wallMs();
-  const shared = withSharedExpiry(read);
+  const shared = withSharedExpiry(read, node.states.sharedFromMs());
   // A value that has expired by now may not have been shown to the writer. Of values that expire together, the context's
   // stamp tells that. It matters only while a later write keeps the key alive.
   const wasShown =

@@ -11,7 +11,7 @@ import { expiryAt, STAYS } from "../../base/ttl.js";
 import { MISMATCH, refusedBefore, type EarlierAttempt } from "../../receipts/earlier-attempt.js";
 import { bodyIn } from "../../replication/record.js";
 import { contextOf, contextOfAdopted, type CausalContext } from "../../versions/context.js";
-import { EMPTY_STATE, live, type KeyState } from "../../versions/key-state.js";
+import { EMPTY_STATE, type KeyState } from "../../versions/key-state.js";
 import { merge } from "../../versions/merge.js";
 import { isEarlierOfClient } from "../../versions/operation.js";
 import type { PastOperation } from "../../versions/past-operation.js";
@@ -138,9 +138,9 @@ export class Writes {
     if (earlier.kind === "unknown") this.node.dotSearch.uncertainRetries++;
     const doubt = this.node.membership.clockDoubt;
     const isByLiveness = order.plan.ifAbsent || order.plan.isBlindDelete;
-    const refusal = doubt && isByLiveness ? timedReadRefusal(doubt, state) : undefined;
+    const refusal = doubt && isByLiveness ? timedReadRefusal(this.node.states, doubt, state) : undefined;
     if (refusal !== undefined) return reply(refusal);
-    const values = live(state, this.node.clock.wallMs());
+    const values = this.node.states.live(state, this.node.clock.wallMs());
     if (order.plan.isOversize) {
       const heldBytes = values.reduce((sum, { value }) => sum + value.length, 0);
       const [value, most] = [order.plan.value as Uint8Array, editBytesMax(this.node.settings.valueBytesMax, heldBytes)];
@@ -374,7 +374,7 @@ export class Writes {
         this.node.membership.memberTable.members().some((member) => member.instance === instance),
     });
     const body = needsBody ? states.encode(written.state) : new Uint8Array();
-    const shown = live(written.state, clock.wallMs());
+    const shown = states.live(written.state, clock.wallMs());
     const refused = plan.value && this.#tooManySiblings(state, shown, body.length, isBounded);
     if (refused !== undefined) return refused;
     if (written.lifetime === fresh) actors.take();
@@ -407,7 +407,7 @@ export class Writes {
   }
 
   #liveCount(state: KeyState): number {
-    return live(state, this.node.clock.wallMs()).length;
+    return this.node.states.live(state, this.node.clock.wallMs()).length;
   }
 
   #tooManySiblings(
@@ -417,7 +417,7 @@ export class Writes {
     isBounded: boolean,
   ): Outcome<never> | undefined {
     const { settings, states, clock } = this.node;
-    const before = isBounded ? live(stateBefore, clock.wallMs()) : after;
+    const before = isBounded ? this.node.states.live(stateBefore, clock.wallMs()) : after;
     if (after.length > limits.siblingsWarn) this.siblingWarnings++;
     const stateBytesBefore = (): number => states.encode(stateBefore).length;
     const problem = siblingProblem(settings, { before, after, stateBytes, stateBytesBefore });

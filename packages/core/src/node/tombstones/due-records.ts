@@ -4,7 +4,7 @@ import { isRegister, type KeyId } from "../../base/key-id.js";
 import { wait, type Task } from "../../base/task.js";
 import { expiryIn } from "../../consensus/register.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
-import { ALL_DUE, cutInLane, dueIn, idInDue, lanes, reapDelayMs } from "../../ordering/due-entries.js";
+import { ALL_DUE, cutInLane, dueIn, idInDue, isEmptyingLane, lanes, reapDelayMs } from "../../ordering/due-entries.js";
 import { isEmpty, restOf } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
 import type { DeadRecord } from "../../replication/reaping.js";
@@ -21,6 +21,7 @@ import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
 import { spend } from "../rpc/waits.js";
+import { emptiableUntilMs } from "./emptying.js";
 import { HeldRecords } from "./held-records.js";
 import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
@@ -28,6 +29,10 @@ import type { ReapTime } from "./reap-time.js";
 export interface FoundDead {
   /** By partition, the records that may be removed now, as far as this node can tell. */
   readonly due: Map<number, DeadRecord[]>;
+  /** The same for records that must stay, and have expired values that may go. */
+  readonly stale: Map<number, DeadRecord[]>;
+  /** The hashes of both. A record may have several entries. */
+  readonly taken: Set<bigint>;
   /** The oldest of the dead records that are due next, and when it is, in milliseconds since the epoch. */
   notYet: { readonly id: Uint8Array; readonly sinceMs: number; readonly dueMs: number } | undefined;
 }
@@ -77,7 +82,7 @@ export class DueRecords {
   *find(quotas: Map<number, number>): Task<FoundDead> {
     const { storage, budget, time } = this.#options;
     if (!this.isInPass) this.#untilMs = time.nowMs;
-    const found: FoundDead = { due: new Map(), notYet: undefined };
+    const found: FoundDead = { due: new Map(), stale: new Map(), taken: new Set(), notYet: undefined };
     const left = { ...ROUND };
     // The store is read directly, even while the order is being built: on a full disk, the build waits for what the reaper frees.
     const walk = this.#pacing.inOrder(this.#rest, storage.range.bind(storage), (last) => this.#skipAfter(last));
@@ -97,8 +102,12 @@ export class DueRecords {
   /** A lane is sorted by time, so after an entry that is not due, the rest of its lane is skipped. So is that of a resting bucket. */
   #skipAfter(entry: Uint8Array): Uint8Array | undefined {
     const { lane, atMs } = dueIn(entry);
-    const isSkipped = atMs + reapDelayMs(lane) > this.#untilMs || this.held.isResting(idInDue(entry));
-    return isSkipped ? cutInLane(entry, Infinity) : undefined;
+    const [id, dueMs] = [idInDue(entry), atMs + reapDelayMs(lane)];
+    const isHeld = (): boolean =>
+      isEmptyingLane(lane)
+        ? dueMs > this.#options.linkHolds.mostConfirmedMs(id, lane === lanes.edit)
+        : this.held.isResting(id);
+    return dueMs > this.#untilMs || isHeld() ? cutInLane(entry, Infinity) : undefined;
   }
 
   #isWanted(entry: Uint8Array, quotas: Map<number, number>, found: FoundDead): boolean {
@@ -113,13 +122,14 @@ export class DueRecords {
     }
     const isDoubted = doubtMs > 0 && atMs > 0 && isRegister(idInDue(entry));
     const dueMs = Math.max(atMs + reapDelayMs(lane), isDoubted ? this.#untilMs + doubtMs : 0);
-    if (dueMs > this.#untilMs) {
+    if (isEmptyingLane(lane)) {
+      if (dueMs > Math.min(this.#untilMs, linkHolds.confirmedMs(idInDue(entry), lane === lanes.edit))) return false;
+    } else if (dueMs > this.#untilMs) {
       const isDead = lane === lanes.dead || atMs <= environment.clock.wallMs();
       if (isDead && sinceMs < (found.notYet?.sinceMs ?? Infinity))
         found.notYet = { id: idInDue(entry), sinceMs, dueMs };
       return false;
-    }
-    if (!linkHolds.links.isEmpty && this.held.isHeld(idInDue(entry), sinceMs, dueMs)) return false;
+    } else if (!linkHolds.links.isEmpty && this.held.isHeld(idInDue(entry), sinceMs, dueMs)) return false;
     const quota = quotas.get(partition) ?? 0;
     if (quota > 0) quotas.set(partition, quota - 1);
     return quota > 0;
@@ -128,17 +138,23 @@ export class DueRecords {
   *#read(entry: Uint8Array, found: FoundDead): Task {
     const { placements, replica, entryCheck } = this.#options;
     const key = placements.keyOf(idInDue(entry));
+    if (found.taken.has(key.hash)) return;
     const isDue = yield* wait<boolean>((done) =>
       replica.readRaw(key, (held) => {
         const record = recordOf(held);
-        done(record?.incomplete === false && this.#take(key, record, found));
+        done(record?.incomplete === false && this.#take(key, record, found, isEmptyingLane(dueIn(entry).lane)));
       }),
     );
     if (!isDue) yield* wait<void>((done) => entryCheck.suspect(key, entry, done));
   }
 
   /** The record decides, since it may have changed. Returns false if it is not due. */
-  #take({ id, hash, partition }: KeyId, { body, digest, reaped, number }: LocalRecord, { due }: FoundDead): boolean {
+  #take(
+    { id, hash, partition }: KeyId,
+    { body, digest, reaped, number }: LocalRecord,
+    found: FoundDead,
+    mayEmpty: boolean,
+  ): boolean {
     const { membership, states, time, modeOf, onExpired, linkHolds } = this.#options;
     const isOfRegister = isRegister(id);
     if (isOfRegister && (expiryIn(body) ?? Infinity) <= time.nowMs) {
@@ -146,11 +162,16 @@ export class DueRecords {
       return true;
     }
     const fromMs = states.reapableFromMs(body);
-    if (fromMs > time.nowMs || (isOfRegister && fromMs > 0 && membership.ageDoubtMs > 0)) return false;
+    const isEarly = fromMs > time.nowMs || (isOfRegister && fromMs > 0 && membership.ageDoubtMs > 0);
+    if (isEarly && !mayEmpty) return false;
     const state = states.decode(body);
     const sinceMs = stampMs(newestStamp(state));
     const holder = reaped === true ? undefined : linkHolds.holderOf(id, number, fromMs);
-    if (holder !== undefined) return this.held.note({ id, sinceMs }, holder, "read");
+    if (holder !== undefined && !mayEmpty) return this.held.note({ id, sinceMs }, holder, "read");
+    const expiredByMs = isEarly || holder !== undefined ? emptiableUntilMs(this.#options, id, body) : undefined;
+    if (expiredByMs === 0) return false;
+    const due = expiredByMs === undefined ? found.due : found.stale;
+    found.taken.add(hash);
     const records = due.get(partition) ?? [];
     due.set(partition, records);
     records.push({
@@ -158,6 +179,7 @@ export class DueRecords {
       hash,
       digest,
       sinceMs,
+      expiredByMs,
       actors: isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance),
       // Any member may be receiving an older state from another site.
       needsAll: modeOf(id) === "lww" || linkHolds.isLinked(id),

@@ -31,6 +31,8 @@ export class LinkHolds {
   readonly #saving = new Set<string>();
   /** By link, the last time that the other site has reported, and the agreed `keepDeletes`. */
   readonly #times = new Map<string, { readonly otherMs: number; readonly keepMs: number }>();
+  /** By link, up to when the edits of all sites behind it have arrived. */
+  readonly #editsMs = new Map<string, number>();
 
   constructor(
     readonly environment: Environment,
@@ -68,6 +70,31 @@ export class LinkHolds {
       const isReleased = number !== undefined && number <= this.releaseOf(link, bucket).released.number;
       return !isReleased || dueMs > this.#timesOf(link).otherMs;
     });
+  }
+
+  /**
+   * The time that all links of the key have confirmed, so that values which expired before it may be emptied (I1166).
+   * `ofEdits`: an edit of another site may prolong one of this site, so that site's earlier writes must have arrived too.
+   */
+  confirmedMs(id: Uint8Array, ofEdits: boolean): number {
+    return this.links.isEmpty ? Infinity : this.#confirmedBy(this.#linksOf(this.#names.of(id), id), ofEdits);
+  }
+
+  /** No key in the bucket of `id` has a later {@link confirmedMs}. */
+  mostConfirmedMs(id: Uint8Array, ofEdits: boolean): number {
+    const whole = this.links.of(this.#names.of(id)).filter(({ terms }) => terms.prefix === "");
+    return this.#confirmedBy(whole, ofEdits);
+  }
+
+  #confirmedBy(links: readonly SiteLink[], ofEdits: boolean): number {
+    const timeOf = (link: SiteLink): number =>
+      Math.min(this.#timesOf(link).otherMs, ofEdits ? (this.#editsMs.get(link.id) ?? 0) : Infinity);
+    return Math.min(...links.map(timeOf));
+  }
+
+  /** All edits that were made behind this link before `atMs` are stored here. */
+  noteEdits({ id }: SiteLink, atMs: number): void {
+    this.#editsMs.set(id, atMs);
   }
 
   /** A link holds no key outside its prefix, so a device that is away delays only its own tombstones (I1071). */

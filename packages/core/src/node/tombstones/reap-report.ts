@@ -64,6 +64,8 @@ export class ReapReport {
   }
 
   waits(partition: number, record: DeadRecord, why: string): void {
+    // Such a record may be no tombstone at all, or one that a link holds on purpose.
+    if (record.expiredByMs !== undefined) return;
     const known = this.#oldest.get(partition);
     const isSame = known !== undefined && known.record.hash === record.hash && known.record.digest === record.digest;
     if (known === undefined || isSame || record.sinceMs < known.record.sinceMs) {

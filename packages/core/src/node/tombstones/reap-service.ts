@@ -1,4 +1,5 @@
 /** Carries out the steps of reaping on this node's records, for the owner that asks. */
+import { isRegister } from "../../base/key-id.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
 import type { Storage } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
@@ -8,10 +9,8 @@ import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Decided, Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
-import type { States } from "../replica/states.js";
-import type { LinkHolds } from "./link-holds.js";
+import { emptiableUntilMs, emptied, type EmptyingParts } from "./emptying.js";
 import type { QuiescenceService } from "./quiescence-service.js";
-import type { ReapTime } from "./reap-time.js";
 
 type Answer = (message: Message) => void;
 
@@ -19,16 +18,15 @@ type Answer = (message: Message) => void;
 export interface NamedRecord {
   readonly id: Uint8Array;
   readonly digest: bigint;
+  /** See `DeadRecord`. */
+  readonly expiredByMs?: number | undefined;
 }
 
-export interface ReapServiceOptions {
+export interface ReapServiceOptions extends EmptyingParts {
   readonly environment: Environment;
   readonly storage: Storage;
   readonly placements: Placements;
   readonly replica: Replica;
-  readonly states: States;
-  readonly time: ReapTime;
-  readonly linkHolds: LinkHolds;
   readonly quiescenceService: QuiescenceService;
 }
 
@@ -44,7 +42,12 @@ export class ReapService {
   handle(request: ReapRequest, answer: Answer): void {
     if (request.kind === "quiescence") return this.#options.quiescenceService.handle(request, answer);
     if (!this.#isAtRest(request)) return answer({ kind: "reaped", answers: [] });
-    this.take(request.step, request.records, (answers) => answer({ kind: "reaped", answers }));
+    const records = request.records.map(({ id, digest }, at) => ({
+      id,
+      digest,
+      expiredByMs: request.expiredByMs?.[at],
+    }));
+    this.take(request.step, records, (answers) => answer({ kind: "reaped", answers }));
   }
 
   /**
@@ -66,29 +69,43 @@ export class ReapService {
     }
   }
 
-  #takeOne(step: ReapStep, { id, digest }: NamedRecord, done: (answer: ReapAnswer) => void): void {
-    const { placements, replica } = this.#options;
+  #takeOne(step: ReapStep, named: NamedRecord, done: (answer: ReapAnswer) => void): void {
+    const [{ placements, replica }, { id, expiredByMs }] = [this.#options, named];
     const key = placements.keyOf(id);
-    if (step === "ask") return replica.readRaw(key, (held) => done(this.#judge(id, held, digest).answer));
+    if (step === "ask") return replica.readRaw(key, (held) => done(this.#judge(named, held).answer));
     const decide = (held: Held): Decided => {
-      const { answer, record } = this.#judge(id, held, digest);
+      const { answer, record } = this.#judge(named, held);
       if (step === "mark" && answer === "same" && record !== undefined) return { ...record, reaped: true };
       if (step === "remove" && answer === "marked") return { remove: true };
+      if (step === "remove" && answer === "expired" && record !== undefined)
+        return {
+          ...emptied(this.#options, key, record.body, expiredByMs ?? 0),
+          incomplete: false,
+          lifetime: record.lifetime,
+        };
       done(step === "remove" && answer === "same" ? "differs" : answer);
       return undefined;
     };
     replica.modify(key, decide, (status) => {
       if (status !== "durable") return done("unsure");
-      if (step === "remove") this.removed++;
+      if (step === "remove" && expiredByMs === undefined) this.removed++;
       done(step === "remove" ? "gone" : "marked");
     });
   }
 
-  #judge(id: Uint8Array, held: Held, digest: bigint): { readonly answer: ReapAnswer; readonly record?: LocalRecord } {
+  #judge(
+    { id, digest, expiredByMs }: NamedRecord,
+    held: Held,
+  ): { readonly answer: ReapAnswer; readonly record?: LocalRecord } {
     if (held.kind === "absent") return { answer: "gone" };
     if (held.kind === "unknown") return { answer: "unsure" };
     const { record } = held;
     if (record.digest !== digest) return { answer: "differs" };
+    if (expiredByMs !== undefined) {
+      const isDue =
+        !isRegister(id) && record.reaped !== true && expiredByMs <= emptiableUntilMs(this.#options, id, record.body);
+      return isDue && expiredByMs > 0 ? { answer: "expired", record } : { answer: "unsure" };
+    }
     if (record.reaped === true) return { answer: "marked", record };
     const { states, time, linkHolds } = this.#options;
     const dueMs = states.reapableFromMs(record.body);

@@ -76,8 +76,16 @@ export class Reaper {
     // No member has an older state in flight.
     yield* this.#prove(batches);
     // Each owner marks the record if it is unchanged. A state that arrives afterwards clears the mark.
-    yield* this.#step("mark", batches);
-    // Each owner removes the record if it is still marked.
+    yield* this.#step(
+      "mark",
+      batches.filter(({ isEmptying }) => !isEmptying),
+    );
+    // Emptying needs no mark, since the key keeps its vector. But an edit that has arrived during the proof may prolong the value.
+    yield* this.#step(
+      "ask",
+      batches.filter(({ isEmptying }) => isEmptying),
+    );
+    // Each owner removes the record if it is still marked, or empties the values if it is unchanged.
     yield* this.#step("remove", batches);
   }
 
@@ -111,7 +119,7 @@ export class Reaper {
     const quotas = new Map<number, number>();
     let hasDead = false;
     for (const partition of owned) {
-      const isEmpty = stats.isCounted(partition) && stats.deadIn(partition) === 0;
+      const isEmpty = stats.isCounted(partition) && !stats.hasGarbage(partition);
       const quota = isEmpty ? 0 : this.#quotaOf(partition);
       hasDead ||= !isEmpty;
       if (quota > 0) quotas.set(partition, quota);
@@ -121,9 +129,9 @@ export class Reaper {
       this.#report.notYet = undefined;
       return [];
     }
-    const { due, notYet } = yield* this.#due.find(quotas);
+    const { due, stale, notYet } = yield* this.#due.find(quotas);
     this.#report.notYet = notYet && { record: notYet, why: this.#whyNotYet(notYet.dueMs) };
-    return [...due].flatMap(([partition, records]) => this.#batchesOf(partition, records));
+    return [...due, ...stale].flatMap(([partition, records]) => this.#batchesOf(partition, records));
   }
 
   /** How many of the partition's records this round may read. */
@@ -184,7 +192,8 @@ export class Reaper {
     const { partition, epoch, owners, records } = batch;
     const asked = step === "remove" ? owners.filter((owner) => owner !== self) : owners;
     const named = records.map(({ id, digest }) => ({ id, digest }));
-    const message = { kind: "reap", step, partition, epoch, records: named } as const;
+    const expiredByMs = batch.isEmptying ? records.map((each) => each.expiredByMs ?? 0) : undefined;
+    const message = { kind: "reap", step, partition, epoch, records: named, expiredByMs } as const;
     const deadlineAtMs = clock.monotonicMs() + limits.reapStepMs;
     const replies = yield* gather(peers, asked, message, deadlineAtMs, (answer) => service.handle(message, answer));
     const answers = new Map<string, readonly ReapAnswer[] | undefined>();

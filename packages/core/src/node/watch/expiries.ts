@@ -1,7 +1,7 @@
 /** Tells when this member's values in a watched bucket expire, which no write marks. It follows the bucket's entries in `due`. */
 import { idOf, isRegister } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
-import { dueIn, idInDue } from "../../ordering/due-entries.js";
+import { dueIn, idInDue, isEmptyingLane } from "../../ordering/due-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { concat, spanUnder } from "../../ordering/span.js";
 import { ExpiryCursor, type CursorParts } from "../due/expiry-cursor.js";
@@ -31,7 +31,10 @@ export class Expiries {
     this.#cursor = new ExpiryCursor(this.options, {
       span: spanUnder(concat(Uint8Array.of(spaces.due), idOf(primitives, this.bucket, "", "plain"))),
       afterMs: Math.floor(clock.wallMs()),
-      onPassed: (entry) => this.#report(idInDue(entry), dueIn(entry).atMs),
+      onPassed: (entry) => {
+        const { lane, atMs } = dueIn(entry);
+        if (!isEmptyingLane(lane)) this.#report(idInDue(entry), atMs);
+      },
     });
     this.#scope = this.options.scope.child();
     this.#scope.start(this.#cursor.run());

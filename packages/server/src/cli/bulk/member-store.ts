@@ -206,9 +206,13 @@ export class MemberStore implements BulkStore {
 
   async read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]> {
     const { name, isConsistent: consistent } = this.bucket;
-    const { siblings } = await this.transport.get(name, key, { trace: this.#counts, consistent });
+    const { siblings, merging } = await this.transport.get(name, key, { trace: this.#counts, consistent });
     const versions = siblings.map(({ stored }) => stored).sort(compareAge);
-    return exportedVersions(versions, withHistory ? historiesOf(versions, { text: nodeText, keyedHash }) : []);
+    return exportedVersions(
+      versions,
+      withHistory ? historiesOf(versions, { text: nodeText, keyedHash }) : [],
+      merging ?? {},
+    );
   }
 
   merged(key: ItemKey): Promise<StoredValue | undefined> {

@@ -16,7 +16,7 @@ import type { FunctionInput, Made } from "../../../merging/write/versions-functi
 import { isFinalRefusal, refusedBefore, type EarlierAttempt } from "../../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../../versions/actor.js";
 import { contextOf, contextOfAdopted, EMPTY_CONTEXT, type CausalContext } from "../../../versions/context.js";
-import { EMPTY_STATE, live, valued, versionsOf, withoutExpired, type KeyState } from "../../../versions/key-state.js";
+import { EMPTY_STATE, valued, versionsOf, type KeyState } from "../../../versions/key-state.js";
 import { decodePast, encodePast, type PastOperation } from "../../../versions/past-operation.js";
 import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
@@ -112,14 +112,14 @@ export class VersionsRound {
     // Its bucket may have been deleted while the call waited.
     const refusal = kindRefusal(buckets, call.request);
     if (refusal !== undefined) return refusal;
-    const unclear = membership.clockDoubt && timedReadRefusal(membership.clockDoubt, state);
+    const unclear = membership.clockDoubt && timedReadRefusal(this.node.states, membership.clockDoubt, state);
     if (unclear !== undefined) return unclear;
     if (earlier.kind === "mismatch") return earlier.refusal;
     const { failure } = this.gathered.searched;
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
     const { merge = {}, changes, conflicts, ttl } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
-    const versions = withReleases(versionsOf(withoutExpired(state, nowMs)), releases.timeOfRelease02);
+    const versions = withReleases(versionsOf(this.node.states.withoutExpired(state, nowMs)), releases.timeOfRelease02);
     const body = ttl || versions.some(({ deleted }) => !deleted) ? undefined : call.seen?.body;
     const read = body && this.node.states.receive(body)?.state;
     return ok({
@@ -182,7 +182,7 @@ export class VersionsRound {
     if (!isRepeat && written.value === undefined) this.#noteNoEffect(call);
     if (input.attempt === "retry" && !this.gathered.searched.isComplete) this.node.dotSearch.uncertainRetries++;
     if (call.action === "update" && !isRepeat) this.#noteUpdate(input);
-    const values = live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
+    const values = this.node.states.live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
     const { states } = this.node;
     const context = written.value ?? states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state));
     return ok({
@@ -223,7 +223,7 @@ export class VersionsRound {
       context: NOTHING,
       ownContext: NOTHING,
       body: this.#change?.body,
-      siblings: live(this.#state, input.nowMs).length,
+      siblings: this.node.states.live(this.#state, input.nowMs).length,
       expiresAtMs: undefined,
       declined,
     });

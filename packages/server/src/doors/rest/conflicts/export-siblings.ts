@@ -1,5 +1,5 @@
 /** `GET /v1/conflicts/:bucket/:key/export`: a key's values with their histories, as `PUT` takes them (I638). */
-import { compareAge, valued } from "@kvorum/core";
+import { compareAge, mergeSettingsOf, valued } from "@kvorum/core";
 import { exportedVersions } from "../../../exported-versions.js";
 import { HISTORIES } from "../../../inbox/computations.js";
 import type { Exchange } from "../exchange.js";
@@ -10,9 +10,13 @@ import type { Target } from "../target.js";
 export function exportSiblings(exchange: Exchange, target: Target): void {
   const name = keyNamesOf(exchange.door, target);
   const keys = keysOf(exchange, onlyTimeoutOf(exchange, target));
-  const exported = keys.read(name).then(async ({ state }) => {
+  const exported = keys.read(name).then(async ({ state, merging }) => {
     const versions = valued(state).toSorted(compareAge);
-    return exportedVersions(versions, (await keys.computeIfPossible(HISTORIES, { versions })) ?? []);
+    return exportedVersions(
+      versions,
+      (await keys.computeIfPossible(HISTORIES, { versions })) ?? [],
+      mergeSettingsOf(merging),
+    );
   });
   work(exchange, exported, (siblings) => ({ siblings }));
 }
