@@ -52,7 +52,13 @@ it("no exported name or type, flag, setting, route, field, exit code or metric o
  */
 const WIDENED: Readonly<Record<string, readonly string[]>> = {
   b8fd16d: ["Entry.context", "WriteOptions.context"],
-  e6a9945: ["Fault.operation", "FaultyOperation"],
+  e6a9945: [
+    "Fault.operation",
+    "FaultyOperation",
+    "NodeOptions.lwwHistory",
+    "NodeOptions.siblingsBytesMax",
+    "NodeOptions.valueBytesMax",
+  ],
   cddfcbf4: ["KvorumError.code", "KvorumErrorCode", "MergeRule", "MergeRule.by", "MergeSettings.merge"],
   e7eaa80e: [
     ...["BucketChange", "BucketDefaults", "Entry", "LockOptions"].map((type) => `${type}.ttl`),

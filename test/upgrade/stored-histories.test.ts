@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as client from "@kvorum/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { BEFORE_04, corrections, takeOutRacedDelete, withAllEdits } from "./histories/corrections.mjs";
+import { BEFORE_04, corrections, takeOutRacedDelete } from "./histories/corrections.mjs";
 import { inBatches, MOMENTS, readingOf } from "./histories/reads.mjs";
 import { clockAt, started, unpack } from "./stored.js";
 
@@ -30,8 +30,7 @@ describe.each(releases)("the histories of %s", (release) => {
     expect(read.length).toBeGreaterThanOrEqual(countMin);
     const readings = await inBatches(read, (history) => readingOf(site, history, hasDocuments));
 
-    const isBefore04 = BEFORE_04.includes(release);
-    if (isBefore04) {
+    if (BEFORE_04.includes(release)) {
       const raced = read.filter((history, at) => takeOutRacedDelete(history, readings[at]));
       expect(raced.length > 0).toBe(hasDocuments);
     }
@@ -39,8 +38,7 @@ describe.each(releases)("the histories of %s", (release) => {
     let corrected = "";
     for (const [at, history] of read.entries()) {
       const name = `${history.bucket}/${history.key}`;
-      const expected =
-        (isBefore04 && moment === "later" && withAllEdits(history, readings[at], nowMs)) || history[moment];
+      const expected = history[moment];
       if (own.some(({ applies }) => applies(history, expected, readings[at])))
         corrected += `${name} ${JSON.stringify(readings[at])}\n`;
       else expect.soft(readings[at], [name, ...history.story].join("\n")).toEqual(expected);

@@ -1,5 +1,5 @@
 /** Decodes what nodes answer and store (states, contexts, records) into the form that checkers compare. It sends no request and changes nothing. */
-import { decodeRecord, formatDot, versionsOf } from "@kvorum/core";
+import { decodeRecord, formatDot, isEmptied, versionsOf } from "@kvorum/core";
 import type { CausalContext, Dot, KeyState, LocalRecord, Node, VersionVector } from "@kvorum/core";
 import { nameOf, type History, type Operation, type Returned, type Version } from "./history.js";
 import type { World } from "./world/world.js";
@@ -58,9 +58,10 @@ export class Lens {
     return this.world.stored(node, bucket, key) === undefined || this.stored(node, bucket, key)?.reaped === true;
   }
 
-  /** The versions that a reader of the state sees, including tombstones. */
+  /** The versions that a reader of the state sees, including tombstones. No client wrote an emptied version. */
   versions(name: string, state: KeyState): Returned[] {
-    return versionsOf(state).map((sibling) => {
+    const written = versionsOf(state).filter((sibling) => !isEmptied(sibling));
+    return written.map((sibling) => {
       const dot = formatDot(sibling.dot);
       const tag = sibling.deleted
         ? (this.history.makerOf(name, dot)?.tag ?? "")

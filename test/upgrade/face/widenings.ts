@@ -38,6 +38,8 @@ export function wideningsOf(
   for (const [build, declarations] of Object.entries({ ...releases, today })) {
     for (const [path, text] of Object.entries(declarations)) files.set(`${folderOf(build)}/node_modules/${path}`, text);
     files.set(`${folderOf(build)}/entries.mts`, imports);
+    // Otherwise `kvorum` would be the package around `base`, which has that name too.
+    files.set(`${folderOf(build)}/package.json`, "{}");
   }
   const compile = compilerOf(files);
   const exportsIn = (program: ts.Program, file: string): ts.Symbol[] => {
@@ -152,8 +154,9 @@ class Comparison {
       );
       return (
         before !== undefined &&
-        today?.isStringLiteral() === true &&
-        partsOf(before).every((each) => each.isStringLiteral() && each !== today)
+        today !== undefined &&
+        isLiteral(today) &&
+        partsOf(before).every((each) => isLiteral(each) && !this.checker.isTypeAssignableTo(today, each))
       );
     });
   }
@@ -267,6 +270,10 @@ function partsOf(type: ts.Type): ts.Type[] {
 
 function isObject(type: ts.Type): boolean {
   return (type.flags & (TypeFlags.Object | TypeFlags.Intersection)) !== 0;
+}
+
+function isLiteral(type: ts.Type): boolean {
+  return (type.flags & (TypeFlags.StringLiteral | TypeFlags.BooleanLiteral)) !== 0;
 }
 
 function isGeneric(type: ts.Type): boolean {

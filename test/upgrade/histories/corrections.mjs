@@ -1,4 +1,4 @@
-/** The releases whose readings `takeOutRacedDelete` and `withAllEdits` correct. */
+/** The releases whose readings `takeOutRacedDelete` corrects. */
 export const BEFORE_04 = ["cddfcbf4", "e7eaa80e"];
 
 /**
@@ -21,11 +21,6 @@ export const corrections = [
     what: "Of concurrent insertions at one place, the elements or lines that looked alike counted once.",
     applies: (_, { document: then }, { document: now }) => hasOnlyMoreItems(then, now),
   },
-  ...BEFORE_04.map((release) => ({
-    release,
-    what: "Edits expired one by one. Here a value that was put without a read may stand beside them, with its own expiry.",
-    applies: (history, reading) => reading === history.later && mayHaveBlindSibling(history),
-  })),
 ];
 
 /**
@@ -52,23 +47,4 @@ function hasOnlyMoreItems(then, now) {
   const count = (items, item) => items.filter((each) => each === item).length;
   const hasAll = before.every((item) => count(after, item) >= count(before, item));
   return after.length > before.length && hasAll && rest(then) === rest(now);
-}
-
-function mayHaveBlindSibling({ story, soon, later }) {
-  const isBlind = (step) => /^(left|right|after): (import|bucket.put without)/.test(step);
-  return soon.siblings.length > 2 && later.siblings?.length < soon.siblings.length && story.some(isBlind);
-}
-
-/**
- * Releases 0.2 and 0.3 let the edits of a value expire one by one. Where today's reading `later` has more of them than the
- * release's, it must be the release's first reading, with the last expiry in the place of those that have passed at `nowMs`.
- * Only the reader of the newest version finds what it found then. Returns undefined for all other histories.
- */
-export function withAllEdits(history, reading, nowMs) {
-  const { soon, later } = history;
-  if (!(reading.siblings?.length > later.siblings?.length) || mayHaveBlindSibling(history)) return undefined;
-  const lastMs = Math.max(...soon.siblings.map(({ expires = Infinity }) => expires));
-  const prolonged = (name, value) =>
-    name !== "expires" || value > nowMs ? value : lastMs < Infinity ? lastMs : undefined;
-  return JSON.parse(JSON.stringify({ ...soon, newest: later.newest }, prolonged));
 }

@@ -1,8 +1,8 @@
 /** Messages between members about the reaping of tombstones (decisions 23 and 66). */
-import type { Reader } from "../base/bytes.js";
+import { MalformedError, type Reader } from "../base/bytes.js";
 import { reapAnswers, reapSteps, type ReapAnswer, type ReapStep } from "../base/reap-answers.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
-import { reply, request, type Described } from "./descriptor.js";
+import { BASE_PROTOCOL, reply, request, type Described } from "./descriptor.js";
 
 /** One step of reaping, sent to each other owner of the partition. Owners compare each record by its digest. */
 export interface Reap {
@@ -12,7 +12,10 @@ export interface Reap {
   /** The epoch of the assignment that the sender knows. */
   readonly epoch: number;
   readonly records: readonly { readonly id: Uint8Array; readonly digest: bigint }[];
-  /** Since protocol 5, for each record: it stays, and the step concerns only its values that had expired by this time. */
+  /**
+   * For each record: it stays, and the step concerns only its values that had expired by this time. This needs a frame of
+   * protocol 5. A member of protocol 4 ignores the field, and one of protocol 3 would close the connection.
+   */
   readonly expiredByMs?: readonly number[] | undefined;
 }
 
@@ -59,9 +62,16 @@ interface PartitionSaid {
   readonly noted: readonly string[];
 }
 
+function readExpiries(reader: Reader): number[] {
+  const expiries = readList(reader, () => reader.uvarint());
+  if (expiries.length === 0) throw new MalformedError("an empty list of expiries");
+  return expiries;
+}
+
 export const reapMessages = {
   reap: request<Reap>({
     number: 70,
+    protocol: ({ expiredByMs }) => (expiredByMs === undefined ? BASE_PROTOCOL : 5),
     // A full batch of the longest ids of items has over 6 MB.
     size: "any",
     carries: "no-state",
@@ -85,7 +95,7 @@ export const reapMessages = {
       partition: reader.u16(),
       epoch: reader.uvarint(),
       records: readList(reader, () => ({ id: reader.blob(), digest: reader.u64() })),
-      expiredByMs: reader.remaining > 0 ? readList(reader, () => reader.uvarint()) : undefined,
+      expiredByMs: reader.remaining > 0 ? readExpiries(reader) : undefined,
     }),
   }),
   reaped: reply<Reaped>({

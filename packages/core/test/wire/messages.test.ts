@@ -61,6 +61,7 @@ function withoutLastFields(message) {
     challenge: undefined,
     lastRead: undefined,
     deletedAt: undefined,
+    expiredByMs: undefined,
   };
   return [lacking, { challenge: undefined }].map((less) => ({ ...message, ...less }));
 }

@@ -331,7 +331,7 @@ export class NodeParts {
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
       ...{ boot, modeOf, entryCheck, order, tags, deleted, hints: hints.queue, found: options.notes },
-      ...{ jobs: this.jobs, linkFacts: this.linkFacts, overwritten: this.overwritten },
+      ...{ jobs: this.jobs, linkFacts: this.linkFacts, overwritten: this.overwritten, releases },
       sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
     const { notes } = this.tombstones;

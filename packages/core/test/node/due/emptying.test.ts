@@ -1,3 +1,4 @@
+// tier: more
 /** An expired value frees its space a minute later, also if its record must stay (I1165 to I1167). */
 import { describe, expect, test } from "vitest";
 import { decodeRecord } from "../../../src/replication/record.js";

@@ -118,7 +118,7 @@ export const backgroundMessages = {
     partition: u16,
     epoch: natural,
     records: list(fc.record({ id: bytes(), digest: u64 })),
-    expiredByMs: fc.option(list(natural), { nil: undefined }),
+    expiredByMs: fc.option(fc.array(natural, { minLength: 1, maxLength: 4 }), { nil: undefined }),
   }),
   reaped: fc.record({ kind: kind("reaped"), answers: list(fc.constantFrom(...reapAnswers)) }),
   quiescence: fc.record({
