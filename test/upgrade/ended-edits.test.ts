@@ -26,7 +26,11 @@ async function withClient<T>(
   use: (client: today.Kvorum) => Promise<T>,
 ): Promise<T> {
   const client = await library.connect([node.peer], { timeout: 60_000 });
-  return await use(client).finally(() => client.close());
+  try {
+    return await use(client);
+  } finally {
+    await client.close();
+  }
 }
 
 /** Two saves from one read. The one with the lower price has a TTL. */

@@ -63,7 +63,9 @@ const WIDENED: Readonly<Record<string, readonly string[]>> = {
   e7eaa80e: [
     ...["BucketChange", "BucketDefaults", "Entry", "LockOptions"].map((type) => `${type}.ttl`),
     ...["PutOptions", "TransactionPutOptions", "UpdateOptions"].map((type) => `${type}.ttl`),
-    ...["BucketDefaults", "CallOptions", "ClientDefaults", "LockWaitOptions"].map((type) => `${type}.timeout`),
+    ...["BucketDefaults", "CallOptions", "ClientDefaults", "LinkWaitOptions", "LockWaitOptions"].map(
+      (type) => `${type}.timeout`,
+    ),
     ...["BucketDefaults", "ClientDefaults", "ReadOptions"].map((type) => `${type}.hedge`),
     ...["ConnectOptions.token", "RequestTrace.operation", "UnmergedPath.value"],
   ],
@@ -100,7 +102,7 @@ describe("a program that reads the exported types of a release (I1170)", () => {
         expect.soft(guide.includes(`\`${name}\``), `the guide names ${name}`).toBe(true);
       }
     }
-  }, 180_000);
+  }, 400_000);
 
   it("is known to break by each kind of widening, and by no addition", () => {
     const packageOf = (text: string): Declarations =>

@@ -61,7 +61,9 @@ export function wideningsOf(
   const checker = program.getTypeChecker();
   return Object.fromEntries(
     readers.map(({ release, uses, paths }) => {
-      const [then = [], now = []] = paths.map((path) => exportsIn(program, path).map(checker.getTypeOfSymbol));
+      const [then = [], now = []] = paths.map((path) =>
+        exportsIn(program, path).map((each) => checker.getTypeOfSymbol(each)),
+      );
       const comparison = new Comparison(checker);
       const found = uses.flatMap(({ name }, at) =>
         comparison.of(name, then[at] as ts.Type, now[at] as ts.Type, "reads"),
@@ -232,10 +234,24 @@ class Comparison {
         .filter(({ declaration }) => !isInternal(declaration))
         .flatMap(
           (before) =>
-            fewest(checker.getSignaturesOfType(now, kind).map((today) => ofCall(before, today))) ??
-            (role === "reads" ? [{ name, now: "no function" }] : []),
+            fewest(
+              this.#serving(before, checker.getSignaturesOfType(now, kind)).map((today) => ofCall(before, today)),
+            ) ?? (role === "reads" ? [{ name, now: "no function" }] : []),
         ),
     );
+  }
+
+  /** Leaves out the overloads that take no string or number where the release's did. */
+  #serving(before: ts.Signature, overloads: readonly ts.Signature[]): readonly ts.Signature[] {
+    const { checker } = this;
+    const serving = overloads.filter(({ parameters }) =>
+      before.parameters.every((each, at) => {
+        const [given, taken] = [each, parameters[at]].map((one) => one && checker.getTypeOfSymbol(one));
+        const isPlain = given !== undefined && (given.flags & (TypeFlags.String | TypeFlags.Number)) !== 0;
+        return !isPlain || (taken !== undefined && checker.isTypeAssignableTo(given, taken));
+      }),
+    );
+    return serving.length > 0 ? serving : overloads;
   }
 
   #membersOf(type: ts.Type, withForeign: boolean): ts.Symbol[] {

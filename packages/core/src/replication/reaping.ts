@@ -157,7 +157,9 @@ export class ReapBatch {
     for (const owner of this.owners) {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
-      if (step === "ask" && this.earlier.has(owner) && answer !== "gone") return { reason: "earlier-owner", owner };
+      // An earlier owner that stored the record under release 0.4 has no entry by which it would find the value.
+      const isLeftTo = this.earlier.has(owner) && record.expiredByMs === undefined;
+      if (step === "ask" && isLeftTo && answer !== "gone") return { reason: "earlier-owner", owner };
       if (passing.has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;
       return { reason: answer === "unsure" ? "owner-unsure" : "owner-differs", owner };
     }

@@ -119,15 +119,15 @@ export class Reaper {
     time.look();
     this.#report.keepOnly(owned);
     const quotas = new Map<number, number>();
-    let hasDead = false;
+    let hasWork = false;
     for (const partition of owned) {
       const isEmpty = stats.isCounted(partition) && !stats.hasGarbage(partition);
       const quota = isEmpty ? 0 : this.#quotaOf(partition);
-      hasDead ||= !isEmpty;
+      hasWork ||= !isEmpty;
       if (quota > 0) quotas.set(partition, quota);
       if (isEmpty || (quota > 0 && isNewPass)) this.#report.begin(partition);
     }
-    if (!hasDead) {
+    if (!hasWork) {
       this.#report.notYet = undefined;
       return [];
     }
