@@ -20,7 +20,9 @@ export async function migrate(data, engine) {
     await new Promise((done) => storage.scan(partition, 0n, HASH_MAX, visit, done));
     await new Promise((done) => storage.scanIndex(partition, 0n, HASH_MAX, (entry) => entries.push(entry) > 0, done));
   }
-  await new Promise((done) => storage.scanMeta("", (name, value) => facts.push([name, text(value)]), done));
+  // This fact is the time of the migration, so only its length is the same in each run.
+  const note = (name, value) => facts.push([name, name === "own/fact/shared-expiry" ? value.length : text(value)]);
+  await new Promise((done) => storage.scanMeta("", note, done));
   await new Promise((done) => storage.close(done));
   await folder.release();
   return { converted, held: { records, entries, facts } };
