@@ -59,6 +59,8 @@ export { indexEntries, valuesToIndex } from "./node/order/index-entries.js";
 export { entriesOf } from "./node/order/record-entries.js";
 export { treeDigest } from "./node/replica/index-entry.js";
 export { NO_VERSIONS } from "./node/requests/write-plan.js";
+export { decodeOwnTicks, loadWitnessed, ownTicksMetaName } from "./node/boot/tick-records.js";
+export type { Tick } from "./wire/start-messages.js";
 export { reinstate, type Reinstated } from "./node/start/reinstating.js";
 export { adviceForDamage } from "./node/start/start-failure.js";
 export { OLD_MEMBERS_STEPS, oldMembersIn } from "./node/membership/old-members.js";

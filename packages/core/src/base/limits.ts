@@ -444,6 +444,14 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a restarted node waits for other members to confirm that its data folder is not an old copy. */
     cloneCheckMs: 3_000,
     /**
+     * The least time between two ticks of a node, how long a tick waits for a flush that it can share, how many members
+     * get it, and how long they may take to store it.
+     */
+    tickIntervalMs: 100,
+    tickFlushWaitMs: 20,
+    tickWitnessesMax: 4,
+    tickAskMs: 2_000,
+    /**
      * When the risk report names owners that were not compared (in rounds of anti-entropy) and tombstones that wait for
      * longer than retries explain.
      */

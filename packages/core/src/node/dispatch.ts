@@ -27,6 +27,7 @@ import type { NodeApi } from "./api/api.js";
 import type { Door } from "./api/request.js";
 import type { Cuts } from "./backups/cuts.js";
 import type { Boot } from "./boot/boot.js";
+import type { Witness } from "./boot/witness.js";
 import { serveBucketChange, serveClient, serveItems } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
@@ -85,7 +86,8 @@ export interface DispatcherOptions {
   readonly rangeService: RangeService;
   readonly ownIndexes: OwnIndexes;
   readonly outbidding: Outbidding;
-  readonly boot: Pick<Boot, "hear">;
+  readonly boot: Pick<Boot, "hear" | "mayShareWith">;
+  readonly witness: Witness;
   readonly cuts: Cuts;
   readonly notes: Notes;
   readonly registers: Registers;
@@ -106,6 +108,12 @@ export interface DispatcherOptions {
 
 /** Members of 0.3 may ask for receipts in the ways of 0.2. They take a failure as they take a member that does not answer. */
 const NO_OLD_RECEIPTS = fail("bad-parameter", "this member keeps receipts only in its journal");
+
+/** The requests of members whose responses contain this node's records, or stand for them. */
+const READS_OF_RECORDS: ReadonlySet<Message["kind"]> = new Set([
+  ...(["fetch", "digest", "digests", "peek", "settle", "recheck", "merge", "pull", "link-copies"] as const),
+]);
+const MAY_BE_OLD = fail("overloaded", "this member is still asking whether its data directory is an old copy");
 
 export class Dispatcher {
   readonly #options: DispatcherOptions;
@@ -148,6 +156,8 @@ export class Dispatcher {
     // Only members are asked, so only they may reply: a client must not be able to report a write as durable.
     if (!isMember && needs === undefined && message.kind !== "join") return;
     if (carries === "writes" && this.#options.storage.isBacklogged) return answer(messageOf(DISK_BACKLOGGED));
+    if (!this.#options.boot.mayShareWith(link.hello.name) && READS_OF_RECORDS.has(message.kind))
+      return answer(messageOf(MAY_BE_OLD));
     if (taker === "caller") this.#options.calls.answer(requestId, message, link.hello);
     if (taker !== "handler") return;
     this.#handle(message as MessageFor<"handler">, envelope, link, answer);
@@ -223,7 +233,9 @@ export class Dispatcher {
       case "outbid":
         return this.#options.outbidding.handle(message, link.hello.instance, answer);
       case "start":
-        return answer({ kind: "start-said", answer: membership.judgeStart(message, link) });
+        return answer(this.#options.witness.said(link.hello.instance, membership.judgeStart(message, link)));
+      case "tick":
+        return this.#options.witness.take(link.hello.instance, message.mark, answer);
       case "risk":
         return this.#options.riskReport.own(answer);
       case "report":

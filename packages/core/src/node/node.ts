@@ -154,11 +154,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     if (this.#parts.ended) return;
     // Without its promise, this node might vote against it (I360).
     for (const partition of this.#parts.promises.unreadable) this.#parts.rebalancing.transfers.resync(partition);
-    this.#parts.boot.begin();
     this.#parts.catchUp.begin();
+    this.#parts.boot.begin();
     membership.start(addresses);
     this.#parts.jobs.add("pause watch", this.#parts.pauses.run(environment.settings.gossipIntervalMs));
     this.#parts.releases.start();
+    this.#parts.jobs.add("ticks", this.#parts.ticks.run());
     this.#parts.jobs.add("zone change", settleOwnZone(this.#parts));
     this.#parts.order.start();
     this.#parts.jobs.add("key count", keyCount.run(identity.partitions));

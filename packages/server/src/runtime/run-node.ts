@@ -406,8 +406,8 @@ function errorOf(kind: Parameters<StartOptions["onFatal"]>[0], reason: string, d
       return new DataFolderError(reason);
     case "copy":
       return new DataFolderError(
-        `${reason}; start with an empty directory, which the other members fill, or to keep this one: stop the ` +
-          `other process, then ${reinstateCommand(data)}`,
+        `${reason}; start with an empty directory and --seeds, so that the other members fill it, or to keep this ` +
+          `one, which may bring deleted keys back: stop any other process of this member, then ${reinstateCommand(data)}`,
       );
     case "storage":
       return new StorageError(reason);

@@ -10,6 +10,7 @@ import type { Hello } from "../../wire/greeting-messages.js";
 import type { StartMark, StartAnswer } from "../../wire/start-messages.js";
 import { encodeDisowned } from "../api/identity.js";
 import type { Environment } from "../environment.js";
+import type { CatchUp } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { Placements } from "../membership/placements.js";
@@ -18,6 +19,7 @@ import { encodeBoot, provisionalBirth, smallBirth, type Actors, type BootRecord 
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
 import { CloneCheck } from "./clone-check.js";
+import type { Ticks } from "./ticks.js";
 
 export interface BootOptions {
   readonly environment: Environment;
@@ -28,6 +30,8 @@ export interface BootOptions {
   readonly memberTable: MemberTable;
   readonly placements: Placements;
   readonly actors: Actors;
+  readonly catchUp: CatchUp;
+  readonly ticks: Ticks;
   /** The record of this start. It is already on disk. */
   readonly record: BootRecord;
   /** This start, after the earlier ones that no other member had confirmed when it began. */
@@ -72,6 +76,8 @@ export class Boot {
         clock,
         scope: options.scope,
         others: () => memberTable.members().flatMap(({ name }) => (name === self ? [] : [name])),
+        addressOf: (name) => memberTable.addressOf(name)?.address,
+        isCaughtUp: () => options.catchUp.isDone(),
         ask: (name) => this.#ask(name),
         // The marks of earlier starts can't be recognised, if the folder has its key only since this one.
         onClaim: () => {
@@ -95,9 +101,24 @@ export class Boot {
     return this.#check.isConfirmed;
   }
 
+  get isHearing(): boolean {
+    return this.#check.isHearing;
+  }
+
+  /** Calls `run` when every member that is up has answered, or after `withinMs`. */
+  whenHeard(withinMs: number, run: () => void): void {
+    this.#check.whenHeard(withinMs, run);
+  }
+
+  /** Whether the member may get this node's records. Those of an old copy would bring deleted keys back (I1152). */
+  mayShareWith(name: string): boolean {
+    return !this.#isImitated && this.#check.mayShareWith(name);
+  }
+
   /** Starts to ask, as soon as the members are known. */
   begin(): void {
     this.#check.begin();
+    this.#options.catchUp.whenDone(limits.cloneCheckMs, () => this.#check.ask());
   }
 
   /** Asks the members that have not answered yet. */
@@ -106,10 +127,11 @@ export class Boot {
   }
 
   /** Must be called for each member that gossips, or answers the question about this start. */
-  hear({ instance, process }: Hello): void {
+  hear({ name, instance, process }: Hello): void {
     const { actors, record } = this.#options;
     this.#processes.set(instance, process);
     if (record.witnesses?.includes(process) === true) actors.witnessed();
+    this.#check.heardFrom(name);
   }
 
   /** What this start leaves for the next one. `clean`: each dot that it minted is on disk, or known not to be. */
@@ -138,6 +160,8 @@ export class Boot {
     if (hasEnded() || this.#isContradicting || claimed < facts.gossip.self.boot) return;
     this.#isContradicting = true;
     this.#number = Math.max(this.#number, claimed + 1);
+    // The claim is true if this process was put back with its memory. Then the witnesses have the proof.
+    this.#options.ticks.sendToAll();
     environment.log("warn", "another member gossiped in this one's name; contradicting it", { claimed });
     storage.apply(
       { meta: [encodeBoot(environment.primitives, this.shutdownRecord(false))], reserve: "start" },
@@ -168,16 +192,18 @@ export class Boot {
     );
   }
 
-  *#ask(name: string): Task<StartAnswer> {
-    const { environment, peers, starts } = this.#options;
+  *#ask(name: string): Task<StartAnswer | undefined> {
+    const { environment, peers, starts, ticks } = this.#options;
     const message = { kind: "start", instance: environment.identity.instance, starts } as const;
     const reply = yield* ask(peers, name, message, limits.cloneCheckMs);
-    return reply.kind === "start-said" ? reply.answer : "unknown";
+    if (reply.kind !== "start-said") return undefined;
+    return ticks.agreeWith(name, reply.ticks) ? reply.answer : "later";
   }
 
   #checked(confirmed: boolean): void {
     const { environment, memberTable, placements, actors, links } = this.#options;
     placements.isFolderInQuestion = false;
+    this.#options.ticks.look();
     if (confirmed) {
       this.#unproven = [];
       this.#writeRecord();

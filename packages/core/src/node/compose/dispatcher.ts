@@ -17,6 +17,7 @@ export function composeDispatcher(
   const { service: reapService, notes } = parts.tombstones;
   return new Dispatcher({
     boot: parts.boot,
+    witness: parts.witness,
     ...served,
     ...parts.receipts,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },

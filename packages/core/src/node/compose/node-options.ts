@@ -7,6 +7,7 @@ import type { IndexesOf } from "../api/ranges.js";
 import type { Promises } from "../consensus/promises.js";
 import type { RecorderOf } from "../api/streams.js";
 import type { SyncedPartitions } from "../rebalancing/synced-partitions.js";
+import type { Tick, TickMark } from "../../wire/start-messages.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { FactStore } from "../membership/fact-store.js";
@@ -33,6 +34,9 @@ export interface NodeOptions {
    * copy of the data folder.
    */
   readonly boot: BootRecord;
+  /** The last tick of each earlier start, and the marks of other members' ticks by instance. */
+  readonly ticks: readonly Tick[];
+  readonly witnessed: Map<number, readonly TickMark[]>;
   readonly start: number;
   readonly facts: FactStore;
   readonly assignments: AssignmentTable;

@@ -7,6 +7,8 @@ import { composeRepair, composeTrees, type Repair } from "../anti-entropy/compos
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { composeBackups, type BackupParts } from "../backups/compose.js";
 import { Boot, startsToReport } from "../boot/boot.js";
+import { Ticks } from "../boot/ticks.js";
+import { Witness } from "../boot/witness.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
@@ -112,6 +114,8 @@ export class NodeParts {
   readonly entryCount: EntryCount;
   readonly entryCheck: EntryCheck;
   readonly boot: Boot;
+  readonly ticks: Ticks;
+  readonly witness: Witness;
   readonly hints: Hints;
   readonly handoff: HandoffParts;
   readonly tombstones: Tombstones;
@@ -304,6 +308,16 @@ export class NodeParts {
     });
 
     // boot, handoff, tombstones
+    const scope = this.jobs.scope("ticks");
+    this.witness = new Witness({ environment, scope, storage, memberTable, marks: options.witnessed });
+    this.ticks = new Ticks({
+      ...{ environment, scope, storage, peers, membership, releases, boot },
+      proof: facts.options.proof,
+      earlier: options.ticks,
+      isInQuestion: () => this.boot.isInQuestion,
+      onWentBack: (witness) => this.boot.disown(refusals.wentBack(self, witness)),
+    });
+    calls.mayGetStates = (instance) => this.boot.mayShareWith(memberTable.nameOf(instance) ?? "");
     this.boot = new Boot({
       environment,
       scope: this.jobs.scope("clone check"),
@@ -312,6 +326,8 @@ export class NodeParts {
       memberTable,
       placements,
       actors,
+      catchUp: this.catchUp,
+      ticks: this.ticks,
       record: options.boot,
       links: this.linkFacts,
       starts,
@@ -331,7 +347,7 @@ export class NodeParts {
       onExpired: (id) => this.upkeep.visit(id),
       ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
       ...{ boot, modeOf, entryCheck, order, tags, deleted, hints: hints.queue, found: options.notes },
-      ...{ jobs: this.jobs, linkFacts: this.linkFacts, overwritten: this.overwritten, releases },
+      ...{ jobs: this.jobs, linkFacts: this.linkFacts, overwritten: this.overwritten, releases, ticks: this.ticks },
       sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
     const { notes } = this.tombstones;

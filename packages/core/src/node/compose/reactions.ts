@@ -4,6 +4,7 @@ import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Repair } from "../anti-entropy/compose.js";
 import type { Boot } from "../boot/boot.js";
+import type { Ticks } from "../boot/ticks.js";
 import type { Registers } from "../consensus/registers.js";
 import type { EntryCount } from "../due/entry-count.js";
 import type { LinkLosses } from "../links/link-losses.js";
@@ -35,6 +36,7 @@ interface Parts {
   readonly changes: OwnChanges;
   readonly entryCount: EntryCount;
   readonly boot: Boot;
+  readonly ticks: Ticks;
   readonly placements: Placements;
   readonly linkHolds: LinkHolds;
   readonly linkLosses: LinkLosses;
@@ -57,6 +59,7 @@ export function gossipRound(parts: Parts, lateMs: number): void {
   parts.registers.tick();
   parts.streams.tick();
   parts.boot.ask();
+  parts.ticks.look();
 }
 
 export function reportProgress(parts: Parts): void {

@@ -50,6 +50,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   );
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
   const intake: Intake = new Intake({
+    boot: parts.boot,
     clock,
     catchUp: parts.catchUp,
     settings,

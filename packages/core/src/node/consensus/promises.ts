@@ -5,8 +5,8 @@ import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
 import { compareTerms, NO_BALLOT, readTerm, writeTerm, type Term } from "../../consensus/ballot.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
+import { PROMISE_PREFIX } from "../replica/watched-storage.js";
 
-const PREFIX = "promise/";
 const NO_META: readonly MetaWrite[] = [];
 
 export class Promises {
@@ -24,12 +24,12 @@ export class Promises {
   static load(primitives: Primitives, storage: Storage, done: (promises: Promises) => void): void {
     const promises = new Promises(primitives, storage);
     const visit = (name: string, value: Uint8Array): void => {
-      const partition = Number(name.slice(PREFIX.length));
+      const partition = Number(name.slice(PROMISE_PREFIX.length));
       const bytes = unseal(primitives, name, value);
       if (bytes === undefined) promises.unreadable.push(partition);
       else promises.#terms.set(partition, readTerm(new Reader(noText, bytes)));
     };
-    storage.scanMeta(PREFIX, visit, () => done(promises));
+    storage.scanMeta(PROMISE_PREFIX, visit, () => done(promises));
   }
 
   of(partition: number): Term {
@@ -65,7 +65,7 @@ export class Promises {
   #factsOf(partition: number): readonly MetaWrite[] {
     const writer = new Writer(noText, 16);
     writeTerm(writer, this.of(partition));
-    const name = `${PREFIX}${partition}`;
+    const name = `${PROMISE_PREFIX}${partition}`;
     return [{ name, value: seal(this.primitives, name, writer.view()) }];
   }
 }

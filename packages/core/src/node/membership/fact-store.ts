@@ -14,7 +14,16 @@ import type { Change } from "../../gossip/origin.js";
 import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../gossip/state.js";
 import type { Clock } from "../../ports/clock.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
-import { addressKey, adminKey, factPrefix, factProblem, protocol3Key, protocol4Key, YES } from "./facts.js";
+import {
+  addressKey,
+  adminKey,
+  factPrefix,
+  factProblem,
+  protocol3Key,
+  protocol4Key,
+  protocol5Key,
+  YES,
+} from "./facts.js";
 import type { StartProof } from "./start-proof.js";
 
 const ownPrefix = "own/";
@@ -80,7 +89,7 @@ export class FactStore {
   static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
     const { primitives, storage, instance, boot, rng } = options;
     const republish = new Map([[START_KEY, options.proof.entry(boot)]]);
-    for (const key of [adminKey, protocol3Key, protocol4Key]) republish.set(key, YES);
+    for (const key of [adminKey, protocol3Key, protocol4Key, protocol5Key]) republish.set(key, YES);
     const skipped: string[] = [];
     const snapshots: OriginSnapshot[] = [];
     const ownDamaged: string[] = [];

@@ -23,4 +23,7 @@ export const refusals = {
   copied: (name: string, proof = ""): string =>
     `${COPIED}another process is running, or was started later, as the same member ${name}; the data directory ` +
     `was copied or restored${proof && ` (${proof})`}`,
+  /** The node finds this out itself, so it is never sent. */
+  wentBack: (name: string, witness: string): string =>
+    `the data directory of ${name} is an old copy, such as a restored snapshot: ${witness} knows of later writes to it`,
 } as const;

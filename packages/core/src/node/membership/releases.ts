@@ -9,7 +9,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { Ring } from "../../ring/ring.js";
 import { FactStore } from "./fact-store.js";
-import { allProtocol3Key, protocol3Key, protocol4Key, sharedExpiryKey, upgradedKey, YES } from "./facts.js";
+import { allProtocol3Key, protocol3Key, protocol4Key, protocol5Key, sharedExpiryKey, upgradedKey, YES } from "./facts.js";
 import type { MemberTable } from "./member-table.js";
 
 /** A member's fact that no member runs release 0.2 any more. */
@@ -97,7 +97,8 @@ export class Releases {
   /** The latest protocol that the member is known to speak. Until its facts arrive, that is the oldest one in a cluster. */
   protocolOf(name: string): number {
     const instance = this.memberTable.instanceOf(name);
-    return instance !== undefined && this.facts.gossip.get(instance, protocol4Key) !== undefined ? 4 : 3;
+    const has = (key: string): boolean => instance !== undefined && this.facts.gossip.get(instance, key) !== undefined;
+    return has(protocol5Key) ? 5 : has(protocol4Key) ? 4 : 3;
   }
 
   get #earliestFirst(): readonly Upgraded[] {

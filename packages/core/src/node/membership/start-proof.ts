@@ -6,7 +6,7 @@
 import { equalBytes } from "../../base/bytes.js";
 import { Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
-import type { StartMark } from "../../wire/start-messages.js";
+import type { StartMark, Tick, TickMark } from "../../wire/start-messages.js";
 
 const HASH_BYTES = 16;
 const PROOF_BYTES = 4 + 6 + HASH_BYTES;
@@ -57,6 +57,20 @@ export class StartProof {
   /** Whether such an answer came from a holder of this folder's key, and was meant for this process. */
   isAnswer(text: string): boolean {
     return text.includes(this.answerTo(this.#options.process));
+  }
+
+  /** A restored cluster has another id, so the marks in its members' backups prove nothing there. */
+  tickMark(clusterId: bigint, { boot, tick }: Tick): TickMark {
+    const { primitives, key } = this.#options;
+    const writer = new Writer(primitives.text, PROOF_BYTES);
+    writer.u64(clusterId);
+    writer.u32(boot);
+    writer.uvarint(tick);
+    return { boot, tick, signature: new Reader(primitives.text, primitives.keyedHash(key, writer.take())).u64() };
+  }
+
+  isTickMark(clusterId: bigint, mark: TickMark): boolean {
+    return this.tickMark(clusterId, mark).signature === mark.signature;
   }
 
   #sign({ boot, start }: StartMark): Uint8Array {

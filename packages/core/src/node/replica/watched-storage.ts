@@ -6,6 +6,7 @@ import { assert } from "../../base/assert.js";
 import { fail, WAYS_OUT } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { ampleMemory } from "../../base/memory-shares.js";
+import { Signal } from "../../base/task.js";
 import type { Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Faults } from "../../ports/faults.js";
@@ -29,6 +30,8 @@ export const DISK_BACKLOGGED = fail(
   "none",
   { retryAfterMs: limits.writeRetryMs },
 );
+/** The names of the promises of consensus begin with this. */
+export const PROMISE_PREFIX = "promise/";
 /** What a record that waits for the disk takes in memory besides its value: its head, its callbacks, its request. */
 const RECORD_BYTES = 1024;
 
@@ -49,6 +52,9 @@ export class WatchedStorage implements Storage {
   #isRecordingStart = false;
   #hasFailed = false;
   #closed = false;
+  /** Rises with each batch that changes data, and `changed` wakes then: ticks follow these (boot/ticks.ts). */
+  changes = 0;
+  readonly changed = new Signal();
   /** Called once when a flush has failed, before the callback of its batch. */
   onFailed: () => void = () => {};
   /** Called each time the disk becomes full. */
@@ -114,6 +120,9 @@ export class WatchedStorage implements Storage {
     // Asked now, so that the callback does not keep the batch in memory until it is flushed.
     const bytes = bytesOfValues(batch);
     const isOrdinary = rankOf(batch) === "value";
+    const isChange = changesData(batch);
+    // A full disk refuses most batches, and a tick for each would use up its reserve.
+    const mayBeRefused = this.#isFull;
     this.#pendingBytes += bytes;
     this.#inner.apply(batch, (error) => {
       assert(!isSettled, "a batch becomes durable, or fails, once");
@@ -127,9 +136,11 @@ export class WatchedStorage implements Storage {
       else if (error === "full") this.#refused();
       else if (this.#isFull && (bytes > 0 || isOrdinary) && !this.#refusesValues && this.hasRoom(0) !== false)
         this.#relieved();
+      if (isChange && mayBeRefused && error === undefined) this.#changed();
       done(error);
     });
     hasReturned = true;
+    if (isChange && !mayBeRefused) this.#changed();
   }
 
   hasRoom(bytes: number): boolean | undefined {
@@ -199,6 +210,11 @@ export class WatchedStorage implements Storage {
     this.#inner.close(done);
   }
 
+  #changed(): void {
+    this.changes++;
+    this.changed.wake();
+  }
+
   /** It is flushed twice, for the reason that start/folder-boot.ts gives. */
   #recordStart(): void {
     const batch = this.#startRecord;
@@ -237,6 +253,11 @@ export class WatchedStorage implements Storage {
     this.#hasFailed = true;
     this.onFailed();
   }
+}
+
+/** Of the metadata, only promises count, or idle members would keep each other writing. */
+function changesData({ records, drops, meta }: Batch): boolean {
+  return Boolean(records?.length || drops?.length || meta?.some(({ name }) => name.startsWith(PROMISE_PREFIX)));
 }
 
 function bytesOfValues({ records = [] }: Batch): number {

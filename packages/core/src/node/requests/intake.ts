@@ -11,6 +11,7 @@ import type { Transact } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import { isInFrame, Request, type RequestObserver, type RequestOptions } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
+import type { Boot } from "../boot/boot.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Placements } from "../membership/placements.js";
@@ -24,6 +25,7 @@ import type { RequestLog } from "./request-log.js";
 export interface IntakeOptions {
   readonly clock: ClusterClock;
   readonly catchUp: CatchUp;
+  readonly boot: Pick<Boot, "isHearing" | "whenHeard">;
   readonly settings: NodeSettings;
   readonly placements: Placements;
   readonly budget: Budget;
@@ -275,15 +277,15 @@ export class Intake {
   }
 
   /**
-   * A node that has just started, or was paused, does not know whether its clock is right, nor what was changed without it. So the
-   * request waits until another member has told both, but at most for half of its own time.
+   * A node that has just started, or was paused, does not know whether its clock is right, nor what was changed without it, nor
+   * whether its data folder is an old copy. So the request waits until other members have told it, but at most for half of its own time.
    */
   #whenTimeIsKnown(deadlineAtMs: number, begin: () => void): void {
-    const { clock, catchUp } = this.#options;
-    if (clock.isKnown && catchUp.isDone()) return begin();
+    const { clock, catchUp, boot } = this.#options;
+    if (clock.isKnown && catchUp.isDone() && !boot.isHearing) return begin();
     const untilMs = (deadlineAtMs + clock.monotonicMs()) / 2;
     const leftMs = (): number => Math.max(0, untilMs - clock.monotonicMs());
-    catchUp.whenDone(leftMs(), () => clock.whenKnown(leftMs(), begin));
+    catchUp.whenDone(leftMs(), () => boot.whenHeard(leftMs(), () => clock.whenKnown(leftMs(), begin)));
   }
 }
 

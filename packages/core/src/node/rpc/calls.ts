@@ -30,6 +30,8 @@ interface Pending {
 
 export class Calls {
   readonly #pending = new PendingRequests<Pending>();
+  /** Whether an instance may be sent the states of keys. */
+  mayGetStates: (instance: number) => boolean = () => true;
 
   constructor(
     readonly network: Network,
@@ -46,8 +48,13 @@ export class Calls {
    * if `done` was already called.
    */
   ask(callee: Callee, message: Message, deadlineMs: number, done: CallDone): number {
+    const hasStates = descriptors[message.kind].carries !== "no-state";
+    if (hasStates && !this.mayGetStates(callee.instance)) {
+      done({ kind: "unsent" });
+      return 0;
+    }
     const requestId = this.#pending.nextId();
-    const epoch = descriptors[message.kind].carries === "no-state" ? undefined : this.epochs.enter();
+    const epoch = hasStates ? this.epochs.enter() : undefined;
     this.#pending.add(requestId, { callee, done, epoch });
     const result = this.network.send(callee.address, {
       requestId,

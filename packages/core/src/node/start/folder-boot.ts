@@ -7,6 +7,7 @@ import { Journal } from "../../receipts/journal.js";
 import type { Identity } from "../api/identity.js";
 import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { startsToReport } from "../boot/boot.js";
+import { decodeOwnTicks, encodeOwnTicks, loadWitnessed, ownTicksMetaName } from "../boot/tick-records.js";
 import type { NodeOptions } from "../compose/node-options.js";
 import { Promises } from "../consensus/promises.js";
 import { loadHints } from "../handoff/load-hints.js";
@@ -47,10 +48,10 @@ export interface FolderBootOptions extends Pick<
   readonly hasLosses: boolean;
 }
 
-type Counted = Pick<NodeOptions, "boot" | "start" | "journal">;
+type Counted = Pick<NodeOptions, "boot" | "start" | "journal" | "ticks">;
 type Loaded = Pick<
   NodeOptions,
-  "synced" | "tags" | "hints" | "marks" | "assignments" | "checkpoints" | "promises" | "notes"
+  "synced" | "tags" | "hints" | "marks" | "assignments" | "checkpoints" | "promises" | "notes" | "witnessed"
 >;
 
 /** Everything that was read from the data folder. */
@@ -79,8 +80,9 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
   const start = Math.floor(rng.fork("start").float() * 2 ** 48);
   const key = last?.key ?? entropy(FOLDER_KEY_BYTES);
   const boot = nextBoot(last && { ...last, clean: last.clean && !hasLosses }, start, key);
-  const record = encodeBoot(primitives, boot);
-  const meta = [record, ...firstRecords];
+  const ticks = yield* readMeta(options, ownTicksMetaName, decodeOwnTicks);
+  const records = [encodeBoot(primitives, boot), encodeOwnTicks(primitives, [...ticks, { boot: boot.boot, tick: 0 }])];
+  const meta = [...records, ...firstRecords];
 
   // The journal must note the losses before the store forgets them.
   yield* wait<void>((done) => journal.load({ hasLosses, isFirstStart: last === undefined }, done));
@@ -97,17 +99,16 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
   // is damaged, it looks like an incomplete write and is removed. With a single copy, the next start would have the same
   // number as this one, and the others would take the folder for a copy.
   const error =
-    (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ??
-    (yield* write(options, { meta: [record] }));
-  if (error === undefined) return { boot, start, journal };
-  if (error !== "full" || meta.length > 1) return diskFailed(error);
+    (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ?? (yield* write(options, { meta: records }));
+  if (error === undefined) return { boot, start, journal, ticks };
+  if (error !== "full" || meta.length > records.length) return diskFailed(error);
   options.storage.recordStartLater({ meta, reserve: "start" });
   log(
     "warn",
     "the disk has no room to record this start: until it has, this member serves reads from its own copy only",
     {},
   );
-  return { boot, start, journal };
+  return { boot, start, journal, ticks };
 }
 
 /** It reads the machine's clock until the node gives it the cluster's. */
@@ -157,5 +158,6 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
   const notes = hasLosses
     ? new Map()
     : yield* wait<Loaded["notes"]>((done) => loadNotes(primitives, storage, boot, done));
-  return { synced, tags, hints, marks, assignments, checkpoints, promises, notes };
+  const witnessed = yield* loadWitnessed(primitives, storage);
+  return { synced, tags, hints, marks, assignments, checkpoints, promises, notes, witnessed };
 }

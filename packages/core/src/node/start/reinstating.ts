@@ -7,6 +7,7 @@ import type { Primitives } from "../../base/primitives.js";
 import { run, wait, type Task } from "../../base/task.js";
 import type { Losses, Storage, StorageError } from "../../ports/storage.js";
 import { decodeDisowned, decodeIdentity, disownedMetaName, identityMetaName } from "../api/identity.js";
+import { ownTicksMetaName } from "../boot/tick-records.js";
 import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
 import { UNCOUNTED_LOSS } from "../links/link-losses.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
@@ -46,6 +47,7 @@ function* allowAgain(folder: Folder, wallMs: number): Task<Result> {
   const counted = Math.max(boot.boot + 1, Math.floor(wallMs / 1_000));
   const meta = [
     { name: disownedMetaName, value: undefined },
+    { name: ownTicksMetaName, value: undefined },
     encodeBoot(primitives, { ...boot, boot: counted, clean: false, unproven: [] }),
     new SyncedPartitions().encode(primitives, identity.partitions),
     ...(yield* checkpointRemovals(folder)),

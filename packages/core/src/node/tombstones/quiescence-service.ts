@@ -18,6 +18,8 @@ export interface QuiescenceServiceOptions {
   readonly epochs: InFlightEpochs;
   readonly hints: Pick<HintQueue, "hasHintUpTo" | "awaited">;
   readonly notes: Notes;
+  /** See boot/ticks.ts. */
+  readonly ticks: { untilWitnessed(): Task<boolean> };
   /** The number of this start. */
   readonly boot: number;
   /** Deletes this node's copies of a partition that it does not own, except those that hints need. */
@@ -47,7 +49,7 @@ export class QuiescenceService {
 
   /** The first question ends this node's epoch of messages. Later ones name that epoch, and ask whether it has drained. */
   *#replyTo({ boot: askedBoot, epoch: askedEpoch, about }: AskQuiescence): Task<Message> {
-    const { environment, epochs, notes, boot } = this.#options;
+    const { environment, epochs, notes, ticks, boot } = this.#options;
     const epoch = askedBoot === boot ? askedEpoch : epochs.turn();
     const say = (waitsFor: string, partitions?: readonly PartitionReply[]): Message => ({
       kind: "quiescence-said",
@@ -62,6 +64,8 @@ export class QuiescenceService {
     const state = epochs.stateOf(epoch, environment.clock.monotonicMs());
     if (state !== "drained") return say(reasons[state]);
     const held = yield* this.#held(about ?? this.#everything(), epoch);
+    // A snapshot of this disk may have what the tombstones have replaced. Once they are gone, only a tick can keep it out (I1151).
+    if (!(yield* ticks.untilWitnessed())) return say("waits for other members to store how far its disk has come");
     if (about === undefined) return say(held.size > 0 ? HOLDS : "");
     return say("", this.#repliesTo(about, held));
   }

@@ -6,6 +6,8 @@ import { bytes, text, sixteen, byte, u16, u32, u48, u64, natural, list, kind, ty
 
 const proposed = fc.uint8Array({ minLength: 1, maxLength: 40 });
 
+const tickMark = fc.record({ boot: natural, tick: natural, signature: u64 });
+
 export const clusterMessages = {
   hello: fc.record({
     kind: kind("hello"),
@@ -59,7 +61,12 @@ export const clusterMessages = {
     ...{ kind: kind("start"), instance: u48 },
     starts: fc.array(fc.record({ boot: natural, start: u48 }), { maxLength: 4 }),
   }),
-  "start-said": fc.record({ kind: kind("start-said"), answer: fc.constantFrom(...startAnswers) }),
+  "start-said": fc.record({
+    kind: kind("start-said"),
+    answer: fc.constantFrom(...startAnswers),
+    ticks: list(tickMark),
+  }),
+  tick: fc.record({ kind: kind("tick"), mark: tickMark }),
   report: fc.record({ kind: kind("report"), topic: text }),
   "report-said": fc.record({ kind: kind("report-said"), json: text }),
   "facts-kept": fc.record({ kind: kind("facts-kept"), deleted: list(text) }),

@@ -1,0 +1,49 @@
+/** What a data folder stores about ticks (decision 25): how far its own starts have counted, and the marks of other members. */
+import { Reader, Writer } from "../../base/bytes.js";
+import { limits } from "../../base/limits.js";
+import type { Primitives } from "../../base/primitives.js";
+import { seal, unseal } from "../../base/sealed.js";
+import { wait, type Task } from "../../base/task.js";
+import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
+import { readTickMarks, writeTickMarks, type Tick, type TickMark } from "../../wire/start-messages.js";
+
+export const ownTicksMetaName = "ticks";
+const WITNESSED_PREFIX = "witnessed/";
+
+/** `ticks`: the last tick of each of the folder's latest starts, oldest first. */
+export function encodeOwnTicks(primitives: Primitives, ticks: readonly Tick[]): MetaWrite {
+  const writer = new Writer(primitives.text);
+  for (const { boot, tick } of ticks.slice(-limits.startsMax)) {
+    writer.uvarint(boot);
+    writer.uvarint(tick);
+  }
+  return { name: ownTicksMetaName, value: seal(primitives, ownTicksMetaName, writer.take()) };
+}
+
+/** A missing or damaged record names no start, so no mark can prove anything against the folder. */
+export function decodeOwnTicks(primitives: Primitives, outcome: ReadOutcome): Tick[] {
+  const bytes = outcome.kind === "found" ? unseal(primitives, ownTicksMetaName, outcome.value) : undefined;
+  const reader = new Reader(primitives.text, bytes ?? new Uint8Array());
+  const ticks: Tick[] = [];
+  while (reader.remaining > 0) ticks.push({ boot: reader.uvarint(), tick: reader.uvarint() });
+  return ticks;
+}
+
+export function encodeWitnessed(primitives: Primitives, instance: number, marks: readonly TickMark[]): MetaWrite {
+  const name = WITNESSED_PREFIX + instance.toString(16).padStart(12, "0");
+  const writer = new Writer(primitives.text);
+  writeTickMarks(writer, marks);
+  return { name, value: seal(primitives, name, writer.take()) };
+}
+
+/** The marks of other members, by instance. A damaged record is left out, and the member's next tick replaces it. */
+export function* loadWitnessed(primitives: Primitives, storage: Storage): Task<Map<number, readonly TickMark[]>> {
+  const witnessed = new Map<number, readonly TickMark[]>();
+  const visit = (name: string, value: Uint8Array): void => {
+    const bytes = unseal(primitives, name, value);
+    const instance = Number.parseInt(name.slice(WITNESSED_PREFIX.length), 16);
+    if (bytes !== undefined) witnessed.set(instance, readTickMarks(new Reader(primitives.text, bytes)));
+  };
+  yield* wait<void>((done) => storage.scanMeta(WITNESSED_PREFIX, visit, done));
+  return witnessed;
+}

@@ -1,0 +1,54 @@
+/** Keeps the marks of other members' ticks, and shows each member its own (I1150). Only that member can verify them. */
+import type { Scope } from "../../base/scope.js";
+import type { Task } from "../../base/task.js";
+import { TICK_MARKS_MAX, type StartAnswer, type StartSaid, type TickMark } from "../../wire/start-messages.js";
+import type { Environment } from "../environment.js";
+import type { MemberTable } from "../membership/member-table.js";
+import type { WatchedStorage } from "../replica/watched-storage.js";
+import { nextFlush, writeBeside } from "./shared-flush.js";
+import { encodeWitnessed } from "./tick-records.js";
+
+export interface WitnessOptions {
+  readonly environment: Environment;
+  readonly scope: Scope;
+  readonly storage: WatchedStorage;
+  readonly memberTable: MemberTable;
+  /**
+   * By instance, the highest mark of each of its latest starts. One would not do: a snapshot that runs while this node
+   * is down counts ticks of a later start, and these must not replace the mark that proves it old.
+   */
+  readonly marks: Map<number, readonly TickMark[]>;
+}
+
+export class Witness {
+  readonly #options: WitnessOptions;
+
+  constructor(options: WitnessOptions) {
+    this.#options = options;
+  }
+
+  /** Members of 0.4 send no marks, so they get none. */
+  said(instance: number, answer: StartAnswer): StartSaid {
+    const ticks = this.#options.marks.get(instance);
+    return { kind: "start-said", answer, ...(ticks && { ticks }) };
+  }
+
+  /** Responds when the mark is on disk, or at once if this node has a later one. */
+  take(instance: number, mark: TickMark, answer: (said: StartSaid) => void): void {
+    const { scope, memberTable, marks } = this.#options;
+    const known = marks.get(instance) ?? [];
+    const isBehind = known.some(({ boot, tick }) => boot === mark.boot && tick > mark.tick);
+    if (isBehind || memberTable.nameOf(instance) === undefined) return answer(this.said(instance, "unknown"));
+    const all = [...known.filter(({ boot }) => boot !== mark.boot), mark];
+    marks.set(instance, all.sort((a, b) => a.boot - b.boot).slice(-TICK_MARKS_MAX));
+    scope.start(this.#store(instance), () => answer(this.said(instance, "fine")));
+  }
+
+  /** With a full disk the mark stays in memory only: it must neither use up the reserve, nor hold up the removals that make room. */
+  *#store(instance: number): Task {
+    const { environment, storage, marks } = this.#options;
+    if (storage.isFull || storage.hasRoom(0) === false) return;
+    yield* nextFlush(environment.clock, storage);
+    yield* writeBeside(storage, encodeWitnessed(environment.primitives, instance, marks.get(instance) ?? []));
+  }
+}
