@@ -27,6 +27,7 @@ import type { Scenario } from "./scenario.js";
 import { settledWrites } from "./settled-writes.js";
 import { secondDots } from "./second-dots.js";
 import { settings } from "./settings.js";
+import { snapshots } from "./snapshots.js";
 import { streams } from "./streams.js";
 import { touches } from "./touches.js";
 import { transactions } from "./transactions.js";
@@ -45,6 +46,7 @@ export const scenarios: readonly Scenario[] = [
   ...losses,
   ...lostFacts,
   ...lostVotes,
+  ...snapshots,
   ...order,
   ...outsiders,
   ...ranges,

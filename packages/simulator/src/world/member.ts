@@ -9,6 +9,7 @@ import {
   type Rng,
   type StartOptions,
   type Storage,
+  type Tick,
 } from "@kvorum/core";
 import { reporting } from "./batch-answers.js";
 import type { Chronicle } from "./chronicle.js";
@@ -24,6 +25,7 @@ import { Process } from "./process.js";
 import { recorderOf } from "./stream.js";
 import { settingsOf } from "./settings.js";
 import type { WorldShape } from "./shape.js";
+import { lastTickIn } from "./ticks.js";
 import { WallClock } from "./wall-clock.js";
 import type { CrashKind } from "./world.js";
 import { bugsIn, mistakeIn, type Plant } from "./plants.js";
@@ -42,6 +44,15 @@ export interface Surroundings {
   readonly plants: ReadonlySet<Plant>;
   readonly chronicle: Chronicle;
   readonly extend?: ((name: string, process: Process) => Extension) | undefined;
+}
+
+/** When a copy of a folder was made. */
+export interface CopiedMoment {
+  /** How many processes the member had had. */
+  readonly boots: number;
+  /** Undefined unless it ran. */
+  readonly instance: number | undefined;
+  readonly tick: Tick | undefined;
 }
 
 const BELIEVED = "no other member could confirm";
@@ -66,7 +77,7 @@ export class Member {
   #stopping: Process | undefined;
   /** A damaged fact or record may make the node refuse this folder. */
   #isFolderDamaged = false;
-  #copy: { readonly of: DiskCopy; readonly isDamaged: boolean } | undefined;
+  #copy: { readonly of: DiskCopy; readonly isDamaged: boolean; readonly moment: CopiedMoment } | undefined;
   /** The disk holds an old copy that was put back. */
   #isOldCopy = false;
   #mayGoOn = false;
@@ -234,15 +245,23 @@ export class Member {
     return true;
   }
 
-  /** Copies the folder. No process may be running. */
+  /** Copies the folder. If a process runs on it, the copy is a snapshot: like the disk after a crash at this moment. */
   takeCopy(): void {
-    this.#copy = { of: this.disk.copy(), isDamaged: this.#isFolderDamaged };
+    const instance = this.#node?.membership.memberTable.instanceOf(this.name);
+    const tick = lastTickIn(this.world.network.options.primitives, this.disk.visible);
+    const moment = { boots: this.#boots, instance, tick };
+    this.#copy = { of: this.disk.copy(), isDamaged: this.#isFolderDamaged, moment };
+  }
+
+  /** Undefined if there is no copy. */
+  get copied(): CopiedMoment | undefined {
+    return this.#copy?.moment;
   }
 
   /** Replaces the disk's content with the copy; false if there is none. `mayGoOn`: it is not ended when it goes on unconfirmed. */
   putBack(mayGoOn = false): boolean {
     if (this.#copy === undefined) return false;
-    const { of, isDamaged } = this.#copy;
+    const { of, isDamaged, moment } = this.#copy;
     this.wipe();
     this.disk.putBack(of);
     this.#isFolderDamaged = isDamaged;
@@ -250,7 +269,7 @@ export class Member {
     this.#isOldCopy = true;
     this.#mayGoOn = mayGoOn;
     this.world.chronicle.fault("old-copy", this.name);
-    this.world.chronicle.bit("old-copy");
+    this.world.chronicle.bit(moment.instance === undefined ? "old-copy" : "snapshot");
     return true;
   }
 

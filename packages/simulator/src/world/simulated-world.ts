@@ -27,6 +27,7 @@ import { Operator } from "./operator.js";
 import { OwnersSoFar } from "./owners-so-far.js";
 import type { Weather } from "./path.js";
 import { Roster } from "./roster.js";
+import { hasLaterMark } from "./ticks.js";
 import type { WorldShape } from "./shape.js";
 import { Timeline } from "./timeline.js";
 import { REGISTERS, TOTALS, type CrashKind, type World, type WorldListener } from "./world.js";
@@ -300,6 +301,24 @@ export class SimulatedWorld implements World {
 
   putBack(name: string, { mayGoOn = false } = {}): boolean {
     return this.member(name).putBack(mayGoOn);
+  }
+
+  /**
+   * Whether the copy of the member's folder is outside the window that SPEC.md leaves open: every half of the other
+   * members has one that knows of a later start, or has a later tick on its disk.
+   */
+  isCopyKnownAsOld(name: string): boolean {
+    const { boots, copied } = this.member(name);
+    if (copied === undefined) return false;
+    if (copied.boots < boots) return this.isStartKnown(name);
+    const { instance, tick } = copied;
+    if (instance === undefined || tick === undefined) return false;
+    const others = this.standing.filter((other) => other !== name);
+    const knows = (other: string): boolean =>
+      this.isUp(other) &&
+      !this.isLeaving(other) &&
+      hasLaterMark(this.primitives, this.member(other).disk.proven, instance, tick);
+    return 2 * others.filter(knows).length > others.length;
   }
 
   /** Whether all other members are up and know of this member's current start. */

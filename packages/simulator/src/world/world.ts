@@ -147,7 +147,7 @@ export interface World {
   pause(name: string, forMs: number): void;
   /** Empties the disk of a dead member. */
   wipe(name: string): void;
-  /** Copies the folder of a dead member; later, when it is dead again, puts that copy back. Returns false if there is no copy. */
+  /** Copies the folder of a member, dead or running; later, when it is dead, puts that copy back. Returns false if there is no copy. */
   takeCopy(name: string): void;
   putBack(name: string): boolean;
   /**
