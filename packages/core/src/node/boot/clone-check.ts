@@ -117,9 +117,8 @@ export class CloneCheck {
       timeout,
       this.#progress.until(what, () => this.#isConfirmed),
     );
-    this.#isHearing = false;
+    this.#open = this.#isHearing = false;
     this.#countConfirmations();
-    this.#open = false;
     // If there is no other member, no answer can come, and the next start asks about this one too.
     onOver(this.#isConfirmed && others().length > 0);
   }
@@ -147,10 +146,12 @@ export class CloneCheck {
     const others = this.#options.others();
     const isHeard = (name: string): boolean =>
       this.#answered.has(name) || (this.#unreached.has(name) && this.#unreached.get(name) === addressOf(name));
-    if (others.every(isHeard) && isCaughtUp()) this.#isHearing = false;
+    // A member that could not be reached may have come up since, and is then waited for again.
+    const areAllHeard = !this.#open || (others.every(isHeard) && isCaughtUp());
+    if (areAllHeard) this.#isHearing = false;
     const confirmed = others.filter((name) => this.#confirmed.has(name)).length;
     const isClaimed = others.some((name) => this.#claiming.has(name));
-    if (!this.#isHearing && !isClaimed && confirmed >= Math.ceil(others.length / 2)) this.#isConfirmed = true;
+    if (areAllHeard && !isClaimed && confirmed >= Math.ceil(others.length / 2)) this.#isConfirmed = true;
     this.#progress.wake();
   }
 }

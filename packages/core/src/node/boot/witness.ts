@@ -33,14 +33,12 @@ export class Witness {
     return { kind: "start-said", answer, ...(ticks && { ticks }) };
   }
 
-  /** Responds when the mark is on disk, or at once if this node has a later one. */
+  /** Responds when the mark, or a later one of the same start, is on disk. */
   take(instance: number, mark: TickMark, answer: (said: StartSaid) => void): void {
     const { scope, memberTable, marks } = this.#options;
-    const known = marks.get(instance) ?? [];
-    const isBehind = known.some(({ boot, tick }) => boot === mark.boot && tick > mark.tick);
-    if (isBehind || memberTable.nameOf(instance) === undefined) return answer(this.said(instance, "unknown"));
-    const all = [...known.filter(({ boot }) => boot !== mark.boot), mark];
-    marks.set(instance, all.sort((a, b) => a.boot - b.boot).slice(-TICK_MARKS_MAX));
+    if (memberTable.nameOf(instance) === undefined) return answer(this.said(instance, "unknown"));
+    const all = [...(marks.get(instance) ?? []), mark].sort((a, b) => a.boot - b.boot || a.tick - b.tick);
+    marks.set(instance, all.filter(({ boot }, at) => all[at + 1]?.boot !== boot).slice(-TICK_MARKS_MAX));
     scope.start(this.#store(instance), () => answer(this.said(instance, "fine")));
   }
 
