@@ -15,6 +15,8 @@ const RECORD_MAX = 300;
 /** The receipt that the write pushes into the journal: its slot, and its share of a page. */
 const RECEIPT_MAX = 200;
 const BESIDE_MAX = RECORD_MAX + RECEIPT_MAX;
+/** Ticks follow the time and not the writes: at most ten a second, each stored twice by its node and once by the two others. */
+const TICK_BYTES_PER_MS = 3;
 
 async function logBytes(folder: string): Promise<number> {
   const files = (await readdir(join(folder, "log"))).filter((name) => name.endsWith(".log"));
@@ -44,12 +46,14 @@ it(`a put of ${VALUE_BYTES} bytes to a key written ${EARLIER} times writes at mo
   };
   await write(EARLIER);
   const before = await Promise.all(folders.map(logBytes));
+  const sinceMs = performance.now();
   await write(MEASURED);
   for (const [place, folder] of folders.entries()) {
     const grown = await until(`the writes are in the log of n${place + 1}`, async () => {
       const growth = (await logBytes(folder)) - (before[place] as number);
       return growth >= MEASURED * VALUE_BYTES && growth;
     });
-    expect(grown / MEASURED).toBeLessThanOrEqual(VALUE_BYTES + BESIDE_MAX);
+    const ofTicks = TICK_BYTES_PER_MS * (performance.now() - sinceMs);
+    expect((grown - ofTicks) / MEASURED).toBeLessThanOrEqual(VALUE_BYTES + BESIDE_MAX);
   }
 });

@@ -444,7 +444,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a restarted node waits for other members to confirm that its data folder is not an old copy. */
     cloneCheckMs: 3_000,
     /**
-     * The least time between two ticks of a node, how long a tick waits for a flush that it can share, how many members
+     * The least time between two ticks of a node, how long a tick at least waits for a flush to share, how many members
      * get it, and how long they may take to store it.
      */
     tickIntervalMs: 100,

@@ -36,7 +36,11 @@ export const hints: readonly Scenario[] = [
       scene.world.run(15_000);
       for (const owner of owners) scene.world.crash(owner, "kill");
       heal();
+      const handovers = left.map((from) => scene.hold({ from, kind: "store" }));
       for (const owner of owners) scene.world.start(owner);
+      scene.until("a hint is handed over", () => handovers.some(({ count }) => count > 0));
+      scene.world.run(8_000);
+      for (const handover of handovers) handover.drop();
       scene.settle();
     },
   },

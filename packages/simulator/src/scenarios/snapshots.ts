@@ -39,12 +39,15 @@ export const snapshots: readonly Scenario[] = [
       registers.put("n1", "k", { ifAbsent: true, attempts: 3 });
       world.run(200);
       // The only member that knows better is slow, and n2 confirms the start at once.
-      const slow = (["start", "prepare", "surveys", "accepts"] as const).map((kind) => scene.hold({ to: "n1", kind }));
+      const slow = (["start", "tick", "propose", "prepare", "surveys", "accepts"] as const).map((kind) =>
+        scene.hold({ to: "n1", kind }),
+      );
       putBack(scene, "n3");
       world.start("n2");
       scene.until("both are up", () => world.isUp("n2") && world.isUp("n3"));
-      const second = registers.begin("n2", { key: "k", action: "put", ifAbsent: true }, { by: "r2" });
-      world.run(2_000);
+      world.run(1_000);
+      const second = registers.begin("n2", { key: "k", action: "put", ifAbsent: true }, { by: "r2", timeoutMs: 5_000 });
+      world.run(1_500);
       for (const hold of slow) hold.release();
       registers.wait(second);
       world.run(5_000);

@@ -14,13 +14,14 @@ import type { StartProof } from "../membership/start-proof.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
-import { nextFlush, writeBeside } from "./shared-flush.js";
+import type { SharedFlush } from "./shared-flush.js";
 import { encodeOwnTicks } from "./tick-records.js";
 
 export interface TicksOptions {
   readonly environment: Environment;
   readonly scope: Scope;
   readonly storage: WatchedStorage;
+  readonly flush: SharedFlush;
   readonly peers: Peers;
   readonly membership: Membership;
   readonly releases: Releases;
@@ -51,12 +52,12 @@ export class Ticks {
   }
 
   *run(): Task {
-    const { environment, storage, isInQuestion } = this.#options;
+    const { environment, storage, flush, isInQuestion } = this.#options;
     const { clock, settings } = environment;
     for (;;) {
       while (isInQuestion() || this.#witnesses().length === 0) yield* this.#progress.wait("a member to witness them");
-      // The first change after a pause wakes this task while its batch is applied, so the tick shares that flush.
-      if (this.#isDue) yield* nextFlush(clock, storage);
+      // The first change after a pause wakes this task before its batch is applied, so the tick becomes part of it.
+      if (this.#isDue) yield* flush.next();
       else yield* storage.changed.wait("a write");
       this.#isRefused = !(yield* this.#count());
       if (!this.#isRefused) this.sendToAll();
@@ -113,13 +114,13 @@ export class Ticks {
 
   /** A tick is flushed twice, for the reason that start/folder-boot.ts gives for a start. Gives false if the disk refuses it. */
   *#count(): Task<boolean> {
-    const { environment, storage } = this.#options;
+    const { environment, storage, flush } = this.#options;
     this.#counted++;
     this.#covered = storage.changes;
     const record = encodeOwnTicks(environment.primitives, this.#own());
-    if ((yield* writeBeside(storage, record)) === undefined) {
-      yield* nextFlush(environment.clock, storage);
-      if ((yield* writeBeside(storage, record)) === undefined) this.#flushed = this.#counted;
+    if ((yield* flush.write(record)) === undefined) {
+      yield* flush.next();
+      if ((yield* flush.write(record)) === undefined) this.#flushed = this.#counted;
     }
     if (this.#flushed < this.#counted) this.#covered = -1;
     return this.#flushed === this.#counted;

@@ -7,6 +7,7 @@ import { composeRepair, composeTrees, type Repair } from "../anti-entropy/compos
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { composeBackups, type BackupParts } from "../backups/compose.js";
 import { Boot, startsToReport } from "../boot/boot.js";
+import { SharedFlush } from "../boot/shared-flush.js";
 import { Ticks } from "../boot/ticks.js";
 import { Witness } from "../boot/witness.js";
 import { Outbidding } from "../consensus/outbidding.js";
@@ -309,9 +310,10 @@ export class NodeParts {
 
     // boot, handoff, tombstones
     const scope = this.jobs.scope("ticks");
-    this.witness = new Witness({ environment, scope, storage, memberTable, marks: options.witnessed });
+    const flush = new SharedFlush(clock, storage);
+    this.witness = new Witness({ environment, scope, storage, flush, memberTable, marks: options.witnessed });
     this.ticks = new Ticks({
-      ...{ environment, scope, storage, peers, membership, releases, boot },
+      ...{ environment, scope, storage, flush, peers, membership, releases, boot },
       proof: facts.options.proof,
       earlier: options.ticks,
       isInQuestion: () => this.boot.isInQuestion,

@@ -15,6 +15,7 @@ import type {
   Batch,
   IndexEntry,
   Losses,
+  MetaWrite,
   ReadOutcome,
   RecordKey,
   ScanFilter,
@@ -35,6 +36,12 @@ export const PROMISE_PREFIX = "promise/";
 /** What a record that waits for the disk takes in memory besides its value: its head, its callbacks, its request. */
 const RECORD_BYTES = 1024;
 
+/** A record that is written in the batch of other data. */
+interface Rider {
+  readonly record: MetaWrite;
+  readonly done: (error: StorageError | undefined) => void;
+}
+
 export class WatchedStorage implements Storage {
   readonly #inner: Storage;
   readonly #clock: Clock;
@@ -51,6 +58,9 @@ export class WatchedStorage implements Storage {
   #startRecord: Batch | undefined;
   #isRecordingStart = false;
   #hasFailed = false;
+  /** While `changed` wakes for a batch that is about to be applied: see {@link applyBeside}. */
+  #isGathering = false;
+  readonly #riders: Rider[] = [];
   #closed = false;
   /** Rises with each batch that changes data, and `changed` wakes then: ticks follow these (boot/ticks.ts). */
   changes = 0;
@@ -114,15 +124,41 @@ export class WatchedStorage implements Storage {
       this.#refused();
       return done("full");
     }
+    if (!changesData(batch)) return this.#apply(batch, done);
+    // A full disk refuses most batches, and a tick for each would use up its reserve.
+    if (this.#isFull)
+      return this.#apply(batch, (error) => {
+        if (error === undefined) this.#changed();
+        done(error);
+      });
+    this.#isGathering = true;
+    this.#changed();
+    this.#isGathering = false;
+    if (this.#riders.length === 0) return this.#apply(batch, done);
+    const [riders, rank] = [this.#riders.splice(0), rankOf(batch)];
+    const meta = [...(batch.meta ?? []), ...riders.map(({ record }) => record)];
+    this.#apply({ ...batch, meta, reserve: rank === "value" ? undefined : rank }, (error) => {
+      done(error);
+      for (const rider of riders) rider.done(error);
+    });
+  }
+
+  /**
+   * Replaces a small record. For a task that `changed` has just woken, it becomes part of that batch. Alone, it has the
+   * rank of a removal: with a stricter one, a full disk would refuse the removals that share its flush.
+   */
+  applyBeside(record: MetaWrite, done: Rider["done"]): void {
+    if (this.#isGathering) this.#riders.push({ record, done });
+    else this.apply({ meta: [record], reserve: "removal" }, done);
+  }
+
+  #apply(batch: Batch, done: (error: StorageError | undefined) => void): void {
     if (this.#pending++ === 0) this.#progressMs = this.#clock.monotonicMs();
     let isSettled = false;
     let hasReturned = false;
     // Asked now, so that the callback does not keep the batch in memory until it is flushed.
     const bytes = bytesOfValues(batch);
     const isOrdinary = rankOf(batch) === "value";
-    const isChange = changesData(batch);
-    // A full disk refuses most batches, and a tick for each would use up its reserve.
-    const mayBeRefused = this.#isFull;
     this.#pendingBytes += bytes;
     this.#inner.apply(batch, (error) => {
       assert(!isSettled, "a batch becomes durable, or fails, once");
@@ -136,11 +172,9 @@ export class WatchedStorage implements Storage {
       else if (error === "full") this.#refused();
       else if (this.#isFull && (bytes > 0 || isOrdinary) && !this.#refusesValues && this.hasRoom(0) !== false)
         this.#relieved();
-      if (isChange && mayBeRefused && error === undefined) this.#changed();
       done(error);
     });
     hasReturned = true;
-    if (isChange && !mayBeRefused) this.#changed();
   }
 
   hasRoom(bytes: number): boolean | undefined {

@@ -179,6 +179,8 @@ describe("when owners fail", () => {
     const [first, second, third] = r.owners("k");
     const setFlushes = (ms: number): void => cluster.members.forEach(({ storage }) => (storage.flushMs = ms));
     r.put(first, "k", "v");
+    // The ticks of that write would take a slow flush of their own.
+    cluster.timeline.run(500);
     setFlushes(500);
     const codes: string[] = [];
     const write = (name: string, left: number): void =>
