@@ -349,6 +349,8 @@ export class FakeNode implements NodeApi {
     return true;
   }
 
+  readonly attempts: NodeApi["attempts"] = { refusalOfChange: () => undefined, screenWrite: (_, then) => then() };
+
   whenCaughtUp(run: () => void): void {
     run();
   }

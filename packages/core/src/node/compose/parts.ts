@@ -167,8 +167,8 @@ export class NodeParts {
       environment,
       facts,
       stamp: (floor) => membership.stamp(floor),
-      onDeleted: (bucket) => {
-        this.attempts.noteDeletion();
+      onDeleted: (bucket, isOwn) => {
+        if (!isOwn) this.attempts.noteDeletion();
         this.tombstones.bucketSweeper.add(bucket);
         this.changes.invalidate(bucket);
         this.registers.dismissWrites(bucket);

@@ -21,7 +21,7 @@ export interface BucketsOptions {
   /** A new stamp above `floor`. */
   readonly stamp: (floor: Stamp) => Stamp;
   /** Called when this node learns of a deletion, and for each one that it knows at its start. */
-  readonly onDeleted: (bucket: string) => void;
+  readonly onDeleted: (bucket: string, isOwn: boolean) => void;
 }
 
 /** Returns this member's new entry, given the one that changes nothing. */
@@ -322,7 +322,8 @@ export class Buckets {
     if (merged.deletedAt === NO_STAMP) this.#heardAs.delete(bucket);
     else if (merged.deletedAt > before && !isTableBucket(bucket)) this.#heardAs.set(bucket, ++this.deletionsHeard);
     this.definitions.apply(bucket, merged);
-    if (merged.deletedAt > before) this.#options.onDeleted(bucket);
+    if (merged.deletedAt > before)
+      this.#options.onDeleted(bucket, this.#facts.own(bucket).deletedAt === merged.deletedAt);
   }
 
   #configOf(entry: BucketEntry, n: number): BucketConfig {

@@ -9,7 +9,15 @@ import type { Clock } from "../../ports/clock.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { Ring } from "../../ring/ring.js";
 import { FactStore } from "./fact-store.js";
-import { allProtocol3Key, protocol3Key, protocol4Key, protocol5Key, sharedExpiryKey, upgradedKey, YES } from "./facts.js";
+import {
+  allProtocol3Key,
+  protocol3Key,
+  protocol4Key,
+  protocol5Key,
+  sharedExpiryKey,
+  upgradedKey,
+  YES,
+} from "./facts.js";
 import type { MemberTable } from "./member-table.js";
 
 /** A member's fact that no member runs release 0.2 any more. */

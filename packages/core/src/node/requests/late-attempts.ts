@@ -40,7 +40,7 @@ export class LateAttempts implements Attempts {
 
   constructor(private readonly options: LateAttemptsOptions) {}
 
-  /** This node has heard that a bucket or a table was deleted. */
+  /** This node has heard that another member has deleted a bucket or a table. */
   noteDeletion(): void {
     this.#deletionHeardAtMs = this.options.clock.monotonicMs();
   }
@@ -76,9 +76,10 @@ export class LateAttempts implements Attempts {
     const { clock, membership } = this.options;
     const stamp = membership.stamp(floor);
     if (!this.isInterrupted(request)) return ok(stamp);
-    const nowMs = clock.monotonicMs();
-    if (nowMs > request.deadlineAtMs || this.#hasMissedDeletion) return WAITED_THROUGH_PAUSE;
-    const startMs = clock.wallMs() - Math.ceil(nowMs - request.startedAtMs);
+    const ageMs = Math.ceil(clock.monotonicMs() - request.startedAtMs);
+    // No other version's stamp is further behind than a clock may be.
+    if (ageMs > limits.clockSkewMaxMs || this.#hasMissedDeletion) return WAITED_THROUGH_PAUSE;
+    const startMs = clock.wallMs() - ageMs;
     return ok(Math.min(stamp, Math.max(stampAt(startMs), floor + 1)) as Stamp);
   }
 

@@ -158,7 +158,7 @@ export class Reaper {
     const place = all.indexOf(environment.self);
     const batches: ReapBatch[] = [];
     if (place < 0) return batches;
-    if (records[0]?.expiredByMs !== undefined && all.some((owner) => releases.protocolOf(owner) < 4)) return batches;
+    if (records[0]?.expiredByMs !== undefined && all.some((owner) => releases.protocolOf(owner) < 5)) return batches;
     while (records.length > 0) {
       const some = records.splice(0, limits.reapBatchMax);
       const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), some);
