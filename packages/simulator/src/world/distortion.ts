@@ -30,6 +30,7 @@ const GREETINGS: ReadonlySet<string> = new Set(["hello", "proof", "refused", "jo
 const WRITES: ReadonlySet<string> = new Set(["store", "stores.states[]", "store-hint", "put"]);
 /** How many values of each field are remembered, to be used in other messages. */
 const REMEMBERED = 32;
+const PROTOCOL_AT = 2;
 const KIND_AT = 3;
 const SIZE_AT = 4;
 /** More than there are. */
@@ -52,7 +53,7 @@ export class Distortion {
   alter(frame: Uint8Array): Uint8Array | undefined {
     const { text } = this.primitives;
     const reader = new Reader(text, frame, HEADER_BYTES);
-    const message = allMessages.decode(frame[KIND_AT] as number, reader);
+    const message = allMessages.decode(frame[KIND_AT] as number, reader, frame[PROTOCOL_AT]);
     if (GREETINGS.has(message.kind)) return undefined;
     const isGossip = message.kind === "gossip";
     const content = isGossip ? decodeGossip(new Reader(text, message.payload)) : message;
