@@ -27,8 +27,8 @@ it("shows records and history, and after a bucket's deletion the deduplication r
       ),
     );
   await http.put("/v1/buckets/b", '{"conflicts":"lww"}');
-  await writeAll(1);
-  await writeAll(2);
+  // A key's state has the deduplication records of its last writes, and those go with the bucket.
+  for (const round of [1, 2, 3, 4]) await writeAll(round);
   const written = await read();
   expect(Math.min(written.records, written.history)).toBeGreaterThan(KEYS * 1_000);
 

@@ -35,7 +35,7 @@ export function expiringValues(state: KeyState, sharedFromMs: number): ExpiringV
     // The second dot of a retried write is no value of its own, and goes with the first.
     const endMs = shared[values.indexOf(version)]?.expiresAtMs;
     if (endMs === undefined || version.dot.actor.birth >= EMPTIED_BIRTHS) continue;
-    // A site with another time of upgrade would prolong this one, whatever its size.
+    // A site with another time of upgrade would prolong this one, even if it is small.
     const hasEnded = endMs <= sharedFromMs && values.length > 1 && isEdit(version);
     const isLarge = version.value.length + (version.changes?.length ?? 0) >= limits.emptiedBytesMin;
     if (isLarge || hasEnded) found.push({ version, endMs, isEdit: isEdit(version) && !hasEnded });
