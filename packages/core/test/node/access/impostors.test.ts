@@ -48,7 +48,8 @@ describe("a process at the address of a stopped member", () => {
     expect(messages).toEqual([]);
     for (const greeting of greetings.slice(0, 3)) {
       expect(greeting.credential).toBeUndefined();
-      expect(stranger(cluster, greeting, "n3").ask({ kind: "inventory" })).toBe("lost");
+      const third = greeting.name === "n3" ? "n1" : "n3";
+      expect(stranger(cluster, greeting, third).ask({ kind: "inventory" })).toBe("lost");
     }
   });
 

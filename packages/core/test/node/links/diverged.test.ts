@@ -158,7 +158,9 @@ describe("a site that loses data", { timeout: 60_000 }, () => {
       site.settle();
       expectEqual(sites, ["first"]);
     };
-    startAgain(Object.assign(storageOn(site, late.get("n2")!), { lost: LOST }));
+    const lacking = Object.assign(storageOn(site, site.member("n2").storage.disk), { lost: LOST });
+    lacking.disk.apply({ records: ["k", "deleted"].map((key) => ({ ...site.place(key), value: undefined })) });
+    startAgain(lacking);
 
     site.kill("n2");
     const refused = site.start("n2", storageOn(site, late.get("n2")!));
