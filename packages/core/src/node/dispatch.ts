@@ -275,7 +275,8 @@ export class Dispatcher {
       case "ping":
         return answer({ kind: "pong" });
       case "sending-again":
-        return lateFrames.confirm(message, link);
+        lateFrames.confirm(message, link);
+        return answer({ kind: "pong" });
       case "client-set-bucket":
       case "client-delete-bucket":
         return serveBucketChange(api, message, lateFrames.requesterOf(link, deadlineMs), link, (outcome) =>

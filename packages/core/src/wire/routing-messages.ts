@@ -44,7 +44,7 @@ export interface SendAgain extends Moment {
   readonly kind: "send-again";
 }
 
-/** The client's reaction, which gets no answer: all its further frames on this connection were sent after that moment. */
+/** The client's reaction, which needs no answer: all its further frames on this connection were sent after that moment. */
 export interface SendingAgain extends Moment {
   readonly kind: "sending-again";
 }
