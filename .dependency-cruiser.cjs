@@ -99,10 +99,10 @@ module.exports = {
     },
     {
       name: "links-import-only-versions-and-base",
-      comment: "and the encodings of lists, so that the rules of links are pure",
+      comment: "and the encodings of fields, so that the rules of links are pure",
       severity: "error",
       from: { path: "^packages/core/src/links/" },
-      to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/codec-parts\\.ts$)" },
+      to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/(codec-parts|fields)\\.ts$)" },
     },
     {
       name: "deciding-imports-only-merging-and-base",

@@ -1,7 +1,7 @@
 /** How far a member has shown its feed in each start. A cursor beyond that proves that the folder is an old copy (I649). */
 import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
-import { bootOf, readNumber, writeNumber, type Cursor } from "./feed.js";
+import { bootOf, feedNumber, type Cursor } from "./feed.js";
 
 type Shown = Pick<Cursor, "end" | "mark">;
 
@@ -28,11 +28,14 @@ export function hasShown({ fromBoot, starts }: FeedHistory, cursor: Shown): bool
 export function writeHistory(writer: Writer, { fromBoot, starts }: FeedHistory): void {
   writer.u32(fromBoot);
   writeList(writer, starts, ({ end, mark }) => {
-    writeNumber(writer, end);
+    feedNumber.write(writer, end);
     writer.u48(mark);
   });
 }
 
 export function readHistory(reader: Reader): FeedHistory {
-  return { fromBoot: reader.u32(), starts: readList(reader, () => ({ end: readNumber(reader), mark: reader.u48() })) };
+  return {
+    fromBoot: reader.u32(),
+    starts: readList(reader, () => ({ end: feedNumber.read(reader), mark: reader.u48() })),
+  };
 }

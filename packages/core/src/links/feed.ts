@@ -2,11 +2,19 @@
  * Each member numbers the changes of its records in linked buckets. Its *feed* lists each key once, under the number of
  * its last change. Another site's *position* has a cursor for each member and bucket (decision 85).
  */
-import type { Reader, Writer } from "../base/bytes.js";
+import { fields, mapped, string, u32, u48, unsent, type Field, type ValueOf } from "../wire/fields.js";
 import { covers, united, type Span } from "./spans.js";
 
 /** The member's start in the upper 32 bits, and a count in the lower 48. */
 export type FeedNumber = bigint;
+
+export const feedNumber: Field<FeedNumber> = {
+  write(writer, number) {
+    writer.u32(bootOf(number));
+    writer.u48(Number(BigInt.asUintN(48, number)));
+  },
+  read: (reader) => firstNumberOf(reader.u32()) | BigInt(reader.u48()),
+};
 
 export interface FeedEntry {
   readonly number: FeedNumber;
@@ -16,20 +24,21 @@ export interface FeedEntry {
   readonly bytes: number;
 }
 
-export interface Cursor {
-  readonly instance: number;
-  readonly bucket: string;
+export const feedCursor = fields({
+  instance: u48,
+  bucket: string,
   /** Rises when an operator asks to read everything again. */
-  readonly pass: number;
-  readonly reached: FeedNumber;
+  pass: u32,
+  reached: feedNumber,
   /** The feed's last number at that reading, and the random mark of that start. An old copy of the folder lacks them. */
-  readonly end: FeedNumber;
-  readonly mark: number;
+  end: feedNumber,
+  mark: u48,
   /** How many entries this pass has read. */
-  readonly count: number;
+  count: mapped(u48, (count: number) => Math.min(count, 2 ** 47), Number),
   /** What has crossed beyond `reached`. Then `end` and `mark` are of the reading that reached furthest. */
-  readonly spans?: readonly Span[] | undefined;
-}
+  spans: unsent<readonly Span[]>(),
+});
+export type Cursor = ValueOf<typeof feedCursor>;
 
 export function firstNumberOf(boot: number): FeedNumber {
   return BigInt(boot) << 48n;
@@ -68,30 +77,4 @@ export function hasPassed(cursor: Cursor | undefined, number: FeedNumber): boole
     number <= cursor.reached ||
     (cursor.spans !== undefined && covers(cursor.spans, { after: number - 1n, last: number }))
   );
-}
-
-export function writeNumber(writer: Writer, number: FeedNumber): void {
-  writer.u32(bootOf(number));
-  writer.u48(Number(BigInt.asUintN(48, number)));
-}
-
-export function readNumber(reader: Reader): FeedNumber {
-  return firstNumberOf(reader.u32()) | BigInt(reader.u48());
-}
-
-export function writeCursor(writer: Writer, cursor: Cursor): void {
-  writer.u48(cursor.instance);
-  writer.string(cursor.bucket);
-  writer.u32(cursor.pass);
-  writeNumber(writer, cursor.reached);
-  writeNumber(writer, cursor.end);
-  writer.u48(cursor.mark);
-  writer.u48(Math.min(cursor.count, 2 ** 47));
-}
-
-export function readCursor(reader: Reader): Cursor {
-  return {
-    ...{ instance: reader.u48(), bucket: reader.string(), pass: reader.u32() },
-    ...{ reached: readNumber(reader), end: readNumber(reader), mark: reader.u48(), count: reader.u48() },
-  };
 }

@@ -1,10 +1,23 @@
 /** What two sites say to each other. Both ends send and receive in the same way (docs/formats/link.md). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
-import { readList, readOneOf, writeList, writeOneOf } from "../wire/codec-parts.js";
-import { directoryLimits, readTold, writeTold, type ToldInstance } from "./directory.js";
-import { readCursor, readNumber, writeCursor, writeNumber, type Cursor, type FeedEntry } from "./feed.js";
+import { readList, writeList } from "../wire/codec-parts.js";
+import {
+  blob,
+  fields,
+  list,
+  mapped,
+  oneOf,
+  string,
+  u48,
+  u64,
+  uvarint,
+  type Field,
+  type ValueOf,
+} from "../wire/fields.js";
+import { directoryLimits, readTold, writeTold } from "./directory.js";
+import { feedCursor, feedNumber, type Cursor } from "./feed.js";
 import { linkLimits } from "./limits.js";
-import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting, type Halt } from "./pairing.js";
+import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting } from "./pairing.js";
 import { parseLike } from "./shapes.js";
 
 /** Transports agree on this name before the first frame. */
@@ -13,176 +26,113 @@ export const LINK_PROTOCOL = "kvorum-link.1";
 /** What a site knows of the messages. 1 is release 0.3, and 2 adds pieces, spans and `held`. */
 export const LINK_REVISION = 2;
 
-/** The digest is 0 if members have named different states. A size of 0 only asks whether the state is wanted. */
-export type Offered = Omit<FeedEntry, "number">;
-
-interface Fields {
-  /** The caller's comes first. One with an empty `side.link` only asks for the other's. */
-  hello: { greeting: Greeting; wallMs: number; revision?: number };
-  /** The position that the sender has saved of the receiver's feeds. */
-  resume: { cursors: readonly Cursor[] };
-  /** That position fits the feeds. States flow when both have said so. */
-  ready: object;
-  halt: Halt;
-  offer: { batch: number; keys: readonly Offered[] };
-  /** The places in the offer of the states that a majority of the owners lacks. */
-  wanted: { batch: number; places: readonly number[] };
-  /**
-   * One for each of those places; empty where there is nothing to store. `kept`: the digests of those that a majority of the
-   * sender's owners has on disk. They need not be offered back.
-   */
-  states: { batch: number; bodies: readonly Uint8Array[]; kept?: readonly bigint[] };
-  /** One for each of those places; empty where all went well. */
-  stored: { batch: number; problems: readonly string[] };
-  /**
-   * Also the heartbeat. It has the cursors that have moved, and the instances that are members no more. `completeMs`: on
-   * the sender's monotonic clock, until when its writes have crossed, or 0.
-   */
-  checkpoint: { cursors: readonly Cursor[]; gone: readonly number[]; completeMs: number; keysLeft: number };
-  saved: { wallMs: number; monotonicMs: number };
-  /** All at first, and then those that are new. */
-  sites: { instances: readonly ToldInstance[] };
-  /** The next bytes of a large `states`, so that other messages can pass it. `batch` counts the pieces. */
-  piece: { batch: number; bytes: Uint8Array };
-  got: { batch: number };
-  /** The first keys that the sender holds back as too large for the connection, for the receiver's status. Sent when they change. */
-  held: { keys: readonly Offered[] };
-}
-
-export type LinkMessage<Kind extends keyof Fields = keyof Fields> = {
-  [Each in Kind]: Readonly<{ kind: Each } & Fields[Each]>;
-}[Kind];
-
-interface Codec<T> {
-  write(writer: Writer, message: T): void;
-  read(reader: Reader): T;
-}
-
 const TEXT_CHARS_MAX = 500;
+const { batchKeysMax, cursorsMax, failedKeysShown } = linkLimits;
 
-const offered: Codec<Offered> = {
-  write(writer, { id, digest, bytes }) {
-    writer.blob(id);
-    writer.u64(digest);
-    writer.uvarint(bytes);
+/** The digest is 0 if members have named different states. A size of 0 only asks whether the state is wanted. */
+const offered = fields({ id: blob, digest: u64, bytes: uvarint });
+export type Offered = ValueOf<typeof offered>;
+
+const text = mapped(string, plainText, plainText);
+export const cursorList = list(feedCursor, cursorsMax);
+
+const hello: Field<{ greeting: Greeting; wallMs: number; revision?: number }> = {
+  write(writer, { greeting, wallMs, revision }) {
+    writer.string(JSON.stringify({ ...greeting, revision }));
+    writer.u48(wallMs);
   },
-  read: (reader) => ({ id: reader.blob(), digest: reader.u64(), bytes: reader.uvarint() }),
+  read(reader) {
+    const example = { ...EMPTY_GREETING, revision: 0 };
+    const { revision, ...greeting } = parseLike(example, reader.string(), { ...GREETING_DEFAULTS, revision: 1 });
+    return { greeting, revision, wallMs: reader.u48() };
+  },
 };
 
 /** Append only: a message begins with its kind's place here. */
-const codecs: { [Kind in keyof Fields]: Codec<Fields[Kind]> } = {
-  hello: {
-    write(writer, { greeting, wallMs, revision }) {
-      writer.string(JSON.stringify({ ...greeting, revision }));
-      writer.u48(wallMs);
-    },
-    read(reader) {
-      const example = { ...EMPTY_GREETING, revision: 0 };
-      const { revision, ...greeting } = parseLike(example, reader.string(), { ...GREETING_DEFAULTS, revision: 1 });
-      return { greeting, revision, wallMs: reader.u48() };
-    },
-  },
-  resume: {
-    write(writer, { cursors }) {
-      writeCursors(writer, cursors);
-      writeSpans(writer, cursors);
-    },
-    read: (reader) => ({ cursors: withSpans(reader, readCursors(reader)) }),
-  },
-  ready: { write: () => {}, read: () => ({}) },
-  halt: {
-    write(writer, { state, reason }) {
-      writeOneOf(writer, haltStates, state);
-      writer.string(plainText(reason));
-    },
-    read: (reader) => ({ state: readOneOf(reader, haltStates), reason: plainText(reader.string()) }),
-  },
-  offer: ofBatch<"keys", Offered>("keys", offered),
-  wanted: ofBatch<"places", number>("places", {
-    write: (writer, place) => writer.uvarint(place),
-    read: (reader) => reader.uvarint(),
+const messages = {
+  /** The caller's comes first. One with an empty `side.link` only asks for the other's. */
+  hello,
+  /** The position that the sender has saved of the receiver's feeds. */
+  resume: endingWithSpans(fields({ cursors: cursorList })),
+  /** That position fits the feeds. States flow when both have said so. */
+  ready: fields({}),
+  halt: fields({ state: oneOf(haltStates), reason: text }),
+  offer: fields({ batch: uvarint, keys: list(offered, batchKeysMax) }),
+  /** The places in the offer of the states that a majority of the owners lacks. */
+  wanted: fields({ batch: uvarint, places: list(uvarint, batchKeysMax) }),
+  states: fields({
+    batch: uvarint,
+    /** One for each of those places; empty where there is nothing to store. */
+    bodies: list(blob, batchKeysMax),
+    /** The digests of those that a majority of the sender's owners has on disk. They need not be offered back. */
+    kept: mapped(
+      list(u64, batchKeysMax),
+      (kept: readonly bigint[] | undefined) => kept ?? [],
+      (kept) => kept,
+    ),
   }),
-  states: {
-    write(writer, { batch, bodies, kept = [] }) {
-      writer.uvarint(batch);
-      writeList(writer, bodies, (body) => writer.blob(body));
-      writeList(writer, kept, (digest) => writer.u64(digest));
-    },
-    read: (reader) => ({
-      batch: reader.uvarint(),
-      bodies: readList(reader, () => reader.blob(), linkLimits.batchKeysMax),
-      kept: readList(reader, () => reader.u64(), linkLimits.batchKeysMax),
+  /** One for each of those places; empty where all went well. */
+  stored: fields({ batch: uvarint, problems: list(text, batchKeysMax) }),
+  /** Also the heartbeat. */
+  checkpoint: endingWithSpans(
+    fields({
+      /** Those that have moved. */
+      cursors: cursorList,
+      /** The instances that are members no more. */
+      gone: list(u48, cursorsMax),
+      /** On the sender's monotonic clock, until when its writes have crossed, or 0. */
+      completeMs: u48,
+      keysLeft: u48,
     }),
-  },
-  stored: ofBatch<"problems", string>("problems", {
-    write: (writer, problem) => writer.string(plainText(problem)),
-    read: (reader) => plainText(reader.string()),
-  }),
-  checkpoint: {
-    write(writer, { cursors, gone, completeMs, keysLeft }) {
-      writeCursors(writer, cursors);
-      writeList(writer, gone, (instance) => writer.u48(instance));
-      writer.u48(completeMs);
-      writer.u48(keysLeft);
-      writeSpans(writer, cursors);
-    },
-    read(reader) {
-      const [cursors, gone] = [readCursors(reader), readList(reader, () => reader.u48(), linkLimits.cursorsMax)];
-      return { gone, completeMs: reader.u48(), keysLeft: reader.u48(), cursors: withSpans(reader, cursors) };
-    },
-  },
-  saved: {
-    write(writer, { wallMs, monotonicMs }) {
-      writer.u48(wallMs);
-      writer.u48(monotonicMs);
-    },
-    read: (reader) => ({ wallMs: reader.u48(), monotonicMs: reader.u48() }),
-  },
-  sites: {
-    write: (writer, { instances }) => writeList(writer, instances, (each) => writeTold(writer, each)),
-    read: (reader) => ({ instances: readList(reader, () => readTold(reader), directoryLimits.ofLinkMax) }),
-  },
-  piece: {
-    write(writer, { batch, bytes }) {
-      writer.uvarint(batch);
-      writer.blob(bytes);
-    },
-    read: (reader) => ({ batch: reader.uvarint(), bytes: reader.blob() }),
-  },
-  got: { write: (writer, { batch }) => writer.uvarint(batch), read: (reader) => ({ batch: reader.uvarint() }) },
-  held: {
-    write: (writer, { keys }) => writeList(writer, keys, (key) => offered.write(writer, key)),
-    read: (reader) => ({ keys: readList(reader, () => offered.read(reader), linkLimits.failedKeysShown) }),
-  },
+  ),
+  saved: fields({ wallMs: u48, monotonicMs: u48 }),
+  /** All at first, and then those that are new. */
+  sites: fields({ instances: list({ write: writeTold, read: readTold }, directoryLimits.ofLinkMax) }),
+  /** The next bytes of a large `states`, so that other messages can pass it. `batch` counts the pieces. */
+  piece: fields({ batch: uvarint, bytes: blob }),
+  got: fields({ batch: uvarint }),
+  /** The first keys that the sender holds back as too large for the connection, for the receiver's status. Sent when they change. */
+  held: fields({ keys: list(offered, failedKeysShown) }),
 };
 
-const kinds = Object.keys(codecs) as (keyof Fields)[];
+type LinkKind = keyof typeof messages;
+export type LinkMessage<Kind extends LinkKind = LinkKind> = {
+  [Each in Kind]: Readonly<{ kind: Each } & ValueOf<(typeof messages)[Each]>>;
+}[Kind];
+
+const linkKind = oneOf(Object.keys(messages) as LinkKind[]);
 
 export function writeLinkMessage(writer: Writer, message: LinkMessage): void {
-  writeOneOf(writer, kinds, message.kind);
-  (codecs[message.kind] as Codec<LinkMessage>).write(writer, message);
+  linkKind.write(writer, message.kind);
+  (messages[message.kind] as Field<object>).write(writer, message);
 }
 
 /** @throws MalformedError */
 export function readLinkMessage(reader: Reader): LinkMessage {
-  const kind = readOneOf(reader, kinds);
+  const kind = linkKind.read(reader);
   if (kind !== "states" && reader.remaining > linkLimits.messageBytesMax)
     throw new MalformedError(`too long a ${kind}`);
-  const fields = codecs[kind].read(reader);
+  const message = { kind, ...messages[kind].read(reader) };
   reader.finish();
-  return { kind, ...fields } as LinkMessage;
+  return message as LinkMessage;
 }
 
-export function writeCursors(writer: Writer, cursors: readonly Cursor[]): void {
-  writeList(writer, cursors, (cursor) => writeCursor(writer, cursor));
-}
-
-export function readCursors(reader: Reader): Cursor[] {
-  return readList(reader, () => readCursor(reader), linkLimits.cursorsMax);
+/** Adds the spans of the cursors behind all other fields. */
+export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] }>(field: Field<T>): Field<T> {
+  return {
+    write(writer, value) {
+      field.write(writer, value);
+      writeSpans(writer, value.cursors);
+    },
+    read(reader) {
+      const value = field.read(reader);
+      return { ...value, cursors: withSpans(reader, value.cursors) };
+    },
+  };
 }
 
 /** The last field behind cursors, where release 0.3 does not look. Each bound is its distance from the one before. */
-export function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
+function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
   if (cursors.every(({ spans }) => spans === undefined)) return;
   let left: number = linkLimits.spansMax;
   for (const { spans = [] } of cursors) {
@@ -191,7 +141,7 @@ export function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
       for (const bound of [after, last]) {
         const isNear = bound > before && bound - before < 2n ** 32n;
         writer.uvarint(isNear ? Number(bound - before) : 0);
-        if (!isNear) writeNumber(writer, bound);
+        if (!isNear) feedNumber.write(writer, bound);
         before = bound;
       }
     });
@@ -199,13 +149,13 @@ export function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
   }
 }
 
-export function withSpans(reader: Reader, cursors: Cursor[]): Cursor[] {
+function withSpans(reader: Reader, cursors: readonly Cursor[]): readonly Cursor[] {
   if (reader.remaining === 0) return cursors;
   let left: number = linkLimits.spansMax;
   return cursors.map((cursor) => {
     let before = 0n;
     const bound = (distance = reader.uvarint()): bigint =>
-      (before = distance === 0 ? readNumber(reader) : before + BigInt(distance));
+      (before = distance === 0 ? feedNumber.read(reader) : before + BigInt(distance));
     const spans = readList(reader, () => ({ after: bound(), last: bound() }), left);
     left -= spans.length;
     if (spans.some(({ after, last }, at) => last <= after || last > cursor.end || after < (spans[at - 1]?.last ?? 0n)))
@@ -223,20 +173,4 @@ export function roomFor(keys: readonly Offered[]): number {
 /** Another site's words reach terminals and logs. */
 export function plainText(text: string, charsMax = TEXT_CHARS_MAX): string {
   return text.slice(0, charsMax).replace(/[\p{Cc}\p{Cs}]/gu, " ");
-}
-
-function ofBatch<Name extends string, T>(
-  name: Name,
-  item: Codec<T>,
-): Codec<{ batch: number } & Record<Name, readonly T[]>> {
-  return {
-    write(writer, message) {
-      writer.uvarint(message.batch);
-      writeList(writer, message[name], (each) => item.write(writer, each));
-    },
-    read(reader) {
-      const [batch, items] = [reader.uvarint(), readList(reader, () => item.read(reader), linkLimits.batchKeysMax)];
-      return { batch, ...({ [name]: items } as Record<Name, T[]>) };
-    },
-  };
 }

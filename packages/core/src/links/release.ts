@@ -4,7 +4,7 @@
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
-import { readNumber, writeNumber, type Cursor, type FeedNumber } from "./feed.js";
+import { feedNumber, type Cursor, type FeedNumber } from "./feed.js";
 
 interface Confirmed {
   readonly number: FeedNumber;
@@ -46,13 +46,13 @@ export function afterConfirming(release: Release, saved: Cursor, nowMs: number, 
 export function writeRelease(writer: Writer, { pass, released, pending }: Release): void {
   writer.u32(pass);
   writeList(writer, [released, ...pending], ({ number, atMs }) => {
-    writeNumber(writer, number);
+    feedNumber.write(writer, number);
     writer.uvarint(atMs);
   });
 }
 
 export function readRelease(reader: Reader): Release {
   const pass = reader.u32();
-  const all = readList(reader, () => ({ number: readNumber(reader), atMs: reader.uvarint() }));
+  const all = readList(reader, () => ({ number: feedNumber.read(reader), atMs: reader.uvarint() }));
   return { pass, released: all[0] ?? NO_RELEASE.released, pending: all.slice(1) };
 }

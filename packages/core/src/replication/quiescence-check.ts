@@ -32,7 +32,7 @@ export interface QuiescenceReply extends EpochMark {
   /** What the member still waits for, as text for people; empty if the epoch has drained. */
   readonly waitsFor: string;
   /** Undefined from a member that keeps no notes. */
-  readonly partitions: readonly PartitionReply[] | undefined;
+  readonly partitions?: readonly PartitionReply[] | undefined;
 }
 
 export const NEW_MARK: EpochMark = { boot: 0, epoch: 0 };

@@ -21,7 +21,7 @@ export interface MemberRisk {
   readonly hints: number;
   readonly oldestHintAgeMs: number;
   readonly tombstones: number;
-  readonly oldestTombstone: OldestDead | undefined;
+  readonly oldestTombstone?: OldestDead | undefined;
   /** By other member: how long ago a comparison of hash trees last found no difference. */
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
   /** What goes wrong on it, or did lately. */

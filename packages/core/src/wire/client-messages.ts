@@ -3,7 +3,7 @@
  * buckets.
  */
 import { assert } from "../base/assert.js";
-import { MalformedError, type Reader } from "../base/bytes.js";
+import { MalformedError } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import {
@@ -12,111 +12,179 @@ import {
   readList,
   readOneOf,
   readQuorum,
-  writeFlags,
   withSort,
+  writeFlags,
   writeList,
-  writeSort,
   writeOneOf,
   writeQuorum,
+  writeSort,
 } from "./codec-parts.js";
-import { clientRequest, unserved, type Described } from "./descriptor.js";
-import { pageRequest, type PageRequest } from "./page-request.js";
+import { clientRequest, declared, unserved, type Described } from "./descriptor.js";
+import {
+  announcedBy,
+  blob,
+  fields,
+  flag,
+  list,
+  mapped,
+  oneOf,
+  optional,
+  since,
+  string,
+  u8,
+  unsent,
+  uvarint,
+  type Field,
+  type ValueOf,
+} from "./fields.js";
+import { pageRequest } from "./page-request.js";
 
-/** Asks for a page of a bucket's keys in the whole cluster. */
-export type ClientList = PageRequest<"client-list">;
-
-export interface ClientListed {
-  readonly kind: "client-listed";
-  readonly keys: readonly string[];
-  /** The cursor of the next page; empty if this was the last one. */
-  readonly cursor: string;
-}
-
-/** Asks for a page of a bucket's keys with their states, for an export. */
-export type ClientStates = PageRequest<"client-states">;
-
-export interface KeyWithState {
-  readonly key: string;
+const keyWithState = fields({
+  key: string,
   /**
    * The state on which a majority of the key's owners agrees. Empty if the key must be read alone: it has siblings, is large, will expire, or its owners
    * differ.
    */
-  readonly state: Uint8Array;
-}
+  state: blob,
+});
+export type KeyWithState = ValueOf<typeof keyWithState>;
 
-export interface ClientStatesSaid {
-  readonly kind: "client-states-said";
-  readonly keys: readonly KeyWithState[];
-  /** The cursor of the next page; empty if this was the last one. */
-  readonly cursor: string;
-}
-
-/** Asks for a page of the keys in conflict. An empty bucket means all buckets, an empty cursor the first page. */
-export interface ClientConflicts {
-  readonly kind: "client-conflicts";
-  readonly bucket: string;
-  /** Is not sent: the node adds it from the scope of the client's token. */
-  readonly tableBucket?: string | undefined;
-  readonly limit: number;
-  readonly cursor: string;
-  /** Since protocol 4: also the keys whose one value has raced a delete. */
-  readonly deletes?: boolean | undefined;
-}
-
-export interface ClientConflict {
-  readonly bucket: string;
-  readonly key: string;
+const conflict = fields({
+  bucket: string,
+  key: string,
   /** In an ordered bucket. */
-  readonly sort?: string | undefined;
-  readonly siblings: number;
+  sort: unsent<string>(),
+  siblings: uvarint,
   /** Milliseconds since the epoch. */
-  readonly since: number;
-}
+  since: uvarint,
+});
+export type ClientConflict = ValueOf<typeof conflict>;
 
-export interface ClientConflictsListed {
-  readonly kind: "client-conflicts-listed";
-  readonly conflicts: readonly ClientConflict[];
-  readonly cursor: string;
+const conflictPage = fields({
+  conflicts: list(conflict),
+  cursor: string,
   /** The number of conflicts on all pages. */
-  readonly total: number;
-}
+  total: uvarint,
+});
 
-/** Asks for a bucket's configuration. */
-export interface ClientBucket {
-  readonly kind: "client-bucket";
-  readonly bucket: string;
-}
+/** The sort keys follow the page, where release 0.1 does not look. */
+const conflictPageWithSorts: typeof conflictPage = {
+  write(writer, page) {
+    conflictPage.write(writer, page);
+    for (const { sort } of page.conflicts) writeSort(writer, sort);
+  },
+  read(reader, protocol) {
+    const page = conflictPage.read(reader);
+    return protocol === 1 ? page : { ...page, conflicts: page.conflicts.map((each) => withSort(reader, each)) };
+  },
+};
 
-/** Changes a bucket's configuration; undefined settings remain unchanged. */
-export interface ClientSetBucket {
-  readonly kind: "client-set-bucket";
-  readonly bucket: string;
-  readonly r: QuorumArg | undefined;
-  readonly w: QuorumArg | undefined;
-  readonly conflicts: "siblings" | "lww" | undefined;
-  /** The default TTL in seconds; null removes it. */
-  readonly ttl: number | null | undefined;
-  /** The changes of `merge`, `changes`, `consistency` and `ordered`, as a JSON object. Release 0.1 ignores them. */
-  readonly more?: string | undefined;
-}
+const trueOrAbsent = (value: boolean | undefined): boolean | undefined => value || undefined;
 
-/** Deletes a bucket's keys and settings. The answer has the default settings. */
-export interface ClientDeleteBucket {
-  readonly kind: "client-delete-bucket";
-  readonly bucket: string;
-}
+const quorumChange: Field<QuorumArg | undefined> = { write: writeQuorum, read: readQuorum };
+const quorum = mapped<QuorumArg, QuorumArg | undefined>(
+  quorumChange,
+  (given) => given,
+  (read) => {
+    if (read === undefined) throw new MalformedError("a bucket's configuration without its quorums");
+    return read;
+  },
+);
 
-export interface ClientBucketSaid {
-  readonly kind: "client-bucket-said";
-  readonly n: number;
-  readonly r: QuorumArg;
-  readonly w: QuorumArg;
-  readonly conflicts: "siblings" | "lww";
-  /** The default TTL in seconds; undefined if the bucket has no default. */
-  readonly ttl: number | undefined;
-  /** `merge`, `changes`, `consistency` and `ordered` as a JSON object; undefined from release 0.1, which has none. */
-  readonly more?: string | undefined;
-}
+const conflictModes = ["siblings", "lww"] as const;
+const conflictsChange = mapped(
+  oneOf(["keep", ...conflictModes]),
+  (mode: (typeof conflictModes)[number] | undefined) => mode ?? "keep",
+  (change) => (change === "keep" ? undefined : change),
+);
+
+const ttlAction = oneOf(["keep", "none", "set"]);
+const ttlChange: Field<number | null | undefined> = {
+  write(writer, ttl) {
+    ttlAction.write(writer, ttl === undefined ? "keep" : ttl === null ? "none" : "set");
+    if (typeof ttl === "number") writer.uvarint(ttl);
+  },
+  read(reader) {
+    const action = ttlAction.read(reader);
+    return action === "keep" ? undefined : action === "none" ? null : reader.uvarint();
+  },
+};
+
+/** `merge`, `changes`, `consistency` and `ordered` as a JSON object. Release 0.1 has none of them. */
+const moreSettings = mapped(
+  since(2, string, ""),
+  (json: string | undefined) => json ?? "",
+  (json) => json || undefined,
+);
+
+const rareMessages = declared({
+  /** Asks for a page of a bucket's keys in the whole cluster. */
+  "client-list": clientRequest({ number: 80, size: "small", needs: "list", ...pageRequest }),
+  /** `cursor`: that of the next page; empty if this was the last one. */
+  "client-listed": unserved({ number: 81, size: "any", ...fields({ keys: list(string), cursor: string }) }),
+  /** Asks for a page of a bucket's keys with their states, for an export. */
+  "client-states": clientRequest({ number: 89, size: "small", needs: ["list", "read"], ...pageRequest }),
+  /** `cursor`: that of the next page; empty if this was the last one. */
+  "client-states-said": unserved({ number: 90, size: "any", ...fields({ keys: list(keyWithState), cursor: string }) }),
+  /** Asks for a page of the keys in conflict. An empty bucket means all buckets, an empty cursor the first page. */
+  "client-conflicts": clientRequest({
+    number: 82,
+    size: "small",
+    needs: "list",
+    ...fields({
+      bucket: string,
+      /** The node adds it from the scope of the client's token. */
+      tableBucket: unsent<string>(),
+      limit: uvarint,
+      cursor: string,
+      /** Also the keys whose one value has raced a delete. */
+      deletes: mapped(announcedBy(4, flag), trueOrAbsent, trueOrAbsent),
+    }),
+    protocol: ({ deletes }) => (deletes === true ? 4 : 2),
+  }),
+  "client-conflicts-listed": unserved({ number: 83, size: "any", ...conflictPageWithSorts }),
+  /** Asks for a bucket's configuration. */
+  "client-bucket": clientRequest({ number: 84, size: "small", needs: "read", ...fields({ bucket: string }) }),
+  /** Changes a bucket's configuration; undefined settings remain unchanged. */
+  "client-set-bucket": clientRequest({
+    number: 85,
+    size: "small",
+    needs: "configure",
+    ...fields({
+      bucket: string,
+      r: quorumChange,
+      w: quorumChange,
+      conflicts: conflictsChange,
+      /** The default TTL in seconds; null removes it. */
+      ttl: ttlChange,
+      more: moreSettings,
+    }),
+  }),
+  /** Deletes a bucket's keys and settings. The answer has the default settings. */
+  "client-delete-bucket": clientRequest({
+    number: 112,
+    size: "small",
+    needs: ["configure", "write"],
+    ...fields({ bucket: string }),
+  }),
+  "client-bucket-said": unserved({
+    number: 86,
+    size: "small",
+    ...fields({
+      n: u8,
+      r: quorum,
+      w: quorum,
+      conflicts: oneOf(conflictModes),
+      /** The default TTL in seconds; undefined if the bucket has no default. */
+      ttl: optional(uvarint),
+      more: moreSettings,
+    }),
+  }),
+});
+
+export type ClientSetBucket = ValueOf<(typeof rareMessages)["client-set-bucket"]>;
+export type ClientDeleteBucket = ValueOf<(typeof rareMessages)["client-delete-bucket"]>;
+export type ClientBucketSaid = ValueOf<(typeof rareMessages)["client-bucket-said"]>;
 
 /** One write of {@link ClientPuts}. `key` is without its bucket, in UTF-8. */
 export interface PutEntry {
@@ -163,156 +231,8 @@ export interface ClientPutsSaid {
   readonly receipts: readonly PutReceipt[];
 }
 
-const conflictModes = ["siblings", "lww"] as const;
-/** `keep`: leaves the bucket's setting unchanged. */
-const conflictChanges = ["keep", ...conflictModes] as const;
-const ttlChanges = ["keep", "none", "set"] as const;
-
-function said(quorum: QuorumArg | undefined): QuorumArg {
-  if (quorum === undefined) throw new MalformedError("a bucket's configuration without its quorums");
-  return quorum;
-}
-
-function readMore(reader: Reader, protocol: number): string | undefined {
-  return (protocol > 1 && reader.string()) || undefined;
-}
-
 export const clientMessages = {
-  "client-list": pageRequest("client-list", 80, "list"),
-  "client-listed": unserved<ClientListed>({
-    number: 81,
-    size: "any",
-    write(writer, message) {
-      writeList(writer, message.keys, (key) => writer.string(key));
-      writer.string(message.cursor);
-    },
-    read: (reader) => ({
-      kind: "client-listed",
-      keys: readList(reader, () => reader.string()),
-      cursor: reader.string(),
-    }),
-  }),
-  "client-states": pageRequest("client-states", 89, ["list", "read"]),
-  "client-states-said": unserved<ClientStatesSaid>({
-    number: 90,
-    size: "any",
-    write(writer, message) {
-      writeList(writer, message.keys, ({ key, state }) => {
-        writer.string(key);
-        writer.blob(state);
-      });
-      writer.string(message.cursor);
-    },
-    read: (reader) => ({
-      kind: "client-states-said",
-      keys: readList(reader, () => ({ key: reader.string(), state: reader.blob() })),
-      cursor: reader.string(),
-    }),
-  }),
-  "client-conflicts": clientRequest<ClientConflicts>({
-    number: 82,
-    size: "small",
-    needs: "list",
-    protocol: ({ deletes }) => (deletes === true ? 4 : 2),
-    write(writer, message) {
-      writer.string(message.bucket);
-      writer.uvarint(message.limit);
-      writer.string(message.cursor);
-      if (message.deletes === true) writeFlags(writer, true);
-    },
-    read: (reader, protocol) => ({
-      kind: "client-conflicts",
-      bucket: reader.string(),
-      limit: reader.uvarint(),
-      cursor: reader.string(),
-      ...(protocol > 3 && readFlags(reader, 1)(0) && { deletes: true }),
-    }),
-  }),
-  "client-conflicts-listed": unserved<ClientConflictsListed>({
-    number: 83,
-    size: "any",
-    write(writer, message) {
-      writeList(writer, message.conflicts, ({ bucket, key, siblings, since }) => {
-        writer.string(bucket);
-        writer.string(key);
-        writer.uvarint(siblings);
-        writer.uvarint(since);
-      });
-      writer.string(message.cursor);
-      writer.uvarint(message.total);
-      // At the end, where release 0.1 ignores them.
-      for (const { sort } of message.conflicts) writeSort(writer, sort);
-    },
-    read(reader, protocol) {
-      const conflicts = readList(reader, () => ({
-        bucket: reader.string(),
-        key: reader.string(),
-        siblings: reader.uvarint(),
-        since: reader.uvarint(),
-      }));
-      const page = { kind: "client-conflicts-listed", cursor: reader.string(), total: reader.uvarint() } as const;
-      return { ...page, conflicts: protocol === 1 ? conflicts : conflicts.map((each) => withSort(reader, each)) };
-    },
-  }),
-  "client-bucket": clientRequest<ClientBucket>({
-    number: 84,
-    size: "small",
-    needs: "read",
-    write: (writer, message) => writer.string(message.bucket),
-    read: (reader) => ({ kind: "client-bucket", bucket: reader.string() }),
-  }),
-  "client-set-bucket": clientRequest<ClientSetBucket>({
-    number: 85,
-    size: "small",
-    needs: "configure",
-    write(writer, message) {
-      writer.string(message.bucket);
-      writeQuorum(writer, message.r);
-      writeQuorum(writer, message.w);
-      writeOneOf(writer, conflictChanges, message.conflicts ?? "keep");
-      writeOneOf(writer, ttlChanges, message.ttl === undefined ? "keep" : message.ttl === null ? "none" : "set");
-      if (typeof message.ttl === "number") writer.uvarint(message.ttl);
-      writer.string(message.more ?? "");
-    },
-    read(reader, protocol) {
-      const bucket = reader.string();
-      const [r, w] = [readQuorum(reader), readQuorum(reader)];
-      const change = readOneOf(reader, conflictChanges);
-      const conflicts = change === "keep" ? undefined : change;
-      const ttlChange = readOneOf(reader, ttlChanges);
-      const ttl = ttlChange === "keep" ? undefined : ttlChange === "none" ? null : reader.uvarint();
-      return { kind: "client-set-bucket", bucket, r, w, conflicts, ttl, more: readMore(reader, protocol) };
-    },
-  }),
-  "client-delete-bucket": clientRequest<ClientDeleteBucket>({
-    number: 112,
-    size: "small",
-    needs: ["configure", "write"],
-    write: (writer, message) => writer.string(message.bucket),
-    read: (reader) => ({ kind: "client-delete-bucket", bucket: reader.string() }),
-  }),
-  "client-bucket-said": unserved<ClientBucketSaid>({
-    number: 86,
-    size: "small",
-    write(writer, message) {
-      writer.u8(message.n);
-      writeQuorum(writer, message.r);
-      writeQuorum(writer, message.w);
-      writeOneOf(writer, conflictModes, message.conflicts);
-      writeFlags(writer, message.ttl !== undefined);
-      if (message.ttl !== undefined) writer.uvarint(message.ttl);
-      writer.string(message.more ?? "");
-    },
-    read: (reader, protocol) => ({
-      kind: "client-bucket-said",
-      n: reader.u8(),
-      r: said(readQuorum(reader)),
-      w: said(readQuorum(reader)),
-      conflicts: readOneOf(reader, conflictModes),
-      ttl: readFlags(reader, 1)(0) ? reader.uvarint() : undefined,
-      more: readMore(reader, protocol),
-    }),
-  }),
+  ...rareMessages,
   "client-puts": clientRequest<ClientPuts>({
     number: 91,
     size: "list",

@@ -3,6 +3,7 @@
  * checks, the rights of clients and the dispatch all read it.
  */
 import type { Reader, Writer } from "../base/bytes.js";
+import type { Flat } from "./fields.js";
 
 /**
  * `stranger`: either side before its greeting. `challenged`: the side that must prove its greeting. `client`, `joiner` and
@@ -106,6 +107,23 @@ export function reply<M>(given: Given<M>): Descriptor<M, "caller"> {
 /** A greeting, or an answer that only a client or a joining node gets. */
 export function unserved<M>(given: Given<M>): Descriptor<M, "connection"> {
   return described(given, "connection", "answering");
+}
+
+type WithKinds<Table> = {
+  readonly [Kind in keyof Table]: Table[Kind] extends Descriptor<infer M, infer T>
+    ? Descriptor<Flat<{ readonly kind: Kind } & M>, T>
+    : never;
+};
+
+/** For messages that are declared by their fields (fields.ts): each gets its name in the table as its `kind`. */
+export function declared<Table extends Readonly<Record<string, Pick<Descriptor<object>, "read">>>>(
+  table: Table,
+): WithKinds<Table> {
+  for (const [kind, descriptor] of Object.entries(table)) {
+    const { read } = descriptor;
+    descriptor.read = (reader, protocol) => Object.assign({ kind }, read(reader, protocol));
+  }
+  return table as unknown as WithKinds<Table>;
 }
 
 const noProblem = (): undefined => undefined;

@@ -1,7 +1,8 @@
 /** The messages with which each connection begins (handshake.ts). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { present, readOneOf, writeOneOf } from "./codec-parts.js";
-import { BASE_PROTOCOL, unserved } from "./descriptor.js";
+import { BASE_PROTOCOL, declared, unserved } from "./descriptor.js";
+import { fields, string, type ValueOf } from "./fields.js";
 
 /** Asks the other side to prove anew who it is. */
 export interface Challenge {
@@ -33,18 +34,6 @@ export interface Hello {
    * connection. Undefined towards clients and joiners, and from releases up to 0.3.
    */
   readonly protocol?: number | undefined;
-}
-
-/** The second frame of the side that opened the connection, if the answer to its greeting contains a challenge. */
-export interface Proof {
-  readonly kind: "proof";
-  readonly proof: string;
-}
-
-/** The last frame of a connection whose greeting was refused. */
-export interface Refused {
-  readonly kind: "refused";
-  readonly reason: string;
 }
 
 const roles = ["member", "joiner", "client"] as const;
@@ -81,21 +70,21 @@ export const greetingMessages = {
       return { ...hello, ...credentialIn(text, hello.role), challenge: readChallenge(reader) };
     },
   }),
-  proof: unserved<Proof>({
-    number: 109,
-    size: "small",
-    senders: ["challenged"],
-    write: (writer, message) => writer.string(message.proof),
-    read: (reader) => ({ kind: "proof", proof: reader.string() }),
-  }),
-  refused: unserved<Refused>({
-    number: 2,
-    size: "small",
-    senders: ["stranger", "challenged", "answering", "member", "joiner", "client"],
-    write: (writer, message) => writer.string(message.reason),
-    read: (reader) => ({ kind: "refused", reason: reader.string() }),
+  ...declared({
+    /** The second frame of the side that opened the connection, if the answer to its greeting contains a challenge. */
+    proof: unserved({ number: 109, size: "small", senders: ["challenged"], ...fields({ proof: string }) }),
+    /** The last frame of a connection whose greeting was refused. */
+    refused: unserved({
+      number: 2,
+      size: "small",
+      senders: ["stranger", "challenged", "answering", "member", "joiner", "client"],
+      ...fields({ reason: string }),
+    }),
   }),
 };
+
+export type Proof = ValueOf<typeof greetingMessages.proof>;
+export type Refused = ValueOf<typeof greetingMessages.refused>;
 
 function credentialIn(text: string, role: Hello["role"]): Pick<Hello, "credential" | "sought"> {
   const at = role === "member" ? text.indexOf(SOUGHT) : -1;

@@ -1,52 +1,29 @@
 /** Messages by which an owner that has lost votes ends the terms in which it may have given them. */
-import { readFlags, writeFlags } from "./codec-parts.js";
-import { reply, request } from "./descriptor.js";
+import { declared, reply, request } from "./descriptor.js";
+import { fields, flag, u16, u32, type ValueOf } from "./fields.js";
 
 /** A term, as in consensus/ballot.ts. */
-interface Term {
-  readonly epoch: number;
-  readonly round: number;
-}
+const term = { epoch: u32, round: u32 };
 
-/** Asks an owner with this epoch to raise its promise to the given round of it. With round 0 it only tells its promise. */
-export interface Outbid extends Term {
-  readonly kind: "outbid";
-  readonly partition: number;
-}
-
-/** The owner's promise, which is on its disk. */
-export interface OutbidSaid extends Term {
-  readonly kind: "outbid-said";
-  /** Whether it has lost its copy of the partition, and is not filled yet. */
-  readonly isEmptied: boolean;
-}
-
-export const outbidMessages = {
-  outbid: request<Outbid>({
+export const outbidMessages = declared({
+  /** Asks an owner with this epoch to raise its promise to the given round of it. With round 0 it only tells its promise. */
+  outbid: request({
     number: 128,
     size: "small",
     carries: "no-state",
+    ...fields({ partition: u16, ...term }),
     check: ({ partition }, valid) => valid.partition(partition),
-    write(writer, message) {
-      writer.u16(message.partition);
-      writer.u32(message.epoch);
-      writer.u32(message.round);
-    },
-    read: (reader) => ({ kind: "outbid", partition: reader.u16(), epoch: reader.u32(), round: reader.u32() }),
   }),
-  "outbid-said": reply<OutbidSaid>({
+  /** The owner's promise, which is on its disk. */
+  "outbid-said": reply({
     number: 129,
     size: "small",
-    write(writer, message) {
-      writer.u32(message.epoch);
-      writer.u32(message.round);
-      writeFlags(writer, message.isEmptied);
-    },
-    read: (reader) => ({
-      kind: "outbid-said",
-      epoch: reader.u32(),
-      round: reader.u32(),
-      isEmptied: readFlags(reader, 1)(0),
+    ...fields({
+      ...term,
+      /** Whether it has lost its copy of the partition, and is not filled yet. */
+      isEmptied: flag,
     }),
   }),
-};
+});
+
+export type Outbid = ValueOf<typeof outbidMessages.outbid>;

@@ -1,30 +1,23 @@
 /** Messages by which the owners of a partition let one of them at a time write its documents (decision 84). */
-import { reply, request } from "./descriptor.js";
+import { declared, reply, request } from "./descriptor.js";
+import { fields, u16, u48, type ValueOf } from "./fields.js";
 
-/** Answered when the receiver has ended its writes of the partition's documents. It begins no further one until it has asked in turn. */
-export interface AskPermit {
-  readonly kind: "ask-permit";
-  readonly partition: number;
-  /** Of two members that ask each other, the one with the lower ticket goes first. */
-  readonly ticket: number;
-}
-
-export interface Permit {
-  readonly kind: "permit";
-}
-
-export const permitMessages = {
-  "ask-permit": request<AskPermit>({
+export const permitMessages = declared({
+  /** Answered when the receiver has ended its writes of the partition's documents. It begins no further one until it has asked in turn. */
+  "ask-permit": request({
     number: 217,
     protocol: 4,
     size: "small",
     carries: "no-state",
+    ...fields({
+      partition: u16,
+      /** Of two members that ask each other, the one with the lower ticket goes first. */
+      ticket: u48,
+    }),
     check: ({ partition }, valid) => valid.partition(partition),
-    write(writer, { partition, ticket }) {
-      writer.u16(partition);
-      writer.u48(ticket);
-    },
-    read: (reader) => ({ kind: "ask-permit", partition: reader.u16(), ticket: reader.u48() }),
   }),
-  permit: reply<Permit>({ number: 218, protocol: 4, size: "small", write: () => {}, read: () => ({ kind: "permit" }) }),
-};
+  permit: reply({ number: 218, protocol: 4, size: "small", ...fields({}) }),
+});
+
+export type AskPermit = ValueOf<(typeof permitMessages)["ask-permit"]>;
+export type Permit = ValueOf<typeof permitMessages.permit>;

@@ -13,8 +13,9 @@ import {
   writeQuorum,
 } from "./codec-parts.js";
 import { getMessages, type Got } from "./get-messages.js";
-import { clientRequest, reply, request, unserved, type ValueChecks } from "./descriptor.js";
-import { pageRequest, type PageRequest } from "./page-request.js";
+import { clientRequest, declared, reply, request, unserved, type ValueChecks } from "./descriptor.js";
+import type { ValueOf } from "./fields.js";
+import { pageRequest } from "./page-request.js";
 
 /** Asks for a page of one key's items. An empty cursor means the first page. */
 export interface ClientRange {
@@ -37,8 +38,11 @@ export interface ClientRangeSaid {
   readonly cursor: string;
 }
 
-/** Asks for a page of a bucket's keys, or of its items, with their values. */
-export type ClientEntries = PageRequest<"client-entries">;
+const pageMessages = declared({
+  /** Asks for a page of a bucket's keys, or of its items, with their values. */
+  "client-entries": clientRequest({ number: 150, size: "small", needs: ["list", "read"], ...pageRequest }),
+});
+export type ClientEntries = ValueOf<(typeof pageMessages)["client-entries"]>;
 
 interface Entry {
   readonly key: string;
@@ -229,7 +233,7 @@ function readPart(reader: Reader): PartSaid {
 }
 
 export const rangeMessages = {
-  "client-entries": pageRequest("client-entries", 150, ["list", "read"]),
+  ...pageMessages,
   "client-entries-said": unserved<ClientEntriesSaid>({
     number: 151,
     size: "any",

@@ -4,8 +4,9 @@ import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure } from "../base/failure.js";
 import { readBallot, readTerm, writeBallot, writeTerm, type Ballot, type Term } from "../consensus/ballot.js";
 import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
-import { reply, request } from "./descriptor.js";
+import { declared, reply, request } from "./descriptor.js";
 import { readFailure, writeFailure } from "./failure-codec.js";
+import { blob, fields, optional, uvarint, type Field, type ValueOf } from "./fields.js";
 
 /** Asks for a promise. */
 export interface Prepare {
@@ -102,33 +103,40 @@ export interface Proposed {
   readonly ending: Ending;
 }
 
-/** Asks for the receipts that a key has dropped, up to the one with this ballot. Only earlier releases ask and answer. */
-export interface AskArchive {
-  readonly kind: "archive";
-  readonly id: Uint8Array;
-  readonly upTo: Ballot;
-}
+const ballot: Field<Ballot> = { write: writeBallot, read: readBallot };
 
-export interface ArchiveSaid {
-  readonly kind: "archive-said";
-  /** Empty if the owner has none that lead there. */
-  readonly receipts: Uint8Array;
-  /** The newest receipt that it has forgotten, which was made at least `agoMs` ago. */
-  readonly horizon: { readonly ballot: Ballot; readonly atSeconds: number; readonly agoMs: number } | undefined;
-}
+const rareMessages = declared({
+  /** Asks for the receipts that a key has dropped, up to the one with this ballot. Only earlier releases ask and answer. */
+  archive: request({
+    number: 126,
+    size: "small",
+    carries: "no-state",
+    ...fields({ id: blob, upTo: ballot }),
+    check: ({ id }, valid) => valid.id(id),
+  }),
+  "archive-said": reply({
+    number: 127,
+    size: "any",
+    ...fields({
+      /** Empty if the owner has none that lead there. */
+      receipts: blob,
+      /** The newest receipt that it has forgotten, which was made at least `agoMs` ago. */
+      horizon: optional(fields({ ballot, atSeconds: uvarint, agoMs: uvarint })),
+    }),
+  }),
+  /** Asks for a {@link LongResult}. */
+  result: request({
+    number: 138,
+    size: "small",
+    carries: "no-state",
+    ...fields({ id: blob, ballot }),
+    check: ({ id }, valid) => valid.id(id),
+  }),
+  /** `result`: empty if the owner does not remember it. */
+  "result-said": reply({ number: 139, size: "any", ...fields({ result: blob }) }),
+});
 
-/** Asks for a {@link LongResult}. */
-export interface AskResult {
-  readonly kind: "result";
-  readonly id: Uint8Array;
-  readonly ballot: Ballot;
-}
-
-export interface ResultSaid {
-  readonly kind: "result-said";
-  /** Empty if the owner does not remember it. */
-  readonly result: Uint8Array;
-}
+export type AskResult = ValueOf<typeof rareMessages.result>;
 
 export const registerMessages = {
   prepare: request<Prepare>({
@@ -223,52 +231,7 @@ export const registerMessages = {
     write: (writer, { ending }) => writeEnding(writer, ending),
     read: (reader) => ({ kind: "proposed", ending: readEnding(reader) }),
   }),
-  archive: request<AskArchive>({
-    number: 126,
-    size: "small",
-    carries: "no-state",
-    check: ({ id }, valid) => valid.id(id),
-    write(writer, { id, upTo }) {
-      writer.blob(id);
-      writeBallot(writer, upTo);
-    },
-    read: (reader) => ({ kind: "archive", id: reader.blob(), upTo: readBallot(reader) }),
-  }),
-  "archive-said": reply<ArchiveSaid>({
-    number: 127,
-    size: "any",
-    write(writer, { receipts, horizon }) {
-      writer.blob(receipts);
-      writeFlags(writer, horizon !== undefined);
-      if (horizon === undefined) return;
-      writeBallot(writer, horizon.ballot);
-      writer.uvarint(horizon.atSeconds);
-      writer.uvarint(horizon.agoMs);
-    },
-    read(reader) {
-      const receipts = reader.blob();
-      if (readBits(reader, 1) === 0) return { kind: "archive-said", receipts, horizon: undefined };
-      const horizon = { ballot: readBallot(reader), atSeconds: reader.uvarint(), agoMs: reader.uvarint() };
-      return { kind: "archive-said", receipts, horizon };
-    },
-  }),
-  result: request<AskResult>({
-    number: 138,
-    size: "small",
-    carries: "no-state",
-    check: ({ id }, valid) => valid.id(id),
-    write(writer, { id, ballot }) {
-      writer.blob(id);
-      writeBallot(writer, ballot);
-    },
-    read: (reader) => ({ kind: "result", id: reader.blob(), ballot: readBallot(reader) }),
-  }),
-  "result-said": reply<ResultSaid>({
-    number: 139,
-    size: "any",
-    write: (writer, { result }) => writer.blob(result),
-    read: (reader) => ({ kind: "result-said", result: reader.blob() }),
-  }),
+  ...rareMessages,
 };
 
 function writeSaid(writer: Writer, said: OwnerSaid): void {

@@ -1,7 +1,8 @@
 /** What a coordinator asks of a replica about one key: its state or digest, to store a state, or what it remembers of a write. */
 import { MalformedError } from "../base/bytes.js";
 import { OPERATION_ID_BYTES, readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
-import { reply, request } from "./descriptor.js";
+import { declared, reply, request } from "./descriptor.js";
+import { blob, fields, type ValueOf } from "./fields.js";
 import { readByAssignment, writeByAssignment, type ByAssignment } from "./ring-messages.js";
 import { replicaStatuses, storedStatuses, type ReplicaStatus, type StoredStatus } from "./shared/statuses.js";
 
@@ -51,29 +52,6 @@ export interface Store extends ByAssignment {
 export interface Stored {
   readonly kind: "stored";
   readonly status: StoredStatus;
-}
-
-/**
- * Asks a replica what it remembers of a write whose version was replaced. Sent for a retry of a write that the key's
- * state shows no trace of.
- Only earlier releases ask and answer. */
-export interface Recall {
-  readonly kind: "recall";
-  readonly id: Uint8Array;
-  /** 16 bytes. */
-  readonly operationId: Uint8Array;
-}
-
-export interface Recalled {
-  readonly kind: "recalled";
-  /** Encoded by versions/past-operation.ts; empty if it remembers nothing. */
-  readonly operations: Uint8Array;
-}
-
-/** Asks a member to remember the receipts in its state of a key, which may be dropped next. Answered like `peek`. */
-export interface Settle {
-  readonly kind: "settle";
-  readonly id: Uint8Array;
 }
 
 const NOTHING = new Uint8Array();
@@ -161,30 +139,30 @@ export const replicaMessages = {
     write: (writer, message) => writeOneOf(writer, storedStatuses, message.status),
     read: (reader) => ({ kind: "stored", status: readOneOf(reader, storedStatuses) }),
   }),
-  recall: request<Recall>({
-    number: 28,
-    size: "small",
-    carries: "no-state",
-    check: ({ id, operationId }, valid) =>
-      operationId.length === OPERATION_ID_BYTES ? valid.id(id) : "no id of an operation",
-    write(writer, message) {
-      writer.blob(message.id);
-      writer.blob(message.operationId);
-    },
-    read: (reader) => ({ kind: "recall", id: reader.blob(), operationId: reader.blob() }),
-  }),
-  settle: request<Settle>({
-    number: 113,
-    size: "small",
-    carries: "no-state",
-    check: ({ id }, valid) => valid.id(id),
-    write: (writer, message) => writer.blob(message.id),
-    read: (reader) => ({ kind: "settle", id: reader.blob() }),
-  }),
-  recalled: reply<Recalled>({
-    number: 29,
-    size: "list",
-    write: (writer, message) => writer.blob(message.operations),
-    read: (reader) => ({ kind: "recalled", operations: reader.blob() }),
+  ...declared({
+    /**
+     * Asks a replica what it remembers of a write whose version was replaced. Sent for a retry of a write that the key's
+     * state shows no trace of. Only earlier releases ask and answer.
+     */
+    recall: request({
+      number: 28,
+      size: "small",
+      carries: "no-state",
+      ...fields({ id: blob, operationId: blob }),
+      check: ({ id, operationId }, valid) =>
+        operationId.length === OPERATION_ID_BYTES ? valid.id(id) : "no id of an operation",
+    }),
+    /** `operations`: encoded by versions/past-operation.ts; empty if it remembers nothing. */
+    recalled: reply({ number: 29, size: "list", ...fields({ operations: blob }) }),
+    /** Asks a member to remember the receipts in its state of a key, which may be dropped next. Answered like `peek`. */
+    settle: request({
+      number: 113,
+      size: "small",
+      carries: "no-state",
+      ...fields({ id: blob }),
+      check: ({ id }, valid) => valid.id(id),
+    }),
   }),
 };
+
+export type Settle = ValueOf<typeof replicaMessages.settle>;

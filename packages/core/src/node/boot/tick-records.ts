@@ -5,7 +5,8 @@ import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
 import { wait, type Task } from "../../base/task.js";
 import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
-import { readTickMarks, writeTickMarks, type Tick, type TickMark } from "../../wire/start-messages.js";
+import { list } from "../../wire/fields.js";
+import { tickMark, type Tick, type TickMark } from "../../wire/start-messages.js";
 
 export const ownTicksMetaName = "ticks";
 const WITNESSED_PREFIX = "witnessed/";
@@ -32,7 +33,7 @@ export function decodeOwnTicks(primitives: Primitives, outcome: ReadOutcome): Ti
 export function encodeWitnessed(primitives: Primitives, instance: number, marks: readonly TickMark[]): MetaWrite {
   const name = WITNESSED_PREFIX + instance.toString(16).padStart(12, "0");
   const writer = new Writer(primitives.text);
-  writeTickMarks(writer, marks);
+  list(tickMark).write(writer, marks);
   return { name, value: seal(primitives, name, writer.take()) };
 }
 
@@ -42,7 +43,7 @@ export function* loadWitnessed(primitives: Primitives, storage: Storage): Task<M
   const visit = (name: string, value: Uint8Array): void => {
     const bytes = unseal(primitives, name, value);
     const instance = Number.parseInt(name.slice(WITNESSED_PREFIX.length), 16);
-    if (bytes !== undefined) witnessed.set(instance, readTickMarks(new Reader(primitives.text, bytes)));
+    if (bytes !== undefined) witnessed.set(instance, list(tickMark).read(new Reader(primitives.text, bytes)));
   };
   yield* wait<void>((done) => storage.scanMeta(WITNESSED_PREFIX, visit, done));
   return witnessed;

@@ -6,11 +6,12 @@ import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
-import { furthest, type Cursor } from "../../links/feed.js";
+import { furthest } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
-import { readCursors, withSpans, writeCursors, writeSpans } from "../../links/messages.js";
+import { cursorList, endingWithSpans } from "../../links/messages.js";
 import { pairingText } from "../../links/pairing.js";
 import { unlessMalformed } from "../../links/shapes.js";
+import { fields, u48, type ValueOf } from "../../wire/fields.js";
 import type { Got } from "../../wire/messages.js";
 import { NO_CHANGES, type PutCommand } from "../../wire/put-messages.js";
 import type { NodeApi } from "../api/api.js";
@@ -18,12 +19,15 @@ import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { States } from "../replica/states.js";
 
-export interface SavedPosition {
-  readonly cursors: readonly Cursor[];
-  /** For the status after all members have restarted. */
-  readonly syncedAtMs: number;
-  readonly savedAtMs: number;
-}
+const savedPosition = endingWithSpans(
+  fields({
+    cursors: cursorList,
+    /** For the status after all members have restarted. */
+    syncedAtMs: u48,
+    savedAtMs: u48,
+  }),
+);
+export type SavedPosition = ValueOf<typeof savedPosition>;
 
 /** Returns undefined to delete the position. */
 type Change = (saved: SavedPosition) => SavedPosition | undefined;
@@ -105,20 +109,15 @@ export class SavedPositions {
     return idOf(primitives, SYSTEM_BUCKET, direction === "sent" ? `${key}/sent` : key, "plain");
   }
 
-  #encode({ cursors, syncedAtMs, savedAtMs }: SavedPosition): Uint8Array {
+  #encode(position: SavedPosition): Uint8Array {
     const writer = new Writer(this.environment.primitives.text);
     writer.u8(VERSION);
-    writeCursors(writer, cursors);
-    writer.u48(syncedAtMs);
-    writer.u48(savedAtMs);
-    writeSpans(writer, cursors);
+    savedPosition.write(writer, position);
     return writer.take();
   }
 
   #decode(value: Uint8Array): SavedPosition | undefined {
     const reader = new Reader(this.environment.primitives.text, value);
-    if (reader.u8() !== VERSION) return undefined;
-    const cursors = readCursors(reader);
-    return { syncedAtMs: reader.u48(), savedAtMs: reader.u48(), cursors: withSpans(reader, cursors) };
+    return reader.u8() === VERSION ? savedPosition.read(reader) : undefined;
   }
 }

@@ -1,31 +1,21 @@
 /** A forwarded write with its second name, for which `put` has no place. */
-import { request } from "../descriptor.js";
-import { putMessages, type OperationTag, type PutCommand } from "../put-messages.js";
+import { declared, request } from "../descriptor.js";
+import { fields, u64, type Field, type ValueOf } from "../fields.js";
+import { putMessages, type PutCommand } from "../put-messages.js";
 
-export interface AliasedPut {
-  readonly kind: "aliased-put";
-  readonly alias: NonNullable<OperationTag["alias"]>;
-  readonly put: PutCommand;
-}
+const operationId: Field<Uint8Array> = { write: (writer, id) => writer.raw(id), read: (reader) => reader.raw(16) };
 
-export const aliasMessages = {
-  "aliased-put": request<AliasedPut>({
+export const aliasMessages = declared({
+  "aliased-put": request({
     number: 229,
     protocol: 3,
     size: "any",
     carries: "no-state",
-    write(writer, { alias, put }) {
-      writer.raw(alias.id);
-      writer.u64(alias.check);
-      putMessages.put.write(writer, put);
-    },
-    read: (reader, protocol) => ({
-      kind: "aliased-put",
-      alias: { id: reader.raw(16), check: reader.u64() },
-      put: putMessages.put.read(reader, protocol),
-    }),
+    ...fields({ alias: fields({ id: operationId, check: u64 }), put: putMessages.put }),
   }),
-};
+});
+
+export type AliasedPut = ValueOf<(typeof aliasMessages)["aliased-put"]>;
 
 export function packAlias(put: PutCommand): PutCommand | AliasedPut {
   const alias = put.operation?.alias;

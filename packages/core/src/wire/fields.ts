@@ -1,0 +1,170 @@
+/**
+ * Declares a message as one list of fields, in their order on the wire. Its type, its encoder and its decoder follow from that list.
+ *
+ *     const page = fields({ more: flag, hashes: list(u64), epoch: since(2, uvarint, 0) });
+ *     type Page = ValueOf<typeof page>; // { more: boolean; hashes: readonly bigint[]; epoch: number }
+ *
+ * Each field costs an indirect call. So the messages on the path of requests have a `write` and a `read` by hand.
+ */
+import type { Reader, Writer } from "../base/bytes.js";
+import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
+
+export interface Field<T> {
+  write(this: void, writer: Writer, value: T): void;
+  /** `protocol`: the sender's, by default the latest. Throws a `MalformedError` for bytes that no correct sender writes. */
+  read(this: void, reader: Reader, protocol?: number): T;
+}
+
+export type ValueOf<F> = F extends { read(reader: Reader, protocol: number): infer T } ? T : never;
+
+type Table<F = Field<unknown>> = Readonly<Record<string, F>>;
+
+/** An intersection as one object, so that editors and errors show its properties. */
+export type Flat<T> = { [K in keyof T]: T[K] } & {};
+
+/** A field that can be undefined is an optional property. */
+type ObjectOf<T> = Flat<
+  { readonly [K in keyof T as undefined extends ValueOf<T[K]> ? never : K]: ValueOf<T[K]> } & {
+    readonly [K in keyof T as undefined extends ValueOf<T[K]> ? K : never]?: ValueOf<T[K]>;
+  }
+>;
+
+export const u8: Field<number> = { write: (writer, value) => writer.u8(value), read: (reader) => reader.u8() };
+export const u16: Field<number> = { write: (writer, value) => writer.u16(value), read: (reader) => reader.u16() };
+export const u32: Field<number> = { write: (writer, value) => writer.u32(value), read: (reader) => reader.u32() };
+export const u48: Field<number> = { write: (writer, value) => writer.u48(value), read: (reader) => reader.u48() };
+export const u64: Field<bigint> = { write: (writer, value) => writer.u64(value), read: (reader) => reader.u64() };
+export const uvarint: Field<number> = { write: (writer, n) => writer.uvarint(n), read: (reader) => reader.uvarint() };
+export const string: Field<string> = { write: (writer, s) => writer.string(s), read: (reader) => reader.string() };
+export const blob: Field<Uint8Array> = { write: (writer, b) => writer.blob(b), read: (reader) => reader.blob() };
+
+/** One byte: the value's index. So new values are only appended. */
+export function oneOf<const T extends string>(values: readonly T[]): Field<T> {
+  return { write: (writer, value) => writeOneOf(writer, values, value), read: (reader) => readOneOf(reader, values) };
+}
+
+/** A count, then the items. More than `most` are refused before any is decoded; the default is `listItemsMax`. */
+export function list<T>(item: Field<T>, most?: number): Field<readonly T[]> {
+  return {
+    write: (writer, items) => writeList(writer, items, (each) => item.write(writer, each)),
+    read: (reader, protocol) => readList(reader, () => item.read(reader, protocol), most),
+  };
+}
+
+/** An object: its fields one after the other, without their names. The decoder leaves out those that are undefined. */
+export function fields<T extends Table>(table: T): Field<ObjectOf<T>> {
+  const entries = Object.entries(table);
+  return {
+    write(writer, object: Table<unknown>) {
+      for (const [name, field] of entries) field.write(writer, object[name]);
+    },
+    read(reader, protocol) {
+      const object: Record<string, unknown> = {};
+      for (const [name, field] of entries) {
+        const value = field.read(reader, protocol);
+        if (value !== undefined) object[name] = value;
+      }
+      return object as ObjectOf<T>;
+    },
+  };
+}
+
+/** One object with the fields of both. */
+export function joined<A extends object, B extends object>(first: Field<A>, second: Field<B>): Field<Flat<A & B>> {
+  return {
+    write(writer, object) {
+      first.write(writer, object);
+      second.write(writer, object);
+    },
+    read: (reader, protocol) => ({ ...first.read(reader, protocol), ...second.read(reader, protocol) }),
+  };
+}
+
+/** A value that travels in another form. `fromWire` may refuse it with a `MalformedError`. */
+export function mapped<T, Wire>(field: Field<Wire>, toWire: (value: T) => Wire, fromWire: (wire: Wire) => T): Field<T> {
+  return {
+    write: (writer, value) => field.write(writer, toWire(value)),
+    read: (reader, protocol) => fromWire(field.read(reader, protocol)),
+  };
+}
+
+/** Takes no bytes, and is decoded as `value`. */
+function constant<T>(value: T): Field<T> {
+  return { write() {}, read: () => value };
+}
+
+/** A property that has no bytes at this place. */
+export function unsent<T>(): Field<T | undefined> {
+  return constant<T | undefined>(undefined);
+}
+
+/** A field that begins with a flag. If that is set, `body` follows; otherwise the value is `unset`. */
+export interface Flagged<T> extends Field<T> {
+  isSet(this: void, value: T): boolean;
+  readonly body: Field<T>;
+  readonly unset: T;
+}
+
+function flagged<T>(isSet: (value: T) => boolean, body: Field<T>, unset: T): Flagged<T> {
+  return {
+    ...{ isSet, body, unset },
+    write(writer, value) {
+      writeFlags(writer, isSet(value));
+      if (isSet(value)) body.write(writer, value);
+    },
+    read: (reader, protocol) => (readBits(reader, 1) === 1 ? body.read(reader, protocol) : unset),
+  };
+}
+
+export const flag = /* @__PURE__ */ flagged<boolean>(Boolean, constant(true), false);
+/** A flag that is left out of its object unless it is set. */
+export const optionalFlag = /* @__PURE__ */ flagged<boolean | undefined>(Boolean, constant(true), undefined);
+
+export function optional<T>(field: Field<T>): Flagged<T | undefined> {
+  return flagged<T | undefined>((value) => value !== undefined, field, undefined);
+}
+
+/** Like {@link fields}, but all flags share the first byte, least significant first. */
+export function packed<T extends Table<Flagged<unknown>>>(table: T): Field<ObjectOf<T>> {
+  const entries = Object.entries(table);
+  return {
+    write(writer, object: Table<unknown>) {
+      writeFlags(writer, ...entries.map(([name, { isSet }]) => isSet(object[name])));
+      for (const [name, { isSet, body }] of entries) if (isSet(object[name])) body.write(writer, object[name]);
+    },
+    read(reader, protocol) {
+      const bits = readBits(reader, entries.length);
+      const object: Record<string, unknown> = {};
+      for (const [at, [name, { body, unset }]] of entries.entries()) {
+        const value = hasFlag(bits, at) ? body.read(reader, protocol) : unset;
+        if (value !== undefined) object[name] = value;
+      }
+      return object as ObjectOf<T>;
+    },
+  };
+}
+
+// A later protocol adds fields only at the end of a message (decision 47), in one of three ways.
+
+/** Always written. A sender whose protocol is below `first` lacks it, and means `before`. */
+export function since<T>(first: number, field: Field<T>, before: NoInfer<T>): Field<T> {
+  return {
+    write: field.write,
+    read: (reader, protocol = Infinity) => (protocol < first ? before : field.read(reader, protocol)),
+  };
+}
+
+/** Written unless it is undefined. The descriptor's `protocol` must then be `first`, which tells the decoder that the field is there. */
+export function announcedBy<T>(first: number, field: Field<T>): Field<T | undefined> {
+  return since(first, { write: trailing(field).write, read: field.read }, undefined);
+}
+
+/** Written unless it is undefined, and read if bytes are left. */
+export function trailing<T>(field: Field<T>): Field<T | undefined> {
+  return {
+    write(writer, value) {
+      if (value !== undefined) field.write(writer, value);
+    },
+    read: (reader, protocol) => (reader.remaining > 0 ? field.read(reader, protocol) : undefined),
+  };
+}
