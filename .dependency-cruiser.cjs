@@ -1,6 +1,5 @@
 /** Who may import whom (ARCHITECTURE.md). Types count as imports. `test/structure.test.ts` shows that each rule can fail. */
 const rooms = "access|ring|replication|quorum|versions|gossip|merkle|ordering";
-const adapters = "storage|transport|tls|data-folder|migration|config";
 /** The one place where ports get their adapters. */
 const composition = "^packages/server/src/runtime/run-node\\.ts$";
 
@@ -15,7 +14,7 @@ const nodeOrder = [
   "replica/",
   "receipts/",
   "order/",
-  "due/",
+  "expiry/",
   "consensus/",
   "backups/",
   "streams/",
@@ -40,6 +39,27 @@ const nodeOrder = [
   "migration/",
 ];
 const inNode = (places) => `^packages/core/src/node/(${places.join("|")})`;
+
+/** The folders of `server/src`, from the bottom up, with the same rule. */
+const serverOrder = [
+  "base/",
+  "values/",
+  "config/",
+  "observability/",
+  "network/",
+  "storage/",
+  "dynamodb/model/",
+  "dynamodb/catalog/",
+  "dynamodb/api/",
+  "conflicts/",
+  "api/",
+  "backups/",
+  "runtime/",
+  "cli/",
+  "testing/",
+];
+const inServer = (places) => `^packages/server/src/(${places.join("|")})`;
+const apis = ["api/", "conflicts/", "dynamodb/"];
 
 module.exports = {
   forbidden: [
@@ -105,11 +125,11 @@ module.exports = {
       to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/(codec-parts|fields)\\.ts$)" },
     },
     {
-      name: "deciding-imports-only-merging-and-base",
+      name: "resolution-imports-only-merging-and-base",
       comment: "the console runs it in a browser",
       severity: "error",
-      from: { path: "^packages/core/src/deciding/" },
-      to: { pathNot: "^packages/core/src/(deciding|merging|base)/" },
+      from: { path: "^packages/core/src/resolution/" },
+      to: { pathNot: "^packages/core/src/(resolution|merging|base)/" },
     },
     {
       name: "wire-and-ports-import-only-base",
@@ -158,7 +178,7 @@ module.exports = {
     },
     {
       name: "simulator-imports-only-core-and-store",
-      comment: "except where it runs DynamoDB's door or the typed client, which need Node.js",
+      comment: "except where it runs the DynamoDB API or the typed client, which need Node.js",
       severity: "error",
       from: { path: "^packages/simulator/src/(?!retrying/|applications/|administration/)" },
       to: { pathNot: "^packages/(simulator|core|store)/src" },
@@ -204,61 +224,51 @@ module.exports = {
       from: { path: "^packages/server/src" },
       to: { path: "^(bench|packages/(simulator|console|playground))/" },
     },
-    {
-      name: "only-composition-imports-doors",
+    ...serverOrder.slice(0, -1).map((place, at) => ({
+      name: "server-imports-downwards",
+      comment: "the folders of the server have an order (serverOrder), and each uses only those below it",
       severity: "error",
-      from: {
-        path: "^packages/server/src/runtime",
-        pathNot: composition,
-      },
-      to: { path: "^packages/server/src/(doors|http|inbox|observability|cli)" },
+      from: { path: inServer([place]) },
+      to: { path: inServer(serverOrder.slice(at + 1)) },
+    })),
+    {
+      name: "server-folders-are-in-the-order",
+      comment: "a new folder of the server needs its place in serverOrder",
+      severity: "error",
+      from: { path: "^packages/server/src/[^/]+/", pathNot: inServer(serverOrder) },
+      to: {},
     },
     {
-      name: "adapters-import-only-each-other",
+      name: "only-composition-imports-apis",
       severity: "error",
-      from: { path: `^packages/server/src/(${adapters})/` },
-      to: { path: "^packages/server/src/[^/]+/", pathNot: `^packages/server/src/(${adapters})/` },
+      from: { path: inServer(["runtime/"]), pathNot: [composition, inServer(["runtime/(open|workers/)"])] },
+      to: { path: inServer([...apis, "network/http/", "observability/"]) },
     },
     {
-      name: "composition-imports-no-cli",
+      name: "adapters-know-no-requests",
       severity: "error",
-      from: { path: composition },
-      to: { path: "^packages/server/src/cli" },
+      from: { path: inServer(["storage/", "network/(tcp|tls)/"]) },
+      to: { path: inServer(["network/(http|links)/", "observability/"]) },
     },
     {
-      name: "doors-import-no-adapters",
+      name: "apis-import-no-adapters",
+      comment: "except the WebSockets of clients, which carry the frames of network/tcp",
       severity: "error",
-      from: { path: "^packages/server/src/(doors|http|inbox|observability|dynamodb)" },
-      to: { path: "^packages/server/src/(storage|transport|data-folder|migration|runtime|cli)" },
+      from: { path: inServer([...apis, "network/http/"]), pathNot: inServer(["api/websocket/"]) },
+      to: { path: inServer(["storage/", "network/tcp/"]) },
     },
     {
-      name: "observability-knows-no-door",
+      name: "dynamodb-model-is-pure",
+      comment: "values, expressions and definitions know neither a cluster nor an API",
       severity: "error",
-      from: { path: "^packages/server/src/observability/" },
-      to: { path: "^packages/server/src/(doors|http)/" },
+      from: { path: inServer(["dynamodb/model/"]) },
+      to: { path: "^packages/server/src/", pathNot: inServer(["dynamodb/model/"]) },
     },
     {
-      name: "http-knows-no-door",
-      comment: "the doors over HTTP share it, and pass in their routes and their format of errors",
+      name: "apis-import-no-other-api",
       severity: "error",
-      from: { path: "^packages/server/src/http/" },
-      to: {
-        path: "^packages/server/src/",
-        pathNot: "^packages/server/src/(http/|observability/|(request-queue|utilization)\\.ts$)",
-      },
-    },
-    {
-      name: "dynamodb-is-pure",
-      comment: "values, expressions and definitions know neither a cluster nor a door",
-      severity: "error",
-      from: { path: "^packages/server/src/dynamodb/" },
-      to: { path: "^packages/server/src/", pathNot: "^packages/server/src/dynamodb/" },
-    },
-    {
-      name: "doors-import-no-other-door",
-      severity: "error",
-      from: { path: "^packages/server/src/doors/([^/]+)/" },
-      to: { path: "^packages/server/src/doors/", pathNot: "^packages/server/src/doors/$1/" },
+      from: { path: inServer(["api/(rest|embedded)/"]) },
+      to: { path: inServer(["api/(rest|embedded)/", "dynamodb/api/"]), pathNot: inServer(["api/$2/"]) },
     },
     {
       name: "one-entry-for-each-package",

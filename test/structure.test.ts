@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 const root = resolve(import.meta.dirname, "..");
 const core = "packages/core/src";
+const server = "packages/server/src";
 
 /** A file, what it imports (`type` for its types only), and the rule that this breaks. */
 const broken: readonly (readonly [file: string, imported: string, rule: string, kind?: "type"])[] = [
@@ -34,20 +35,18 @@ const broken: readonly (readonly [file: string, imported: string, rule: string, 
   ["packages/simulator/src/a.ts", "packages/server/src/index.ts", "simulator-imports-only-core-and-store"],
   ["packages/simulator/src/applications/oracle/oracle.ts", `${core}/index.ts`, "the-oracle-knows-no-merge"],
   ["packages/server/src/cli/a.ts", "packages/simulator/src/index.ts", "server-imports-no-simulator"],
-  ["packages/server/src/config/a.ts", "packages/server/src/runtime/fine.ts", "adapters-import-only-each-other", "type"],
-  ["packages/server/src/storage/a.ts", "packages/server/src/doors/fine.ts", "adapters-import-only-each-other"],
-  ["packages/server/src/runtime/a.ts", "packages/server/src/doors/fine.ts", "only-composition-imports-doors"],
-  ["packages/server/src/runtime/run-node.ts", "packages/server/src/cli/fine.ts", "composition-imports-no-cli"],
-  ["packages/server/src/doors/a.ts", "packages/server/src/storage/fine.ts", "doors-import-no-adapters"],
-  [
-    "packages/server/src/observability/a.ts",
-    "packages/server/src/doors/fine.ts",
-    "observability-knows-no-door",
-    "type",
-  ],
-  ["packages/server/src/http/a.ts", "packages/server/src/doors/fine.ts", "http-knows-no-door", "type"],
-  ["packages/server/src/dynamodb/a.ts", "packages/server/src/doors/fine.ts", "dynamodb-is-pure", "type"],
-  ["packages/server/src/doors/rest/a.ts", "packages/server/src/doors/dynamodb/fine.ts", "doors-import-no-other-door"],
+  [`${server}/config/a.ts`, `${server}/runtime/fine.ts`, "server-imports-downwards", "type"],
+  [`${server}/storage/a.ts`, `${server}/api/fine.ts`, "server-imports-downwards"],
+  [`${server}/runtime/run-node.ts`, `${server}/cli/fine.ts`, "server-imports-downwards"],
+  [`${server}/observability/a.ts`, `${server}/api/fine.ts`, "server-imports-downwards", "type"],
+  [`${server}/network/http/a.ts`, `${server}/api/fine.ts`, "server-imports-downwards", "type"],
+  [`${server}/another/a.ts`, `${server}/config/fine.ts`, "server-folders-are-in-the-order"],
+  [`${server}/runtime/a.ts`, `${server}/api/fine.ts`, "only-composition-imports-apis"],
+  [`${server}/storage/b.ts`, `${server}/observability/fine.ts`, "adapters-know-no-requests"],
+  [`${server}/api/a.ts`, `${server}/storage/fine.ts`, "apis-import-no-adapters"],
+  [`${server}/dynamodb/model/a.ts`, `${server}/config/fine.ts`, "dynamodb-model-is-pure", "type"],
+  [`${server}/api/rest/a.ts`, `${server}/dynamodb/api/fine.ts`, "apis-import-no-other-api"],
+  [`${server}/api/rest/b.ts`, `${server}/api/embedded/fine.ts`, "apis-import-no-other-api"],
   ["packages/playground/src/a.ts", "packages/server/src/index.ts", "playground-runs-in-a-browser"],
   ["packages/playground/src/cluster/a.ts", "packages/playground/src/page/fine.ts", "playground-model-knows-no-page"],
   ["packages/server/src/a.ts", `${core}/base/fine.ts`, "one-entry-for-each-package"],

@@ -1,4 +1,4 @@
-/** Builds the console into the server package, whose nodes serve it; see packages/server/src/doors/rest/console/files.ts. */
+/** Builds the console into the server package, whose nodes serve it; see packages/server/src/api/rest/console/files.ts. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";

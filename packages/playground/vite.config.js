@@ -36,7 +36,7 @@ export default {
     alias: {
       "#platform": inPackages("client/src/platform/web.ts"),
       // The rest of this entry is for Node.js.
-      "@kvorum/client/internal": inPackages("client/src/primitives.ts"),
+      "@kvorum/client/internal": inPackages("client/src/base/primitives.ts"),
       "@kvorum/core/client": inPackages("core/src/client.ts"),
       "@kvorum/core": inPackages("core/src/index.ts"),
       "@kvorum/store": inPackages("store/src/index.ts"),

@@ -32,7 +32,7 @@ const require = 'import { createRequire } from "node:module"; const require = cr
 const withoutFolder = {
   name: "without-folder",
   setup({ onLoad }) {
-    onLoad({ filter: /server[\\/]dist[\\/]version\.js$/ }, () => ({
+    onLoad({ filter: /server[\\/]dist[\\/]base[\\/]version\.js$/ }, () => ({
       contents: `export const version = ${JSON.stringify(version)};`,
     }));
     onLoad({ filter: /workers[\\/]program\.js$/ }, () => ({
@@ -82,8 +82,8 @@ if (process.argv.includes("--one-file")) {
   const licences = collectLicences();
   const plugins = [withoutFolder, licences.plugin];
   const contents = `import { main } from "./dist/cli/main.js";
-    import { WORKER_ARGUMENT } from "./dist/workers/messages.js";
-    await (process.argv[2] === WORKER_ARGUMENT ? import("./dist/workers/worker-main.js") : main(process.argv));`;
+    import { WORKER_ARGUMENT } from "./dist/runtime/workers/messages.js";
+    await (process.argv[2] === WORKER_ARGUMENT ? import("./dist/runtime/workers/worker-main.js") : main(process.argv));`;
   await build({
     ...common,
     stdin: { contents, resolveDir: pathOf("./") },
@@ -97,7 +97,7 @@ if (process.argv.includes("--one-file")) {
   rmSync(pathOf("dist/bundle"), { recursive: true, force: true });
   await build({
     ...common,
-    entryPoints: [pathOf("dist/workers/worker-main.js")],
+    entryPoints: [pathOf("dist/runtime/workers/worker-main.js")],
     banner: { js: require },
     outdir: pathOf("dist/bundle"),
     external,

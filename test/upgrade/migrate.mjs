@@ -1,8 +1,8 @@
 /** Migrates a folder as a node's start does, without the node. As a program: `node migrate.mjs FOLDER ENGINE`. */
 import { createPrimitives } from "@kvorum/client/internal";
 import { HASH_MAX } from "@kvorum/core";
-import { openDataFolder } from "../../packages/server/dist/data-folder/data-folder.js";
-import { openMigrated } from "../../packages/server/dist/migration/migrate-folder.js";
+import { openDataFolder } from "../../packages/server/dist/storage/data-folder/data-folder.js";
+import { openMigrated } from "../../packages/server/dist/storage/migration/migrate-folder.js";
 import { loadEngine } from "../../packages/server/dist/storage/open-storage.js";
 
 const PARTITIONS = 256;

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { text } from "@kvorum/client";
 import { Reader, Rng, Writer } from "@kvorum/core";
-import { nodeText } from "../../../packages/client/dist/primitives.js";
+import { nodeText } from "../../../packages/client/dist/base/primitives.js";
 import { decodeGossip, encodeGossip } from "../../../packages/core/dist/gossip/codec.js";
 import { choosePeers } from "../../../packages/core/dist/gossip/peers.js";
 import { GossipState } from "../../../packages/core/dist/gossip/state.js";

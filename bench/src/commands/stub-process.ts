@@ -4,7 +4,7 @@
  */
 import { createPrimitives } from "@kvorum/client/internal";
 import { limits, type Message, type NetworkHandler } from "@kvorum/core";
-import { TcpNetwork } from "../../../packages/server/dist/transport/tcp-network.js";
+import { TcpNetwork } from "../../../packages/server/dist/network/tcp/tcp-network.js";
 
 const CLUSTER_ID = 0x73747562n;
 const QUORUM = { needed: 2, received: 2, fallbacks: 0 } as const;

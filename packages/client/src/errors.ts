@@ -3,8 +3,8 @@
  * effect.
  */
 import type { Effect, Failure, FailureCode, FailureReason, Trace } from "@kvorum/core/client";
-import type { PartlyMerged, Question, UnmergedPath } from "./question.js";
-import type { Sibling } from "./sibling.js";
+import type { PartlyMerged, Question, UnmergedPath } from "./results/question.js";
+import type { Sibling } from "./results/sibling.js";
 
 /**
  * The cluster's codes, and those of the client: `timeout`, `unreachable`, `closed`, `protocol` (an answer that the client does not

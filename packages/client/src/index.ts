@@ -65,10 +65,10 @@ export {
   type Unmerged,
   type UnmergedPath,
 } from "./errors.js";
-export type { ItemKey, Key } from "./key.js";
+export type { ItemKey, Key } from "./base/key.js";
 export { connect, Kvorum, type ConnectOptions } from "./kvorum.js";
-export type { Answers, PartlyMerged, Question } from "./question.js";
-export type { QuorumReport, Sibling } from "./read-result.js";
+export type { Answers, PartlyMerged, Question } from "./results/question.js";
+export type { QuorumReport, Sibling } from "./results/read-result.js";
 export { counter, type Counter } from "./resolvers/counter.js";
 export type { FieldRules, FieldsOptions } from "./resolvers/fields.js";
 export { Undecided, type AnyResolver, type History, type Resolver } from "./resolvers/resolver.js";
@@ -77,7 +77,7 @@ export type { ThreeWayOptions } from "./resolvers/three-way.js";
 export { union } from "./resolvers/union.js";
 export { signGrant, type GrantOptions } from "./sign-grant.js";
 export { REQUEST_CHANNEL, type RequestTrace } from "./transports/trace.js";
-export type { Token } from "./tokens.js";
+export type { Token } from "./connection/tokens.js";
 export type { TlsOptions } from "./tls/tls-options.js";
 export type {
   BucketConfig,

@@ -1,7 +1,7 @@
 /** A client whose node in memory lies behind a link that the test controls. */
 import { onTestFinished } from "vitest";
 import { Kvorum } from "../src/kvorum.js";
-import { systemClock } from "../src/system-clock.js";
+import { systemClock } from "../src/base/system-clock.js";
 import { startMemoryNode } from "../src/testing/memory-node.js";
 
 /** Runs before an answer is delivered, which waits for its result. `first` is the request's first argument: for most, the bucket. */

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { Clock } from "@kvorum/core";
 import { open } from "kvorum";
 import type { ClientDefaults } from "../src/buckets/options.js";
-import { RawClient } from "../src/raw-client.js";
+import { RawClient } from "../src/connection/raw-client.js";
 import { FakeKvorum, openFake as openInMemory } from "../src/testing.js";
 import { FaultyTransport } from "../src/testing/faults.js";
 import { startMemoryNode as startInMemory } from "../src/testing/memory-node.js";

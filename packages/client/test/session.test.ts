@@ -5,8 +5,8 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { Kvorum } from "@kvorum/client/internal";
 import { json, resolvers, type Bucket } from "@kvorum/client";
-import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../src/request-options.js";
-import type { ReadResult } from "../src/read-result.js";
+import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../src/connection/request-options.js";
+import type { ReadResult } from "../src/results/read-result.js";
 import { startMemoryNode } from "../src/testing/memory-node.js";
 import { SessionTransport } from "../src/transports/session.js";
 import { TransportAround } from "../src/transports/around.js";

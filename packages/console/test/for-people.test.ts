@@ -1,6 +1,6 @@
 /** A page shows errors without advice for programs that use HTTP. */
 import { expect, test } from "vitest";
-import { problemDocument, problemKinds, type ProblemName } from "../../server/src/doors/rest/problem.js";
+import { problemDocument, problemKinds, type ProblemName } from "../../server/src/api/rest/problem.js";
 import { forPeople, withoutTryAgain } from "../src/data/for-people.js";
 
 test("no error of a node speaks of HTTP in the console", () => {

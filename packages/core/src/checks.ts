@@ -4,14 +4,14 @@
  */
 export { isGrant } from "./access/grant.js";
 export { tokenIdOf } from "./access/token.js";
-export * from "./deciding/comparer.js";
-export * from "./deciding/json-layout.js";
+export * from "./resolution/comparer.js";
+export * from "./resolution/json-layout.js";
 export * from "./base/json-text.js";
-export * from "./deciding/line-ends.js";
-export * from "./deciding/merge-draft.js";
-export * from "./deciding/merge-view.js";
-export * from "./deciding/part-names.js";
-export * from "./deciding/write-back.js";
+export * from "./resolution/line-ends.js";
+export * from "./resolution/merge-draft.js";
+export * from "./resolution/merge-view.js";
+export * from "./resolution/part-names.js";
+export * from "./resolution/write-back.js";
 export * from "./base/closest.js";
 export * from "./base/duration.js";
 export { durationText } from "./base/duration-text.js";

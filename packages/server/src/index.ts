@@ -6,11 +6,11 @@
 export * from "@kvorum/client";
 export type { LinkState, LinkStatus } from "@kvorum/core";
 export { ConfigError } from "./config/config-error.js";
-export type { LinkOptions } from "./doors/embedded/link-options.js";
+export type { LinkOptions } from "./api/embedded/link-options.js";
 export type { NodeOptions } from "./config/open-options.js";
-export { DataFolderError } from "./data-folder/errors.js";
-export { EmbeddedKvorum } from "./doors/embedded/embedded.js";
-export type { EmbeddedLinks, LinkResyncOptions, LinkWaitOptions } from "./doors/embedded/links.js";
-export { open } from "./open.js";
-export type { OpenOptions } from "./open-node.js";
+export { DataFolderError } from "./storage/data-folder/errors.js";
+export { EmbeddedKvorum } from "./api/embedded/embedded.js";
+export type { EmbeddedLinks, LinkResyncOptions, LinkWaitOptions } from "./api/embedded/links.js";
+export { open } from "./runtime/open.js";
+export type { OpenOptions } from "./runtime/open-node.js";
 export { StorageError } from "./runtime/storage-error.js";

@@ -5,7 +5,7 @@ import { Bucket } from "../buckets/bucket.js";
 import { keeping } from "../buckets/kept.js";
 import { Versions } from "../buckets/versions.js";
 import type { Codec } from "../codecs/codec.js";
-import { DEFAULT_CONTENT_TYPE } from "../commands.js";
+import { DEFAULT_CONTENT_TYPE } from "../connection/commands.js";
 import { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { Registers } from "../consistent/registers.js";
 import { UpdateLines } from "../updating/update-line.js";

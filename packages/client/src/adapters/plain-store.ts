@@ -5,8 +5,8 @@
 import { nextTick, warn } from "#platform";
 import { at, errorAt } from "../buckets/error-at.js";
 import { KvorumError, ValidationError } from "../errors.js";
-import { shownKey } from "../key.js";
-import { untilAnswered } from "../passing.js";
+import { shownKey } from "../base/key.js";
+import { untilAnswered } from "../base/retryable.js";
 import { Burst, type Pace } from "./burst.js";
 import type { Change, Stored } from "./changes.js";
 import { clientFrom, type AdapterOptions } from "./client-source.js";

@@ -1,6 +1,6 @@
 /** Turns the options of a call into the form that transports take. An option that the call does not set comes from the bucket. */
-import { contextBytes } from "../context-text.js";
-import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../request-options.js";
+import { contextBytes } from "../results/context-text.js";
+import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../connection/request-options.js";
 import { msOf, secondsOf } from "./durations.js";
 import { checkOptions } from "./option-check.js";
 import type { BucketDefaults, PutOptions, ReadOptions } from "./options.js";

@@ -1,8 +1,8 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
-import { contextText } from "../context-text.js";
+import { contextText } from "../results/context-text.js";
 import { ConflictError } from "../errors.js";
-import { copyOfKey, nameOf, shownKey, type ItemKey, type Key } from "../key.js";
-import type { PutGroup } from "../request-options.js";
+import { copyOfKey, nameOf, shownKey, type ItemKey, type Key } from "../base/key.js";
+import type { PutGroup } from "../connection/request-options.js";
 import type { LwwAdvice } from "../resolvers/lww.js";
 import type { Resolver } from "../resolvers/resolver.js";
 import { PacedTransport } from "../transports/paced.js";

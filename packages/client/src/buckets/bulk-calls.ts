@@ -1,5 +1,5 @@
 /** `putMany` and `batch`, as the single calls of an available bucket or of its documents. */
-import type { ItemKey, Key } from "../key.js";
+import type { ItemKey, Key } from "../base/key.js";
 import { NO_OPTIONS } from "./asked.js";
 import type { Written } from "./found.js";
 import { expiresOf, refuseConditionsOfOperation, taken } from "./known-options.js";

@@ -8,8 +8,8 @@ import {
   type Primitives,
 } from "@kvorum/core/client";
 import { errorOf, ValidationError } from "../errors.js";
-import { clusterKeyOf, type Key } from "../key.js";
-import { nodeText, textOf } from "../primitives.js";
+import { clusterKeyOf, type Key } from "../base/key.js";
+import { nodeText, textOf } from "../base/primitives.js";
 import { Recent } from "../transports/recent.js";
 import type { Held, Requests, Target } from "../updating/target.js";
 import { Update } from "../updating/update.js";

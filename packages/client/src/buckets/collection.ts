@@ -1,5 +1,5 @@
 /** The items of one key in an ordered bucket. Each call is the bucket's own, for the item with that sort key. */
-import { itemOf, type ItemKey } from "../key.js";
+import { itemOf, type ItemKey } from "../base/key.js";
 import type { Resolver } from "../resolvers/resolver.js";
 import type { WithCursor } from "./cursors.js";
 import type { Duration } from "./durations.js";

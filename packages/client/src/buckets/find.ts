@@ -1,7 +1,7 @@
 /** Searches by an index of a bucket's settings. It is the same for documents and consistent buckets (decision 86). */
 import { indexFilterProblem, indexNameProblem, keyProblem, type IndexFilter } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
-import { shownKey } from "../key.js";
+import { shownKey } from "../base/key.js";
 import type { FindPage } from "../transports/transport.js";
 import type { WithCursor } from "./cursors.js";
 import type { RangeOptions } from "./options.js";

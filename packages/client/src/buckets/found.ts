@@ -4,12 +4,12 @@
  */
 import type { Trace } from "@kvorum/core/client";
 import { warn } from "#platform";
-import { contextText } from "../context-text.js";
+import { contextText } from "../results/context-text.js";
 import { KvorumError } from "../errors.js";
-import { shownKey } from "../key.js";
+import { shownKey } from "../base/key.js";
 import { listed, type Conflicted } from "../merging/conflicted.js";
-import type { Sibling } from "../read-result.js";
-import type { WriteResult } from "../request-options.js";
+import type { Sibling } from "../results/read-result.js";
+import type { WriteResult } from "../connection/request-options.js";
 import type { ExplainOptions } from "./options.js";
 
 /** One value: the only version, or several that a resolver merged. */

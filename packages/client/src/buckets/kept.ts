@@ -1,9 +1,9 @@
 /** What a value keeps if it is read and written back: its content type and its expiry time. */
 import { isDeepStrictEqual } from "#platform";
 import type { Codec } from "../codecs/codec.js";
-import { DEFAULT_CONTENT_TYPE } from "../commands.js";
-import type { PutOptions as RawPutOptions } from "../request-options.js";
-import type { RawSibling, Sibling } from "../read-result.js";
+import { DEFAULT_CONTENT_TYPE } from "../connection/commands.js";
+import type { PutOptions as RawPutOptions } from "../connection/request-options.js";
+import type { RawSibling, Sibling } from "../results/read-result.js";
 
 export interface Stored {
   readonly value: Uint8Array;

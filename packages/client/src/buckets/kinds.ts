@@ -1,6 +1,6 @@
 /** Gives a bucket its kind, consistent or ordered, when a client first uses it as such. After a deletion, only a write does so again (SPEC, I552). */
 import { KvorumError, TimeoutError } from "../errors.js";
-import { isPassing } from "../passing.js";
+import { isPassing } from "../base/retryable.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
 import { now } from "../waits/time.js";

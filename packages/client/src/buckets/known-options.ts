@@ -6,7 +6,7 @@ import { closest } from "@kvorum/core/checks";
 import { quorumProblem, type QuorumArg } from "@kvorum/core/client";
 import { warn } from "#platform";
 import { ValidationError } from "../errors.js";
-import type { Key } from "../key.js";
+import type { Key } from "../base/key.js";
 import { NO_OPTIONS } from "./asked.js";
 import { SETTINGS } from "./bucket-change.js";
 import { checkLaterOptions } from "./option-check.js";

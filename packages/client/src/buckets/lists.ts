@@ -1,6 +1,6 @@
 /** Lists, page by page. The next page is requested when the program has consumed the last one, so memory holds one page. */
 import { sharedLimits } from "@kvorum/core/client";
-import type { CallOptions as RawCallOptions } from "../request-options.js";
+import type { CallOptions as RawCallOptions } from "../connection/request-options.js";
 import type { PageQuery, Transport } from "../transports/transport.js";
 import { msOf } from "./durations.js";
 import { at } from "./error-at.js";

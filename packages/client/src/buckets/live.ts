@@ -1,8 +1,8 @@
 /** Runs a program's read again after each change in a watch's scope, and tells the program while the cluster cannot be reached. */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
-import { shownKey } from "../key.js";
-import { isPassing } from "../passing.js";
+import { shownKey } from "../base/key.js";
+import { isPassing } from "../base/retryable.js";
 import type { Transport } from "../transports/transport.js";
 import { pause, type CallEnds } from "../waits/aborts.js";
 import { errorAt } from "./error-at.js";

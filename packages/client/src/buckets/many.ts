@@ -1,9 +1,9 @@
 /** Calls for many keys. Each key has a result of its own, and one that fails does not reject the whole call. */
 import { sharedLimits } from "@kvorum/core/client";
-import { checkIdempotencyKey } from "../commands.js";
+import { checkIdempotencyKey } from "../connection/commands.js";
 import { ValidationError } from "../errors.js";
-import { itemKeyOf, nameOf, type ItemKey, type Key } from "../key.js";
-import { hashOfText } from "../primitives.js";
+import { itemKeyOf, nameOf, type ItemKey, type Key } from "../base/key.js";
+import { hashOfText } from "../base/primitives.js";
 import type { Duration } from "./durations.js";
 import type { Written } from "./found.js";
 import { inLanes } from "./lanes.js";

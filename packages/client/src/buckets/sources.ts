@@ -8,13 +8,13 @@ import type { Source } from "../codecs/edits/source.js";
 import { run, tried } from "../codecs/edits/steps.js";
 import { isList, namesIn, printOf } from "../codecs/edits/trees.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { contextBytes } from "../context-text.js";
+import { contextBytes } from "../results/context-text.js";
 import { ConditionFailedError, KvorumError, QuorumNotMetError } from "../errors.js";
 import { MERGING } from "../merging/conflicted.js";
 import { ofReads, recall } from "../merging/memory.js";
 import { recentRead } from "../merging/recent-reads.js";
 import { NO_RULES } from "../merging/rules.js";
-import type { ReadResult } from "../read-result.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { Deadline } from "../waits/deadline.js";
 import { encoded, refuseValue } from "./values.js";
 

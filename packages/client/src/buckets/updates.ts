@@ -1,8 +1,8 @@
 /** The calls of a bucket that read a key and write it again. They wait in the queue of `updating/`, but their write has no condition. */
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
-import { contextText } from "../context-text.js";
-import { clusterKeyOf, type Key } from "../key.js";
+import { contextText } from "../results/context-text.js";
+import { clusterKeyOf, type Key } from "../base/key.js";
 import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
 import type { Transport } from "../transports/transport.js";

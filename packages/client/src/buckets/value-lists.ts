@@ -1,8 +1,8 @@
 /** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
 import { boundsProblem, cursorBehind, cursorBehindEntry, sharedLimits, type ListName } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
-import { shownKey, type ItemKey } from "../key.js";
-import type { ReadResult } from "../read-result.js";
+import { shownKey, type ItemKey } from "../base/key.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { EntryPage, RangePage, Transport } from "../transports/transport.js";
 import { startOf, withCursor, type WithCursor } from "./cursors.js";
 import { errorAt } from "./error-at.js";

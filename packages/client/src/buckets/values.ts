@@ -9,10 +9,10 @@ import { schemaOf } from "../codecs/merge-aids.js";
 import { givesOwnBytes } from "../codecs/own-bytes.js";
 import { encodeWith, readWith } from "../codecs/rounded.js";
 import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../errors.js";
-import { isBytes } from "../is-bytes.js";
+import { isBytes } from "../base/is-bytes.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
-import type { RawSibling, Sibling } from "../read-result.js";
+import type { RawSibling, Sibling } from "../results/read-result.js";
 import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
 

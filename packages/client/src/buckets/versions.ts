@@ -4,14 +4,18 @@ import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { contextBytes, contextText } from "../context-text.js";
-import { clusterKeyOf, itemKeyOf, type Key } from "../key.js";
+import { contextBytes, contextText } from "../results/context-text.js";
+import { clusterKeyOf, itemKeyOf, type Key } from "../base/key.js";
 import { Conflicted } from "../merging/conflicted.js";
 import { recentRead, recordOf, rememberRead, rememberWritten, type Basis } from "../merging/recent-reads.js";
 import { mergingResolvers, NO_RULES, resolverRules } from "../merging/rules.js";
 import { Saves, type Save } from "../merging/saves.js";
-import type { RawSibling, ReadResult } from "../read-result.js";
-import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions, WriteResult } from "../request-options.js";
+import type { RawSibling, ReadResult } from "../results/read-result.js";
+import type {
+  GetOptions as RawGetOptions,
+  PutOptions as RawPutOptions,
+  WriteResult,
+} from "../connection/request-options.js";
 import { lastWriteWins, placeOfNewest, type LwwAdvice } from "../resolvers/lww.js";
 import type { Resolver } from "../resolvers/resolver.js";
 import type { Transport } from "../transports/transport.js";

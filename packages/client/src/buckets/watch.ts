@@ -1,9 +1,9 @@
 /** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
 import { sharedLimits, sortProblem, keyProblem } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
-import { itemKeyOf, shownKey, type ItemKey } from "../key.js";
-import { untilAnswered } from "../passing.js";
-import type { ReadResult } from "../read-result.js";
+import { itemKeyOf, shownKey, type ItemKey } from "../base/key.js";
+import { untilAnswered } from "../base/retryable.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { ChangePage } from "../transports/transport.js";
 import { errorAt } from "./error-at.js";
 import { refuseOtherKind, type ValueSource } from "./value-lists.js";

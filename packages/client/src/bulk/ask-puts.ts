@@ -1,7 +1,7 @@
 /** Sends many values in one message. `putMany` and `kvorum import` both do that (decision 36). */
 import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
-import type { ClientSession } from "../client-session.js";
-import type { CallOptions } from "../request-options.js";
+import type { ClientSession } from "../connection/client-session.js";
+import type { CallOptions } from "../connection/request-options.js";
 
 /** Larger values gain nothing in a batch. */
 export const VALUE_BYTES_MAX = 16 * 1024;

@@ -4,9 +4,9 @@
  */
 import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core/client";
 import { nextTurn } from "#platform";
-import type { ClientSession } from "../client-session.js";
+import type { ClientSession } from "../connection/client-session.js";
 import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
-import type { PutGroup, PutOptions, WriteResult } from "../request-options.js";
+import type { PutGroup, PutOptions, WriteResult } from "../connection/request-options.js";
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
 /** After a lost batch, the client sends single puts for this long: a member of an earlier release closes the connection on each batch, which delays other calls. */

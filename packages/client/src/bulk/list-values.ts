@@ -1,10 +1,10 @@
 /** Lists keys with their values, as `kvorum export` does. Separate from RawClient, so that other programs need not load it. */
 import { decodeState, MalformedError, Reader, valued, type Message } from "@kvorum/core/client";
-import { nodeText } from "../primitives.js";
-import { checked, type RawClient } from "../raw-client.js";
-import { RawSibling } from "../read-result.js";
-import type { CallOptions } from "../request-options.js";
-import { ANY_PARTITION } from "../router.js";
+import { nodeText } from "../base/primitives.js";
+import { checked, type RawClient } from "../connection/raw-client.js";
+import { RawSibling } from "../results/read-result.js";
+import type { CallOptions } from "../connection/request-options.js";
+import { ANY_PARTITION } from "../connection/router.js";
 import type { KeyQuery } from "../transports/transport.js";
 
 export interface ValuePage {

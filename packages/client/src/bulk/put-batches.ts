@@ -4,8 +4,8 @@
  */
 import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core/client";
 import { OverloadedError } from "../errors.js";
-import { nameOf, type Key } from "../key.js";
-import type { RawClient } from "../raw-client.js";
+import { nameOf, type Key } from "../base/key.js";
+import type { RawClient } from "../connection/raw-client.js";
 import { operationIds } from "../transports/operation-ids.js";
 import type { RetryingTransport } from "../transports/retrying.js";
 import type { RequestTrace } from "../transports/trace.js";

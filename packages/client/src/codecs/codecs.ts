@@ -2,7 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { utf8 } from "#platform";
 import { warnOfUnknown } from "../buckets/known-options.js";
-import { isBytes } from "../is-bytes.js";
+import { isBytes } from "../base/is-bytes.js";
 import type { Codec, InputOf } from "./codec.js";
 import { jsonCodec } from "./json-codec.js";
 import { msgpackCodec } from "./msgpack-codec.js";

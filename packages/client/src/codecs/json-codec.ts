@@ -1,7 +1,7 @@
 /** Values as JSON, in which no number changes on its way through a program. */
 import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
 import { utf8 } from "#platform";
-import { drawnOnce } from "../primitives.js";
+import { drawnOnce } from "../base/primitives.js";
 import type { Codec } from "./codec.js";
 import { Digits, withoutDigits } from "./edits/trees.js";
 import { withAids, type ExactFormat } from "./merge-aids.js";

@@ -1,5 +1,5 @@
 /** Finds what a format would silently change: both JSON and MessagePack turn a Map into `{}`, and JSON turns NaN into null. */
-import { isBytes } from "../is-bytes.js";
+import { isBytes } from "../base/is-bytes.js";
 import { roundedBy, type ReadNumbers } from "./rounded.js";
 
 /** What becomes of an object that is no list: it is written field by field, it is kept as it is, or it is turned into something else. */

@@ -4,7 +4,7 @@ import type { Duration } from "../buckets/durations.js";
 import { findOf } from "../buckets/find.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
 import { rangeOf, type Listed, type Sorted } from "../buckets/value-lists.js";
-import { itemOf, type ItemKey } from "../key.js";
+import { itemOf, type ItemKey } from "../base/key.js";
 import type {
   ConsistentDeleteOptions,
   ConsistentFindOptions,

@@ -20,7 +20,7 @@ import { liveOf, type Live, type LiveOptions } from "../buckets/live.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
-import { copyOfKey, shownKey, type ItemKey, type Key } from "../key.js";
+import { copyOfKey, shownKey, type ItemKey, type Key } from "../base/key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../waits/deadline.js";
 import { consistentCollectionOf, type ConsistentCollection } from "./collection.js";

@@ -2,7 +2,7 @@
 import { consistentCommand } from "@kvorum/core/client";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
 import { KvorumError } from "../errors.js";
-import type { CallOptions } from "../request-options.js";
+import type { CallOptions } from "../connection/request-options.js";
 import type { Deadline } from "../waits/deadline.js";
 
 /** One for each client. The members refuse registers in other buckets, so no guarantee depends on what it remembers. */

@@ -11,7 +11,7 @@ import type {
   SchemaBucketOptions,
   UpdateOptions,
 } from "../buckets/options.js";
-import type { ItemKey } from "../key.js";
+import type { ItemKey } from "../base/key.js";
 
 /** The result of a write. */
 export interface VersionWritten {

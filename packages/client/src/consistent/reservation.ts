@@ -4,8 +4,8 @@
  */
 import type { Operation, OperationResult } from "@kvorum/core/client";
 import { ConditionFailedError } from "../errors.js";
-import { itemKeyOf, nameOf, type Key } from "../key.js";
-import type { WriteResult } from "../request-options.js";
+import { itemKeyOf, nameOf, type Key } from "../base/key.js";
+import type { WriteResult } from "../connection/request-options.js";
 import { Reservation } from "../transactions/reservation.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { ConsistentPutOptions } from "./options.js";

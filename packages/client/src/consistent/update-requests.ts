@@ -1,5 +1,5 @@
 /** The requests of a register's updates: a read, and a write on the condition of its version. */
-import type { Key } from "../key.js";
+import type { Key } from "../base/key.js";
 import type { Base, Held, Leader, Requests } from "../updating/target.js";
 import type { Deadline } from "../waits/deadline.js";
 import { heldIn, versioned, type Registers } from "./registers.js";

@@ -9,7 +9,7 @@ import { run, tried } from "../codecs/edits/steps.js";
 import { same } from "../codecs/edits/trees.js";
 import { schemaOf } from "../codecs/merge-aids.js";
 import { strictText } from "../codecs/utf8.js";
-import type { ReadResult } from "../read-result.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { Deadline } from "../waits/deadline.js";
 import { shownBy, type View } from "./view.js";
 

@@ -6,8 +6,8 @@ import type { Written } from "../buckets/found.js";
 import type { PatchOptions, PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
 import type { Listed, Sorted } from "../buckets/value-lists.js";
-import { itemOf, type ItemKey } from "../key.js";
-import type { Answers } from "../question.js";
+import { itemOf, type ItemKey } from "../base/key.js";
+import type { Answers } from "../results/question.js";
 import type { Editor, EditorOptions } from "./editor.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 

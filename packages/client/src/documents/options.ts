@@ -3,7 +3,7 @@ import type { Trace } from "@kvorum/core/client";
 import type { BucketDefaults, ReadOptions, UpdateOptions, WriteOptions } from "../buckets/options.js";
 import type { JsonOptions } from "../codecs/options.js";
 import type { InputOf } from "../codecs/codec.js";
-import type { Question } from "../question.js";
+import type { Question } from "../results/question.js";
 
 /** Without a schema, `T` is only a claim. */
 export interface DocumentsOptions<T, In = unknown> extends BucketDefaults, JsonOptions<T, In> {

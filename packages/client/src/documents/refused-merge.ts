@@ -1,7 +1,7 @@
 /** A put whose caller was shown one version, because the schema refuses the merge (SPEC, I633). */
 import { isJsonObject, memberOf, parseJson, sameJson, type Json } from "@kvorum/core/client";
 import { strictText } from "../codecs/utf8.js";
-import type { ReadResult } from "../read-result.js";
+import type { ReadResult } from "../results/read-result.js";
 import { shownBy, type View } from "./view.js";
 
 /**

@@ -1,10 +1,10 @@
 /** The requests of a document's updates: a read, and a write that the first owner refuses if it has a further version (SPEC, I621, I634). */
 import { afterPatch } from "../buckets/patch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
-import { contextText } from "../context-text.js";
-import type { Key } from "../key.js";
+import { contextText } from "../results/context-text.js";
+import type { Key } from "../base/key.js";
 import { NO_RULES } from "../merging/rules.js";
-import type { ReadResult } from "../read-result.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { Base, Committed, Held, Leader, Requests } from "../updating/target.js";
 import type { Deadline } from "../waits/deadline.js";
 import { draftContext } from "./drafts.js";

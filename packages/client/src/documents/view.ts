@@ -18,8 +18,8 @@ import { ValidationError } from "../errors.js";
 import { MERGING } from "../merging/conflicted.js";
 import { pathOf } from "../merging/merge-siblings.js";
 import { NO_RULES } from "../merging/rules.js";
-import type { Question, UnmergedPath } from "../question.js";
-import type { ReadResult } from "../read-result.js";
+import type { Question, UnmergedPath } from "../results/question.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { Held } from "../updating/target.js";
 import type { Document } from "./options.js";
 

@@ -3,8 +3,8 @@ import { MERGE_PATCH_TYPE } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { ConditionFailedError, KvorumError, type KvorumErrorCode } from "../errors.js";
-import { isPassing, NodeEndedError } from "../passing.js";
-import { textOf } from "../primitives.js";
+import { isPassing, NodeEndedError } from "../base/retryable.js";
+import { textOf } from "../base/primitives.js";
 
 /** The consistent bucket of locks that name none. */
 export const LOCKS_BUCKET = "_locks";

@@ -3,7 +3,7 @@
  * waiters enter their names in a second key, the lock's *queue*, and leave the free lock to the first. No guarantee depends on the queue, so its
  * errors are ignored.
  */
-import { hashOfText } from "../primitives.js";
+import { hashOfText } from "../base/primitives.js";
 import { timeOutAfter } from "../waits/time.js";
 import type { Found, LockKeys } from "./lock-keys.js";
 

@@ -12,9 +12,9 @@ import {
 import { base64url, utf8 } from "#platform";
 import type { Codec } from "../codecs/codec.js";
 import type { KeyTrouble, Unmerged } from "../errors.js";
-import { keyedHash, nodeText } from "../primitives.js";
+import { keyedHash, nodeText } from "../base/primitives.js";
 import type { History } from "../resolvers/resolver.js";
-import type { Sibling } from "../sibling.js";
+import type { Sibling } from "../results/sibling.js";
 import { mergeText } from "./text.js";
 
 export const MERGING = { text: nodeText, keyedHash, mergeText } as const;

@@ -7,7 +7,7 @@
  */
 import { sharedLimits, type MergeRules } from "@kvorum/core/client";
 import type { Source } from "../codecs/edits/source.js";
-import type { ReadResult } from "../read-result.js";
+import type { ReadResult } from "../results/read-result.js";
 
 /** A read, as a write that follows it needs it. */
 export interface Basis {

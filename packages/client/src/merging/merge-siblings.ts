@@ -17,8 +17,8 @@ import {
 } from "@kvorum/core/client";
 import { aidsOf } from "../codecs/merge-aids.js";
 import { ConflictError, reasonOf, type KeyTrouble, type Unmerged, type UnmergedPath } from "../errors.js";
-import { isBytes } from "../is-bytes.js";
-import type { Sibling } from "../sibling.js";
+import { isBytes } from "../base/is-bytes.js";
+import type { Sibling } from "../results/sibling.js";
 import { after } from "../waits/after.js";
 import { Conflicted, MERGING } from "./conflicted.js";
 import { joinedRules, NO_RULES } from "./rules.js";

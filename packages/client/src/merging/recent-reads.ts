@@ -4,8 +4,8 @@
  */
 import { randomUUID, sha256, utf8 } from "#platform";
 import { equalBytes, peekContext, recordChanges, type MergeVersion } from "@kvorum/core/client";
-import { contextBytes } from "../context-text.js";
-import type { ReadResult } from "../read-result.js";
+import { contextBytes } from "../results/context-text.js";
+import type { ReadResult } from "../results/read-result.js";
 import { MERGING } from "./conflicted.js";
 import { ofReads, ofWrites, recall, type Basis } from "./memory.js";
 import { joinedRules, NO_RULES } from "./rules.js";

@@ -3,8 +3,8 @@
  * brings back what the second has undone. So the second is sent with the context of the first one's answer (SPEC, I629).
  */
 import { contentOf, continuesSave, mergeVersions, type Json, type MergeRules } from "@kvorum/core/client";
-import { contextText } from "../context-text.js";
-import type { WriteResult } from "../request-options.js";
+import { contextText } from "../results/context-text.js";
+import type { WriteResult } from "../connection/request-options.js";
 import { Recent } from "../transports/recent.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";

@@ -13,7 +13,7 @@ import {
 } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import { canonical, checkDepth } from "../resolvers/canonical.js";
-import type { Sibling } from "../sibling.js";
+import type { Sibling } from "../results/sibling.js";
 
 export class StandIns {
   /** Each part that is no list and no plain object stands in the JSON as its canonical text. */

@@ -1,6 +1,6 @@
 /** Types that node.ts and web.ts share. */
 import type { Primitives } from "@kvorum/core/client";
-import type { FrameSocket, SocketError } from "../frame-socket.js";
+import type { FrameSocket, SocketError } from "../connection/frame-socket.js";
 
 export type Hash64 = Primitives["hash64"];
 

@@ -4,7 +4,7 @@
  */
 import { sharedLimits } from "@kvorum/core/checks";
 import { hex } from "#platform";
-import { isBytes } from "../is-bytes.js";
+import { isBytes } from "../base/is-bytes.js";
 
 /**
  * JSON with sorted fields. Values that JSON cannot represent (dates, bytes, bigints, maps, sets) have a form of their

@@ -2,7 +2,7 @@
  * A counter that loses no increment: each process counts in an entry of its own, and merging takes the higher value of
  * each entry (a PN-counter; Shapiro et al. 2011, §3.1.3).
  */
-import { drawnOnce } from "../primitives.js";
+import { drawnOnce } from "../base/primitives.js";
 
 /** Increments and decrements of each counting process. It is plain JSON, so that any codec can store it. */
 export interface Counter {

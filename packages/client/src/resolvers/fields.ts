@@ -5,7 +5,7 @@ import { aidsOf } from "../codecs/merge-aids.js";
 import { ConflictError } from "../errors.js";
 import { Conflicted } from "../merging/conflicted.js";
 import { mergeSiblings } from "../merging/merge-siblings.js";
-import type { Sibling } from "../sibling.js";
+import type { Sibling } from "../results/sibling.js";
 import { same } from "./canonical.js";
 import { byAge, Undecided, type Resolver } from "./resolver.js";
 

@@ -2,7 +2,7 @@
  * A function that merges the siblings of a key. It runs in the client, never in the cluster (Dynamo §4.4: semantic
  * reconciliation).
  */
-import type { Sibling } from "../read-result.js";
+import type { Sibling } from "../results/read-result.js";
 
 /**
  * Gets two or more siblings, always sorted by dot, and returns the value that replaces them. It must be deterministic:

@@ -4,7 +4,7 @@
  */
 import { inFull } from "#platform";
 import { ConflictError } from "../errors.js";
-import type { Sibling } from "../read-result.js";
+import type { Sibling } from "../results/read-result.js";
 import { same } from "../resolvers/canonical.js";
 import { newest, Undecided, type History, type Resolver } from "../resolvers/resolver.js";
 import { casesOf, type Arbitrary, type CheckOptions } from "./cases.js";

@@ -8,7 +8,7 @@ import { taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { ClientDefaults } from "../buckets/options.js";
 import { Documents } from "../documents/documents.js";
-import type { Key } from "../key.js";
+import type { Key } from "../base/key.js";
 import { Kvorum, stackOver } from "../kvorum.js";
 import type { AnyResolver } from "../resolvers/resolver.js";
 import { keptAlive } from "../waits/keep-alive.js";

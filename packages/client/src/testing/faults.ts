@@ -10,7 +10,7 @@ import {
 } from "@kvorum/core/client";
 import { warnOnce } from "../buckets/known-options.js";
 import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
-import { itemKeyOf, type Key } from "../key.js";
+import { itemKeyOf, type Key } from "../base/key.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -18,8 +18,8 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../request-options.js";
-import type { ReadResult } from "../read-result.js";
+} from "../connection/request-options.js";
+import type { ReadResult } from "../results/read-result.js";
 import { TransportAround } from "../transports/around.js";
 import type {
   ChangePage,

@@ -13,8 +13,8 @@ import {
 import { nextTurn } from "#platform";
 import { NodeTransport } from "../transports/node-transport.js";
 import { mergeText } from "../merging/text.js";
-import { createPrimitives } from "../primitives.js";
-import { systemClock } from "../system-clock.js";
+import { createPrimitives } from "../base/primitives.js";
+import { systemClock } from "../base/system-clock.js";
 import { isTimeFaked } from "../waits/time.js";
 
 const PARTITIONS = 64;

@@ -2,7 +2,7 @@
  * Lets the transactions of one client that need the same keys take turns, first come first served. Running at once, all but one would lose again. No
  * guarantee depends on a turn, so it lapses when its holder is slow: a function that hangs delays the others only briefly.
  */
-import { systemClock } from "../system-clock.js";
+import { systemClock } from "../base/system-clock.js";
 
 const TURN_MS = 500;
 

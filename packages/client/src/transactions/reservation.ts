@@ -1,7 +1,7 @@
 /** Keeps other writers from the keys of a read until the write that follows it, for up to a second (decision 70). */
 import { isWrite, u32At, type Operation } from "@kvorum/core/client";
 import { sha256, utf8 } from "#platform";
-import type { TransactOptions } from "../request-options.js";
+import type { TransactOptions } from "../connection/request-options.js";
 import type { Transport } from "../transports/transport.js";
 import { DrawnKey } from "./drawn-key.js";
 

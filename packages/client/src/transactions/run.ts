@@ -10,12 +10,12 @@ import { errorAt } from "../buckets/error-at.js";
 import { contentTypeOf, keeping } from "../buckets/kept.js";
 import { taken } from "../buckets/known-options.js";
 import type { Source } from "../codecs/edits/source.js";
-import { expiryOf } from "../commands.js";
+import { expiryOf } from "../connection/commands.js";
 import type { ConsistentItems } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { heldFrom, type Expiry, type Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
-import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../key.js";
+import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../base/key.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { Transaction, TransactionPutOptions } from "./transaction.js";
 

@@ -3,7 +3,7 @@
  * The commit's idempotency key makes that safe (SPEC, I379).
  */
 import { KvorumError, TimeoutError } from "../errors.js";
-import { isPassing } from "../passing.js";
+import { isPassing } from "../base/retryable.js";
 import { pause } from "../waits/aborts.js";
 import type { Deadline } from "../waits/deadline.js";
 import { now } from "../waits/time.js";

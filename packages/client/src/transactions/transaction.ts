@@ -3,7 +3,7 @@ import type { Duration } from "../buckets/durations.js";
 import type { CallOptions } from "../buckets/options.js";
 import type { ConsistentItems } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import type { Key } from "../key.js";
+import type { Key } from "../base/key.js";
 
 /** Reads and writes of up to 100 keys in consistent buckets, or of items in their collections. It is valid until the function has ended. */
 export interface Transaction {

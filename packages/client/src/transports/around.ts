@@ -9,8 +9,8 @@ import type {
   WatchQuery,
   Primitives,
 } from "@kvorum/core/client";
-import type { Key } from "../key.js";
-import type { ReadResult } from "../read-result.js";
+import type { Key } from "../base/key.js";
+import type { ReadResult } from "../results/read-result.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -18,7 +18,7 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../request-options.js";
+} from "../connection/request-options.js";
 import type {
   ChangePage,
   ConflictQuery,

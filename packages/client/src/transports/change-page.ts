@@ -1,6 +1,6 @@
 /** A node's answer to a watcher, in the form in which transports pass it on. */
 import type { ClientWatched, TextCodec } from "@kvorum/core/client";
-import { ReadResult } from "../read-result.js";
+import { ReadResult } from "../results/read-result.js";
 import type { ChangePage } from "./transport.js";
 
 export function changePageOf(text: TextCodec, { isReset, changes, cursor }: ClientWatched): ChangePage {

@@ -2,7 +2,7 @@
  * The keys that a program has read last. Every read is noted, so this must cost next to nothing: a key has one of a fixed
  * number of places, and a later key may take it.
  */
-import { nameOf, type Key } from "../key.js";
+import { nameOf, type Key } from "../base/key.js";
 
 const PLACES = 1_024;
 

@@ -22,7 +22,7 @@ import {
   Hangup,
   sharedLimits,
 } from "@kvorum/core/client";
-import { checkTimeout } from "../client-session.js";
+import { checkTimeout } from "../connection/client-session.js";
 import {
   checkedKey,
   DEFAULT_CONTENT_TYPE,
@@ -35,11 +35,11 @@ import {
   rangePageOf,
   tooLarge,
   writeResult,
-} from "../commands.js";
+} from "../connection/commands.js";
 import { ClosedError, errorOf, ValidationError } from "../errors.js";
-import type { Key } from "../key.js";
-import { mayWrite, type RequestKind } from "../may-write.js";
-import { NodeEndedError } from "../passing.js";
+import type { Key } from "../base/key.js";
+import { mayWrite, type RequestKind } from "../connection/may-write.js";
+import { NodeEndedError } from "../base/retryable.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -48,8 +48,8 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../request-options.js";
-import { ReadResult } from "../read-result.js";
+} from "../connection/request-options.js";
+import { ReadResult } from "../results/read-result.js";
 import { onAbort } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
 import { KeepAlive, keptAlive } from "../waits/keep-alive.js";

@@ -3,9 +3,9 @@ import { bucketCommand, type KeyPage, type WatchQuery } from "@kvorum/core/clien
 import { warn } from "#platform";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
 import { KvorumError } from "../errors.js";
-import type { Key } from "../key.js";
-import type { ReadResult } from "../read-result.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
+import type { Key } from "../base/key.js";
+import type { ReadResult } from "../results/read-result.js";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
 import { Deadline } from "../waits/deadline.js";
 import { TransportAround } from "./around.js";
 import type { ChangePage, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";

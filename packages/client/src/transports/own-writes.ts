@@ -4,9 +4,9 @@
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { warn } from "#platform";
-import { nameOf, shownKey, type Key } from "../key.js";
-import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
-import type { ReadResult } from "../read-result.js";
+import { nameOf, shownKey, type Key } from "../base/key.js";
+import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
+import type { ReadResult } from "../results/read-result.js";
 import { TransportAround } from "./around.js";
 import { LastReads } from "./last-reads.js";
 import { Recent } from "./recent.js";

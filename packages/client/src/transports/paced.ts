@@ -4,10 +4,10 @@
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError } from "../errors.js";
-import type { Key } from "../key.js";
-import { isPassing } from "../passing.js";
-import type { ReadResult } from "../read-result.js";
-import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../request-options.js";
+import type { Key } from "../base/key.js";
+import { isPassing } from "../base/retryable.js";
+import type { ReadResult } from "../results/read-result.js";
+import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../connection/request-options.js";
 import { WriteWindow } from "../waits/write-window.js";
 import { TransportAround } from "./around.js";
 import type { Transport } from "./transport.js";

@@ -10,10 +10,10 @@ import {
   type KeyPage,
 } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
-import { checkTimeout } from "../client-session.js";
+import { checkTimeout } from "../connection/client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
-import type { Key } from "../key.js";
-import { isPassing } from "../passing.js";
+import type { Key } from "../base/key.js";
+import { isPassing } from "../base/retryable.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -21,8 +21,8 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../request-options.js";
-import type { ReadResult } from "../read-result.js";
+} from "../connection/request-options.js";
+import type { ReadResult } from "../results/read-result.js";
 import { pause } from "../waits/aborts.js";
 import { CallWindow } from "../waits/call-window.js";
 import { now } from "../waits/time.js";

@@ -5,10 +5,10 @@
  */
 import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core/client";
 import { KvorumError } from "../errors.js";
-import { nameOf, shownKey, type Key } from "../key.js";
-import { nodeText } from "../primitives.js";
-import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../request-options.js";
-import type { ReadResult } from "../read-result.js";
+import { nameOf, shownKey, type Key } from "../base/key.js";
+import { nodeText } from "../base/primitives.js";
+import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
+import type { ReadResult } from "../results/read-result.js";
 import { pause } from "../waits/aborts.js";
 import { now } from "../waits/time.js";
 import { TransportAround } from "./around.js";

@@ -4,7 +4,7 @@
  */
 import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
 import { tracer } from "#platform";
-import { itemKeyOf, type Key } from "../key.js";
+import { itemKeyOf, type Key } from "../base/key.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -12,8 +12,8 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../request-options.js";
-import type { QuorumReport, ReadResult } from "../read-result.js";
+} from "../connection/request-options.js";
+import type { QuorumReport, ReadResult } from "../results/read-result.js";
 import { TransportAround } from "./around.js";
 import type { ConflictQuery, EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
 

@@ -15,7 +15,7 @@ import type {
   WatchQuery,
 } from "@kvorum/core/client";
 import type { RangeOptions } from "../buckets/options.js";
-import type { ItemKey, Key } from "../key.js";
+import type { ItemKey, Key } from "../base/key.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -23,8 +23,8 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../request-options.js";
-import type { ReadResult } from "../read-result.js";
+} from "../connection/request-options.js";
+import type { ReadResult } from "../results/read-result.js";
 
 export interface PageQuery {
   /** Maximum number of entries of a page. */

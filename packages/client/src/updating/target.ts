@@ -2,8 +2,8 @@
 import type { PutOptions } from "../buckets/options.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
-import type { Key } from "../key.js";
-import type { WriteResult } from "../request-options.js";
+import type { Key } from "../base/key.js";
+import type { WriteResult } from "../connection/request-options.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
 

@@ -6,7 +6,7 @@
 import { equalBytes } from "@kvorum/core/client";
 import { nextTurn } from "#platform";
 import { ConditionFailedError, ValidationError } from "../errors.js";
-import { hasSort, nameOf } from "../key.js";
+import { hasSort, nameOf } from "../base/key.js";
 import type { Base } from "./target.js";
 import { UpdateBatch } from "./update-batch.js";
 import { sharedBy, type Update } from "./update.js";

@@ -6,7 +6,7 @@ import { accepted, isThenable } from "../buckets/values.js";
 import type { Source } from "../codecs/edits/source.js";
 import { mayReadOtherwise } from "../codecs/merge-aids.js";
 import { KvorumError, type Wait } from "../errors.js";
-import type { Key } from "../key.js";
+import type { Key } from "../base/key.js";
 import { after } from "../waits/after.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
 import { checkResult } from "./result-check.js";

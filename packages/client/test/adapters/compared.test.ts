@@ -12,7 +12,7 @@ import memoryDriver from "unstorage/drivers/memory";
 import { expect, onTestFinished, test, type TestContext } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { Kvorum } from "../../src/kvorum.js";
-import { systemClock } from "../../src/system-clock.js";
+import { systemClock } from "../../src/base/system-clock.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { collect } from "../typed/support.js";
 import { loadKeyv6 } from "./keyv6.js";

@@ -18,7 +18,7 @@ import { unpackAlias } from "../wire/release-0.2/alias-messages.js";
 import { ClientGate } from "./access/client-gate.js";
 import type { Admission } from "./admin/admission.js";
 import type { BucketAdmin } from "./admin/bucket-admin.js";
-import type { DoorReports } from "./admin/door-reports.js";
+import type { DoorReports } from "./admin/api-reports.js";
 import type { RepairAdmin } from "./admin/repair-admin.js";
 import type { RiskReport } from "./admin/risk-report.js";
 import { emptyRingTable, ringTable } from "./admin/views.js";

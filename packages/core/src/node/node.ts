@@ -21,7 +21,7 @@ import { operationTag } from "../wire/operation-tag.js";
 import type { RefusalKind } from "../wire/refusal.js";
 import { WriteNames } from "./access/write-names.js";
 import { composeAdmin, type AdminParts } from "./admin/compose.js";
-import type { DoorReports } from "./admin/door-reports.js";
+import type { DoorReports } from "./admin/api-reports.js";
 import { indexReport } from "./admin/index-report.js";
 import { jobsReport } from "./admin/jobs-report.js";
 import { nodeStats } from "./admin/node-stats.js";

@@ -222,7 +222,7 @@ function underReplicatedOf({ owners, replicas, said }: RiskFacts): RiskView["und
   return { partitions, fewest, partition: worst };
 }
 
-/** Follows the rules of node/consensus/suffrage.ts. A new owner votes while it is filled: the old ones must agree too. */
+/** Follows the rules of node/consensus/voting-rights.ts. A new owner votes while it is filled: the old ones must agree too. */
 function hasMajorities({ owners, voters, said }: RiskFacts): boolean {
   const confirmed = [...said].filter(([, { isUnconfirmed }]) => isUnconfirmed !== true);
   const filling = new Map(confirmed.map(([name, member]) => [name, new Set(member.filling)]));

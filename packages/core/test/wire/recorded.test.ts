@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { FORMAT } from "../../../server/src/data-folder/format-file.js";
+import { FORMAT } from "../../../server/src/storage/data-folder/format-file.js";
 import { Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FrameParser, isSpoken, PROTOCOL_VERSION, RELEASE } from "../../src/wire/frame.js";
 import { allMessages, type Message } from "../../src/wire/messages.js";

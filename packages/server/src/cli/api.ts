@@ -23,13 +23,13 @@ import type {
   RiskView,
   StayView,
 } from "@kvorum/core";
-import type { ExportedVersion } from "../exported-versions.js";
+import type { ExportedVersion } from "../values/exported-versions.js";
 import type { OwnResources } from "../observability/memory-report.js";
 import { problemError } from "./exit.js";
 import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
 import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
-import type { Held } from "../doors/rest/backups/snapshots.js";
+import type { Held } from "../api/rest/backups/snapshots.js";
 import { downloadSnapshot } from "./snapshot-download.js";
 import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type Entry } from "./http/envelope.js";
 import { bucketSegment, keyPath, namesPath, itemOf, query, segment, type Parameters } from "./http/paths.js";

@@ -8,7 +8,7 @@ import { formatAddress, isWildcard, parseAddress } from "../config/address.js";
 import { formatDuration } from "../config/duration.js";
 import { typedPath } from "../config/typed-text.js";
 import type { RunConfig, RunningNode } from "../runtime/running-node.js";
-import { version } from "../version.js";
+import { version } from "../base/version.js";
 import { KvorumApi } from "./api.js";
 import { exitCodes, type ExitCode } from "./exit.js";
 import { ConnectionError } from "./http/connection-error.js";

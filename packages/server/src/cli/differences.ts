@@ -5,7 +5,7 @@
 import { Comparer, isJsonObject, memberOf, printJson, sameJson, withPlainLineEnds } from "@kvorum/core/checks";
 import type { Json, MergeView, Part, PartValue, TextPart } from "@kvorum/core/checks";
 import { diffLines, diffWordsWithSpace } from "diff";
-import { colourOf } from "./inbox/letters.js";
+import { colourOf } from "./conflicts/letters.js";
 import { columnsOf, plural, printable, type Colours } from "./output.js";
 
 export interface View {

@@ -15,7 +15,7 @@ import { CliError } from "./exit.js";
 import { ConnectionError } from "./http/connection-error.js";
 import type { Entry, Envelope, Question } from "./http/envelope.js";
 import type { ReadOptions } from "./http/request-options.js";
-import type { Name } from "./inbox/inbox-api.js";
+import type { Name } from "./conflicts/inbox-api.js";
 import { formatTime, plural, printable } from "./output.js";
 import { keyCommand } from "./resolve-command.js";
 

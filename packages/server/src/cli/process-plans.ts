@@ -6,8 +6,8 @@ import { availableMemory, defaultMemory } from "../config/memory.js";
 import type { ResolvedConfig } from "../config/resolve-config.js";
 import type { NodeConfig } from "../config/node-config.js";
 import { environmentName, settingNames, type SettingName } from "../config/settings.js";
-import { FORMAT_FILE } from "../data-folder/format-file.js";
-import { hasLeft } from "../data-folder/left.js";
+import { FORMAT_FILE } from "../storage/data-folder/format-file.js";
+import { hasLeft } from "../storage/data-folder/left.js";
 import { PORT_MAX, PORTS_PER_NODE, seedsAmong, type ChildNodePlan } from "./child-node.js";
 import { usageError } from "./exit.js";
 

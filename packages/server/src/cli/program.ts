@@ -1,6 +1,6 @@
 /** The command line as a whole: its commands, and the messages for wrong arguments. */
 import { Command, type CommanderError } from "commander";
-import { version } from "../version.js";
+import { version } from "../base/version.js";
 import type { Cli } from "./cli.js";
 import { asTyped, examples } from "./examples.js";
 import { meantCommand, summaries } from "./summaries.js";

@@ -2,7 +2,7 @@
 import { operands, quoted } from "@kvorum/core/checks";
 import type { Envelope } from "./http/envelope.js";
 import type { Cli, ClientOptions } from "./cli.js";
-import type { Name } from "./inbox/inbox-api.js";
+import type { Name } from "./conflicts/inbox-api.js";
 
 /** `way`: an option such as `--pick 1`; empty if the user has not seen the versions yet. */
 export function resolveCommand(

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { typedPath } from "../config/typed-text.js";
-import { ADMIN_TOKEN_FILE } from "../data-folder/member-key.js";
+import { ADMIN_TOKEN_FILE } from "../storage/data-folder/member-key.js";
 import { failedError, messageOf } from "./exit.js";
 import type { Io } from "./io.js";
 

@@ -2,9 +2,9 @@
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@kvorum/core";
-import { hasLeft } from "../data-folder/left.js";
-import { keepOwner } from "../data-folder/owner.js";
-import { PRIVATE_FILE } from "../data-folder/private.js";
+import { hasLeft } from "../storage/data-folder/left.js";
+import { keepOwner } from "../storage/data-folder/owner.js";
+import { PRIVATE_FILE } from "../storage/data-folder/private.js";
 import { ChildNode, isForGood, nodeFailed } from "./child-node.js";
 import type { Cli } from "./cli.js";
 import { exitCodes, type ExitCode } from "./exit.js";

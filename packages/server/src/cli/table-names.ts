@@ -1,12 +1,12 @@
 /** People know a table and its items by other names than those under which they are stored. */
 import { notOrderedText } from "@kvorum/core/checks";
-import { isName } from "../dynamodb/limits.js";
+import { isName } from "../dynamodb/model/limits.js";
 import type { KvorumApi } from "./api.js";
 import type { Cli } from "./cli.js";
 import { CliError, exitCodes, usageError, type ExitCode } from "./exit.js";
 import { query, segment } from "./http/paths.js";
 import { expect, jsonOf } from "./http/replies.js";
-import type { Name } from "./inbox/inbox-api.js";
+import type { Name } from "./conflicts/inbox-api.js";
 
 /** The names that the user wrote. */
 export function readableName(name: Name): Name {

@@ -4,7 +4,7 @@
  */
 import { writeSync } from "node:fs";
 import { onBrokenInvariant, type InvariantError } from "@kvorum/core";
-import { version } from "../version.js";
+import { version } from "../base/version.js";
 
 const EXIT_CODE = 1;
 const STDERR = 2;

@@ -14,7 +14,7 @@ import {
   type Primitives,
   type TokenRecord,
 } from "@kvorum/core";
-import { ADMIN_TOKEN_FILE, writeSecret } from "../data-folder/member-key.js";
+import { ADMIN_TOKEN_FILE, writeSecret } from "../storage/data-folder/member-key.js";
 import { StorageError } from "./storage-error.js";
 
 export interface FirstTokensOptions {

@@ -3,7 +3,7 @@
  * event loop has time for the result of the first.
  */
 import { Worker } from "node:worker_threads";
-import { NO_SUCH_PATH, type Pinned } from "../data-folder/pinned.js";
+import { NO_SUCH_PATH, type Pinned } from "./data-folder/pinned.js";
 
 /** Tools and short-lived stores write less often than this, and so they start no thread. */
 const START_AFTER_COMMITS = 32;

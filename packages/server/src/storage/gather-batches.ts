@@ -9,7 +9,7 @@
 import { setImmediate } from "node:timers";
 import { wakeAfter } from "@kvorum/client/internal";
 import type { LogOptions } from "@kvorum/store";
-import { watchUtilization } from "../utilization.js";
+import { watchUtilization } from "../base/utilization.js";
 
 const GATHER_MS = 3;
 /** The utilization above which a process counts as busy. */

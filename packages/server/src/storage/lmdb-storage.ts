@@ -21,9 +21,9 @@ import {
 } from "@kvorum/core";
 import type { RangeOptions, RootDatabase } from "lmdb";
 import { Group, type KeyedWrite, PAGE_BYTES, writesBetween } from "./group.js";
-import { hasMoved, pin, type Pinned } from "../data-folder/pinned.js";
-import { keepOwner, makePrivateFolder } from "../data-folder/owner.js";
-import { syncFolder } from "../data-folder/sync-folder.js";
+import { hasMoved, pin, type Pinned } from "./data-folder/pinned.js";
+import { keepOwner, makePrivateFolder } from "./data-folder/owner.js";
+import { syncFolder } from "./data-folder/sync-folder.js";
 import { causeOf, lacksSpace } from "./disk-errors.js";
 import {
   after,

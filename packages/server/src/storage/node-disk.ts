@@ -5,10 +5,10 @@
 import * as fs from "node:fs";
 import { basename, join } from "node:path";
 import { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "@kvorum/store";
-import { lockFile } from "../data-folder/kernel-lock.js";
-import { keepOwner, ownerFor, type Owner } from "../data-folder/owner.js";
-import { checkMoved, pin } from "../data-folder/pinned.js";
-import { PRIVATE_FILE } from "../data-folder/private.js";
+import { lockFile } from "./data-folder/kernel-lock.js";
+import { keepOwner, ownerFor, type Owner } from "./data-folder/owner.js";
+import { checkMoved, pin } from "./data-folder/pinned.js";
+import { PRIVATE_FILE } from "./data-folder/private.js";
 import { CommitThread } from "./commit-thread.js";
 
 /** Without an error, Node.js passes null to the callback, and Deno undefined. */

@@ -5,8 +5,8 @@ import { dirname } from "node:path";
 import { setImmediate, setTimeout } from "node:timers";
 import { ampleMemory, limits, type Primitives } from "@kvorum/core";
 import { openLog, run, type LogOptions, type LogStorage, type OpenLog, type Pace } from "@kvorum/store";
-import { makePrivateFolder } from "../data-folder/owner.js";
-import { syncFolder } from "../data-folder/sync-folder.js";
+import { makePrivateFolder } from "./data-folder/owner.js";
+import { syncFolder } from "./data-folder/sync-folder.js";
 import { gatherBatches } from "./gather-batches.js";
 import { NodeDisk } from "./node-disk.js";
 

@@ -6,7 +6,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { packageFolder } from "../package-folder.js";
+import { packageFolder } from "../base/package-folder.js";
 
 const program = fileURLToPath(new URL("bin/kvorum.js", packageFolder));
 const WORDS_KEPT = 20;

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ConnectOptions, Kvorum } from "@kvorum/client";
 import { TOKEN_BYTES, tokenText } from "@kvorum/core/client";
-import { ADMIN_TOKEN_FILE } from "../data-folder/member-key.js";
+import { ADMIN_TOKEN_FILE } from "../storage/data-folder/member-key.js";
 import { ClusterNode } from "./cluster-node.js";
 
 export interface StartClusterOptions {

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { inspect } from "node:util";
 import { Worker } from "node:worker_threads";
-import { packageFolder } from "../package-folder.js";
+import { packageFolder } from "../base/package-folder.js";
 
 export interface StartDynamoDBOptions {
   /** On 127.0.0.1 (default: a free one). */

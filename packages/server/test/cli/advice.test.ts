@@ -1,7 +1,7 @@
 /** What a refusal advises is read by a shell and run, on a real node. Then the refused command must succeed. */
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { useDoors } from "../dynamodb/door.js";
+import { useDoors } from "../dynamodb/served.js";
 import { runCli } from "./run-cli.js";
 
 const doors = useDoors();

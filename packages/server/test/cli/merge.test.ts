@@ -7,7 +7,7 @@ import { Kvorum, stackOver } from "../../../client/src/kvorum.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { NodeTransport } from "../../../client/src/transports/node-transport.js";
 import type { Envelope } from "../../src/cli/http/envelope.js";
-import { openDoor, type Harness } from "../http/harness.js";
+import { openDoor, type Harness } from "../api/rest/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
 
 let door: Harness;

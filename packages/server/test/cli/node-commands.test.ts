@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { RunningNode } from "../../src/runtime/running-node.js";
 import type { NodeConfig } from "../../src/config/node-config.js";
 import { ConfigError } from "../../src/config/config-error.js";
-import { DataFolderError } from "../../src/data-folder/errors.js";
+import { DataFolderError } from "../../src/storage/data-folder/errors.js";
 import { StorageError } from "../../src/runtime/storage-error.js";
 import { nodesOf, plansOf } from "../../src/cli/commands/dev.js";
 import { CliProcess, runCli } from "./run-cli.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
-import { openDoor, type Harness } from "../http/harness.js";
+import { openDoor, type Harness } from "../api/rest/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
 
 let door: Harness;

@@ -1,6 +1,6 @@
 /** `kvorum transaction` with files as people save them, on a real node. */
 import { expect, test } from "vitest";
-import { useDoors } from "../dynamodb/door.js";
+import { useDoors } from "../dynamodb/served.js";
 import { runCli } from "./run-cli.js";
 
 const doors = useDoors();

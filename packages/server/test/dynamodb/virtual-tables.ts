@@ -2,13 +2,13 @@
 import { ampleMemory, tableBucket, type Clock, type NodeSettings, type Outcome } from "@kvorum/core";
 import { TestCluster } from "../../../core/test/node/cluster.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
-import { ITEM_RULES } from "../../src/dynamodb/items/merging.js";
-import type { Table } from "../../src/dynamodb/table.js";
-import { ReadRoom } from "../../src/http/reading.js";
-import { NodeFailure } from "../../src/node-failure.js";
-import { Catalogue, encodeTable } from "../../src/tables/catalogue.js";
-import { tableHooks } from "../../src/tables/hooks.js";
-import { type Answer, ask, type Attempt, HELD_MS } from "../../src/testing/virtual-door.js";
+import { ITEM_RULES } from "../../src/dynamodb/model/items/merging.js";
+import type { Table } from "../../src/dynamodb/model/table.js";
+import { ReadRoom } from "../../src/network/http/reading.js";
+import { NodeFailure } from "../../src/base/node-failure.js";
+import { Catalogue, encodeTable } from "../../src/dynamodb/catalog/catalog.js";
+import { tableHooks } from "../../src/dynamodb/catalog/hooks.js";
+import { type Answer, ask, type Attempt, HELD_MS } from "../../src/testing/virtual-api.js";
 
 export type { Answer };
 

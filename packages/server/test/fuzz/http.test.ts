@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { openDoor, type Harness } from "../http/harness.js";
+import { openDoor, type Harness } from "../api/rest/harness.js";
 import { fuzz } from "./fuzz.js";
 
 let harness: Harness;

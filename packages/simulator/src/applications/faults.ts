@@ -1,6 +1,6 @@
 /** The faults that every acknowledged write must survive: long cuts, orderly stops, kills, a join and a leave. */
 import type { Rng } from "@kvorum/core";
-import { sleep, until, type Errand } from "../workload/errands.js";
+import { sleep, until, type Errand } from "../workload/routines.js";
 import type { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";
 import type { Cut } from "./oracle/evidence.js";

@@ -4,7 +4,7 @@ import { Rng } from "@kvorum/core";
 import type { RunSummary } from "../run/result.js";
 import type { RunOptions } from "../run/runner.js";
 import { healSites } from "../sites/check/end.js";
-import { until, type Errand } from "../workload/errands.js";
+import { until, type Errand } from "../workload/routines.js";
 import { LinkOperator } from "../sites/link-operator.js";
 import { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";

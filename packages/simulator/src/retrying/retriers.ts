@@ -4,7 +4,7 @@ import type { Retried } from "../run/config.js";
 import { documents } from "./documents/workload.js";
 import { keys } from "./keys/workload.js";
 import { type RetryingWorkload, sleep, type Stage, Unanswered } from "./stage.js";
-import type { Doors } from "./tables/doors.js";
+import type { Doors } from "./tables/apis.js";
 import { Sdk } from "./tables/sdk.js";
 import { availableTable, consistentTable, tableChanges } from "./tables/workloads.js";
 

@@ -13,7 +13,7 @@ import { awaitNoStatesInFlight } from "../check/quiet.js";
 import { continuations, Retriers } from "../retrying/retriers.js";
 import { seeded } from "../retrying/seeded.js";
 import type { Stage } from "../retrying/stage.js";
-import { Doors } from "../retrying/tables/doors.js";
+import { Doors } from "../retrying/tables/apis.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";

@@ -4,7 +4,7 @@ import { DiskStorage } from "../world/disk-storage.js";
 import type { DiskCopy } from "../world/disk.js";
 import { Process } from "../world/process.js";
 import { REQUEST_MS } from "./client.js";
-import { answerOf, sleep, until, type Errand } from "../workload/errands.js";
+import { answerOf, sleep, until, type Errand } from "../workload/routines.js";
 import type { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";
 

@@ -3,7 +3,7 @@ import { decodeState, EMPTY_STATE, KVORUM_PATCH_TYPE, Reader, valued } from "@kv
 import type { GetCommand, Message, PutCommand, Rng, Sibling } from "@kvorum/core";
 import { idOfName, prefixOf, type LinkedBucket } from "./buckets.js";
 import { carries } from "./check/narrowing.js";
-import { answerOf, type Errand } from "../workload/errands.js";
+import { answerOf, type Errand } from "../workload/routines.js";
 import { described, tagIn, type SiteWrite } from "./ledger.js";
 import type { LinkedWorld } from "./linked-world.js";
 import { amountOf, paperOf } from "./papers.js";

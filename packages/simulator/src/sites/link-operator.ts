@@ -1,7 +1,7 @@
 /** Makes and mends links as the guide says, and repeats each command until it succeeds. */
 import { tokenText, type Node, type Reply } from "@kvorum/core";
 import { linkedBuckets, type LinkedBucket } from "./buckets.js";
-import { until, type Errand } from "../workload/errands.js";
+import { until, type Errand } from "../workload/routines.js";
 import type { Line } from "./line.js";
 import type { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";

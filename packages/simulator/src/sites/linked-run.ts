@@ -10,7 +10,7 @@ import { healSites, judgeSites, linkProblems } from "./check/end.js";
 import { SiteFinds } from "./check/finds.js";
 import { REFUSED, SiteClient } from "./client.js";
 import { drawLinkedConfig, STEPS, type LinkedConfig, type SiteConfig } from "./config.js";
-import { sleep, until, type Errand } from "../workload/errands.js";
+import { sleep, until, type Errand } from "../workload/routines.js";
 import { LinkOperator } from "./link-operator.js";
 import { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";

@@ -10,7 +10,7 @@ import { nameOfId } from "./buckets.js";
 import { DiskWatch } from "./check/disk-watch.js";
 import { watchOffers } from "./check/narrowing.js";
 import { watchStatus } from "./check/status.js";
-import { begin, type Errand } from "../workload/errands.js";
+import { begin, type Errand } from "../workload/routines.js";
 import { Ledger } from "./ledger.js";
 import { Line } from "./line.js";
 import { Site } from "./site.js";

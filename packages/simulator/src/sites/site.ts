@@ -4,7 +4,7 @@ import type { KeyState, LinkView, LocalRecord, Node, Outcome, RecordKey, Reply }
 import type { Plant } from "../world/plants.js";
 import { SimulatedWorld, type WorldOptions } from "../world/simulated-world.js";
 import { idOfName, nameOfId } from "./buckets.js";
-import { sleep, until, type Errand } from "../workload/errands.js";
+import { sleep, until, type Errand } from "../workload/routines.js";
 
 export interface Copy extends LocalRecord {
   readonly key: string;

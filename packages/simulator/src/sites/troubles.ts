@@ -2,7 +2,7 @@
 import type { Rng } from "@kvorum/core";
 import { backUp, goBack, type Backup } from "./backups.js";
 import type { LinkedConfig } from "./config.js";
-import { answerOf, sleep, type Errand } from "../workload/errands.js";
+import { answerOf, sleep, type Errand } from "../workload/routines.js";
 import type { Line } from "./line.js";
 import type { LinkOperator } from "./link-operator.js";
 import type { Site } from "./site.js";

@@ -8,7 +8,7 @@ import {
   networkContract,
   type NetworkWorld,
   type TestEndpoint,
-} from "../../../server/test/transport/contract.js";
+} from "../../../server/test/network/tcp/contract.js";
 import { RunDigest } from "../../src/digest.js";
 import { Endpoint } from "../../src/world/endpoint.js";
 import { SimNetwork } from "../../src/world/network.js";

@@ -1,5 +1,5 @@
 /** Notes where each object of a decoded value came from, so that a write recognises it after the program has modified or moved it. */
-import { isBytes } from "../../is-bytes.js";
+import { isBytes } from "../../base/is-bytes.js";
 import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./trees.js";
 
 /** One call of `decode`. */

@@ -1,6 +1,6 @@
 /** Compares and walks the values of programs, which may hold more than JSON does. */
 import { base64url, inFull } from "#platform";
-import { isBytes } from "../../is-bytes.js";
+import { isBytes } from "../../base/is-bytes.js";
 
 export type Fields = Readonly<Record<string, unknown>>;
 export type Path = readonly (string | number)[];

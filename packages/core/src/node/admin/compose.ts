@@ -10,7 +10,7 @@ import { BucketAdmin, type BucketAdminOptions } from "./bucket-admin.js";
 import { Collections, type CollectionsOptions } from "./collections.js";
 import { Confirmations, type ConfirmationsOptions } from "./confirmations.js";
 import { DeletionExpiry } from "./deletion-expiry.js";
-import { DoorReports, type DoorReportsOptions } from "./door-reports.js";
+import { DoorReports, type DoorReportsOptions } from "./api-reports.js";
 import { Explainer, type ExplainerOptions } from "./explainer.js";
 import { LinkAdmin, type LinkAdminOptions } from "./link-admin.js";
 import { LinkAdoption } from "./link-adoption.js";

@@ -6,7 +6,7 @@ import type { IndexView } from "../api/bucket-indexes.js";
 import { peerIdOf, type IndexReads } from "../api/ranges.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { allNames, type Members } from "./ask-members.js";
-import { INDEXES_TOPIC, type DoorReports } from "./door-reports.js";
+import { INDEXES_TOPIC, type DoorReports } from "./api-reports.js";
 
 export interface IndexReportOptions extends Members {
   readonly configuredIndexes: Pick<ConfiguredIndexes, "named">;

@@ -5,7 +5,7 @@ import type { JobsView, JobView, MemberJobs } from "../api/jobs.js";
 import type { Jobs } from "../jobs.js";
 import { allNames, askMembers, reachable, type Members } from "./ask-members.js";
 
-/** The jobs travel as a report in JSON (door-reports.ts). A member of 0.3 knows that message, and answers it with an empty report. */
+/** The jobs travel as a report in JSON (api-reports.ts). A member of 0.3 knows that message, and answers it with an empty report. */
 export const JOBS_TOPIC = "jobs";
 
 export function* jobsReport(members: Members & { readonly jobs: Jobs }, timeoutMs: number): Task<Outcome<JobsView>> {

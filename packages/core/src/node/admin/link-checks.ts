@@ -24,7 +24,7 @@ import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { FULLNESS_MAX, hasKeys } from "./bucket-admin.js";
-import { DEAD_TOPIC, type DoorReports } from "./door-reports.js";
+import { DEAD_TOPIC, type DoorReports } from "./api-reports.js";
 
 export interface LinkChecksOptions {
   readonly environment: Environment;

@@ -33,7 +33,7 @@ import type { Gathered } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
 import { askMembers, reachable, type Members } from "./ask-members.js";
 import type { Collections } from "./collections.js";
-import type { DoorReports } from "./door-reports.js";
+import type { DoorReports } from "./api-reports.js";
 import type { Overview } from "./overview.js";
 import type { Strays } from "./strays.js";
 

@@ -11,7 +11,7 @@ import { compareAge, type Sibling } from "../../versions/sibling.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { PastVersion, Reply, ValueHistory } from "../api/api.js";
 import type { Placements } from "../membership/placements.js";
-import { PAST_KINDS, pastQuestion, type PastKind } from "../replica/past-question.js";
+import { PAST_KINDS, pastQuestion, type PastKind } from "../replica/history-request.js";
 import type { States } from "../replica/states.js";
 import type { ReplicaService } from "../requests/replica-service.js";
 import { askMembers, reachable, type Members } from "./ask-members.js";

@@ -13,7 +13,7 @@ import { cutInLane, dueIn, lanes } from "../../ordering/due-entries.js";
 import { ALL_PENDING, idInPending } from "../../ordering/open-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { HASH_MAX, type StoredRecord } from "../../ports/storage.js";
-import type { EntryCheck } from "../due/entry-check.js";
+import type { EntryCheck } from "../expiry/entry-check.js";
 import { treeDigest } from "../replica/index-entry.js";
 import { Pacing } from "../replica/pacing.js";
 import { IndexCheck, type IndexCheckOptions } from "./index-check.js";

@@ -6,7 +6,7 @@ import type { Repair } from "../anti-entropy/compose.js";
 import type { Boot } from "../boot/boot.js";
 import type { Ticks } from "../boot/ticks.js";
 import type { Registers } from "../consensus/registers.js";
-import type { EntryCount } from "../due/entry-count.js";
+import type { EntryCount } from "../expiry/entry-count.js";
 import type { LinkLosses } from "../links/link-losses.js";
 import type { Placements } from "../membership/placements.js";
 import type { Streams } from "../streams/streams.js";

@@ -7,7 +7,7 @@ import { Intake } from "../requests/intake.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
 import { SilentOwners } from "../requests/silent-owners.js";
-import { OwnersAtRest } from "../fast-path/owners-at-rest.js";
+import { OwnersAtRest } from "../fast-path/stable-owners.js";
 import { FastWrites } from "../fast-path/fast-writes.js";
 import { sharedStores } from "../fast-path/shared-stores.js";
 import { hasFastPath } from "../api/injected-bugs.js";

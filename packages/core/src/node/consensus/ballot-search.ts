@@ -21,7 +21,7 @@ import type { NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
 import { PATIENCE_MS, type Heard, type Owners } from "./owners.js";
 import type { Job } from "./job.js";
-import { ownSetback, setbackOf, type Setback } from "./setback.js";
+import { ownSetback, setbackOf, type Setback } from "./retry-reason.js";
 import type { Tenure } from "./terms.js";
 
 export interface BallotSearchOptions {

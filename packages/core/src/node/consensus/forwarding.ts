@@ -20,7 +20,7 @@ import type { Job } from "./job.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Pace } from "./pace.js";
 import type { Proposer } from "./proposer.js";
-import { ownSetback, TOO_LATE, type Setback } from "./setback.js";
+import { ownSetback, TOO_LATE, type Setback } from "./retry-reason.js";
 import type { Stalls } from "./stalls.js";
 
 export interface ForwardingOptions {

@@ -1,7 +1,7 @@
 /** An attempt in a key's queue at the proposer. */
 import type { Answer } from "../../consensus/operation.js";
 import type { Attempt } from "../../consensus/retries.js";
-import type { Setback } from "./setback.js";
+import type { Setback } from "./retry-reason.js";
 import type { Traceable } from "./tracing.js";
 
 export interface Job extends Attempt, Traceable {

@@ -3,7 +3,7 @@ import { fail, ok, type Failure } from "../../base/failure.js";
 import type { Answer, Seen } from "../../consensus/operation.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
-import type { Errand } from "./errand.js";
+import type { Errand } from "./pending-operation.js";
 import type { Registers } from "./registers.js";
 
 export type Done = Extract<Answer, { kind: "done" }>;

@@ -8,9 +8,9 @@ import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import { Canvass } from "./canvass.js";
+import { Canvass } from "./vote-count.js";
 import { PATIENCE_MS, SILENT, type Heard, type Owners } from "./owners.js";
-import { ownSetback, type Setback } from "./setback.js";
+import { ownSetback, type Setback } from "./retry-reason.js";
 import type { Tenure, Terms } from "./terms.js";
 import { traced, type Traceable } from "./tracing.js";
 

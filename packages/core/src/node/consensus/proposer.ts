@@ -27,7 +27,7 @@ import type { Outboxes, TimeBounds } from "./api.js";
 import type { BallotSearch } from "./ballot-search.js";
 import type { Job } from "./job.js";
 import type { Phases } from "./phases.js";
-import { BUCKET_DELETED, ownSetback, type Setback } from "./setback.js";
+import { BUCKET_DELETED, ownSetback, type Setback } from "./retry-reason.js";
 import { Tenure, type Terms } from "./terms.js";
 
 export interface ProposerOptions {

@@ -17,7 +17,7 @@ import { Acceptor, type AcceptorOptions } from "./acceptor.js";
 import { Answers } from "./answers.js";
 import type { Intents, Outboxes, RegisterAccess } from "./api.js";
 import { BallotSearch, type BallotSearchOptions } from "./ballot-search.js";
-import { Errand, type ErrandParts } from "./errand.js";
+import { Errand, type ErrandParts } from "./pending-operation.js";
 import { Forwarding, type ForwardingOptions } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
 import { Owners, type OwnersOptions } from "./owners.js";

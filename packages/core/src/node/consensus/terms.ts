@@ -17,12 +17,12 @@ import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Suffrage } from "./api.js";
-import { Canvass } from "./canvass.js";
+import { Canvass } from "./vote-count.js";
 import type { KnownProposers } from "./known-proposers.js";
 import { SILENT, type Heard, type Owners } from "./owners.js";
 import type { Pace } from "./pace.js";
 import type { Promises } from "./promises.js";
-import { ownSetback, type Setback } from "./setback.js";
+import { ownSetback, type Setback } from "./retry-reason.js";
 
 export interface TermsOptions {
   readonly environment: Environment;

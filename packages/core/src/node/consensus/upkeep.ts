@@ -12,7 +12,7 @@ import { openIn, openKinds, openSpan } from "../../ordering/open-entries.js";
 import { entryText, spaces } from "../../ordering/spaces.js";
 import { spanAt } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
-import type { EntryCheck } from "../due/entry-check.js";
+import type { EntryCheck } from "../expiry/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";

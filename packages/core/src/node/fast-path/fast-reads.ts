@@ -16,10 +16,10 @@ import type { Replica } from "../replica/replica.js";
 import type { Copy } from "../replica/states.js";
 import type { Calls } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import type { OwnersAtRest } from "./owners-at-rest.js";
+import type { OwnersAtRest } from "./stable-owners.js";
 import { SharedCalls, type Asker, type OtherOwner, type SharedCall } from "../rpc/shared-calls.js";
 import type { SharedService } from "./shared-service.js";
-import { tellCalls } from "./told-calls.js";
+import { tellCalls } from "./traced-calls.js";
 
 /** The state on which the owners agree. `merged` is undefined if none has the key. */
 export interface Agreed {

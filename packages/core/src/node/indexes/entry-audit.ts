@@ -6,7 +6,7 @@ import { idPrefixOf } from "../../base/key-id.js";
 import { sleep, type Task } from "../../base/task.js";
 import { nameAt } from "../../ordering/index-positions.js";
 import { concat } from "../../ordering/span.js";
-import type { EntryCheck } from "../due/entry-check.js";
+import type { EntryCheck } from "../expiry/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Jobs } from "../jobs.js";
 import type { Placements } from "../membership/placements.js";

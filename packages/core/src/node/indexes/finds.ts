@@ -12,7 +12,7 @@ import { peerIdOf, type IndexQuery, type ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
-import { denial } from "../requests/denials.js";
+import { denial } from "../requests/unconfirmed-refusals.js";
 import type { Indexes } from "./indexes.js";
 
 export interface FindsParts extends PageIntakeParts {

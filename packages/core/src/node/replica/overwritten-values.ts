@@ -12,7 +12,7 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { wait, type Task } from "../../base/task.js";
-import { lastExpiry } from "../../deciding/write-back.js";
+import { lastExpiry } from "../../resolution/write-back.js";
 import { FIND_DISCARDS } from "../../merging/write/discards.js";
 import type { MergeVersion } from "../../merging/types.js";
 import { HASH_MAX, type IndexEntry, type RecordWrite, type Storage, type StoredRecord } from "../../ports/storage.js";
@@ -27,7 +27,7 @@ import type { Placements } from "../membership/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Displacement } from "./held.js";
 import { Pacing } from "./pacing.js";
-import { checkOf, type PastKind, type PastOf } from "./past-question.js";
+import { checkOf, type PastKind, type PastOf } from "./history-request.js";
 import type { States } from "./states.js";
 
 export interface OverwrittenOptions {

@@ -1,6 +1,6 @@
 /**
  * The numbers of keys on this node, by partition and bucket. Records and tombstones are counted in the store's index
- * (key-count.ts), expired keys and conflicts in the order (due/entry-count.ts). Each write updates both.
+ * (key-count.ts), expired keys and conflicts in the order (expiry/entry-count.ts). Each write updates both.
  */
 import type { Primitives } from "../../base/primitives.js";
 import { high32 } from "../../base/bytes.js";

@@ -16,7 +16,7 @@ import type { Reply } from "../api/api.js";
 import type { VersionsRead } from "../api/functions.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
-import { denial } from "./denials.js";
+import { denial } from "./unconfirmed-refusals.js";
 import { DocumentTurns } from "./document-turns.js";
 import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";

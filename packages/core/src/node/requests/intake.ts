@@ -18,7 +18,7 @@ import type { Placements } from "../membership/placements.js";
 import { HAS_LEFT } from "../membership/refusals.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
 import type { Budget } from "../rpc/budget.js";
-import { isDenial } from "./denials.js";
+import { isDenial } from "./unconfirmed-refusals.js";
 import { InFlight } from "./in-flight.js";
 import type { RequestLog } from "./request-log.js";
 

@@ -5,7 +5,7 @@ import { isTableBucket, notOrderedText, quote, SYSTEM_BUCKET } from "../../base/
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { WriteCheckParts } from "./collaborators.js";
-import { denial } from "./denials.js";
+import { denial } from "./unconfirmed-refusals.js";
 
 /** The node's own requests are not checked. Nor is one that another member has checked and forwarded, unless this node knows more. */
 export function kindRefusal(

@@ -11,7 +11,7 @@ import { ConflictVerdicts } from "./conflict-verdicts.js";
 import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
-import { pastAskedBy } from "../replica/past-question.js";
+import { pastAskedBy } from "../replica/history-request.js";
 
 type Answer = (message: Message) => void;
 

@@ -11,7 +11,7 @@ import type { DeadRecord } from "../../replication/reaping.js";
 import type { LocalRecord } from "../../replication/record.js";
 import { newestStamp, type ConflictMode } from "../../versions/key-state.js";
 import { possibleRetries } from "../../versions/reapable.js";
-import type { EntryCheck } from "../due/entry-check.js";
+import type { EntryCheck } from "../expiry/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";

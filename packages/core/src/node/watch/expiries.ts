@@ -4,7 +4,7 @@ import type { Scope } from "../../base/scope.js";
 import { dueIn, idInDue, isEmptyingLane } from "../../ordering/due-entries.js";
 import { spaces } from "../../ordering/spaces.js";
 import { concat, spanUnder } from "../../ordering/span.js";
-import { ExpiryCursor, type CursorParts } from "../due/expiry-cursor.js";
+import { ExpiryCursor, type CursorParts } from "../expiry/expiry-cursor.js";
 import type { Environment } from "../environment.js";
 
 export interface ExpiriesOptions extends CursorParts {

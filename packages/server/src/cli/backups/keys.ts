@@ -2,8 +2,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
-import { PRIVATE_FILE } from "../../data-folder/private.js";
-import { drawKeys, parseIdentities } from "../../tools/backups/age/age-keys.js";
+import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
+import { drawKeys, parseIdentities } from "../../backups/cluster/age/age-keys.js";
 
 /** Writes a new secret key to a file that must not exist. Returns the public one. */
 export async function makeKey(path: string): Promise<string> {

@@ -1,9 +1,9 @@
 /** `kvorum backups`: what is in a place, and how much of it can be restored. */
-import { bytesOf, listBackups } from "../../tools/backups/catalogue.js";
-import { lackOf } from "../../tools/backups/choose.js";
-import { isGood } from "../../tools/backups/coverage.js";
-import { Place, type Judged } from "../../tools/backups/place.js";
-import { openStore } from "../../tools/backups/open-store.js";
+import { bytesOf, listBackups } from "../../backups/cluster/catalog.js";
+import { lackOf } from "../../backups/cluster/choose.js";
+import { isGood } from "../../backups/cluster/coverage.js";
+import { Place, type Judged } from "../../backups/cluster/place.js";
+import { openStore } from "../../backups/cluster/open-store.js";
 import type { Cli } from "../cli.js";
 import { exitCodes } from "../exit.js";
 import { formatBytes, printable } from "../output.js";

@@ -4,8 +4,8 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { FORMAT_FILE } from "../../data-folder/format-file.js";
-import { checkFolder, type FolderReport } from "../../tools/check-folder.js";
+import { FORMAT_FILE } from "../../storage/data-folder/format-file.js";
+import { checkFolder, type FolderReport } from "../../storage/offline/check-folder.js";
 import type { Cli } from "../cli.js";
 import { usageError } from "../exit.js";
 import { printable } from "../output.js";

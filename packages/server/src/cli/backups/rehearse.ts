@@ -3,12 +3,12 @@
  * what they have. So a backup is known to come back before it is needed.
  */
 import type { RestoredToken } from "@kvorum/core";
-import { bytesOf } from "../../tools/backups/catalogue.js";
-import { verdictOf } from "../../tools/backups/choose.js";
-import { isGood } from "../../tools/backups/coverage.js";
-import { checkFolder } from "../../tools/check-folder.js";
+import { bytesOf } from "../../backups/cluster/catalog.js";
+import { verdictOf } from "../../backups/cluster/choose.js";
+import { isGood } from "../../backups/cluster/coverage.js";
+import { checkFolder } from "../../storage/offline/check-folder.js";
 import type { KvorumApi } from "../api.js";
-import { allKeys } from "../bulk/all-keys.js";
+import { allKeys } from "../import-export/all-keys.js";
 import type { Cli } from "../cli.js";
 import { exitCodes } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";

@@ -1,15 +1,15 @@
 /** Finds the backup that `kvorum restore --from` shall restore, and restores it. */
 import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
-import { bytesOf, type Backup } from "../../tools/backups/catalogue.js";
-import { findBackup, verdictOf, type Found, type Wish } from "../../tools/backups/choose.js";
-import { isGood } from "../../tools/backups/coverage.js";
-import { Place, type Judged } from "../../tools/backups/place.js";
-import { restoreBackup, type RestoreBackupOptions } from "../../tools/backups/restore-backup.js";
-import { openStore } from "../../tools/backups/open-store.js";
-import type { BackupStore } from "../../tools/backups/store.js";
-import type { Restored } from "../../tools/restore-folder.js";
-import { progressBar } from "../bulk/progress.js";
+import { bytesOf, type Backup } from "../../backups/cluster/catalog.js";
+import { findBackup, verdictOf, type Found, type Wish } from "../../backups/cluster/choose.js";
+import { isGood } from "../../backups/cluster/coverage.js";
+import { Place, type Judged } from "../../backups/cluster/place.js";
+import { restoreBackup, type RestoreBackupOptions } from "../../backups/cluster/restore-backup.js";
+import { openStore } from "../../backups/cluster/open-store.js";
+import type { BackupStore } from "../../backups/cluster/store.js";
+import type { Restored } from "../../backups/node/restore-folder.js";
+import { progressBar } from "../import-export/progress.js";
 import type { Cli } from "../cli.js";
 import { exitCodes, usageError } from "../exit.js";
 import { formatBytes, printable } from "../output.js";

@@ -1,14 +1,14 @@
 /** `kvorum backup` of a whole cluster: once, or at intervals until it is told to stop. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseRecipient } from "../../tools/backups/age/age-keys.js";
-import { bytesOf, filesOf } from "../../tools/backups/catalogue.js";
-import { lackOf } from "../../tools/backups/choose.js";
-import { ExpiredKeysError } from "../../tools/backups/place-errors.js";
-import { Place } from "../../tools/backups/place.js";
-import { pruneBackups, prunes, type Retention } from "../../tools/backups/prune.js";
-import { openStore } from "../../tools/backups/open-store.js";
-import type { BackupStore } from "../../tools/backups/store.js";
-import { MissedMomentError, NoBackupError, takeBackup, type TakenBackup } from "../../tools/backups/take-backup.js";
+import { parseRecipient } from "../../backups/cluster/age/age-keys.js";
+import { bytesOf, filesOf } from "../../backups/cluster/catalog.js";
+import { lackOf } from "../../backups/cluster/choose.js";
+import { ExpiredKeysError } from "../../backups/cluster/place-errors.js";
+import { Place } from "../../backups/cluster/place.js";
+import { pruneBackups, prunes, type Retention } from "../../backups/cluster/prune.js";
+import { openStore } from "../../backups/cluster/open-store.js";
+import type { BackupStore } from "../../backups/cluster/store.js";
+import { MissedMomentError, NoBackupError, takeBackup, type TakenBackup } from "../../backups/cluster/take-backup.js";
 import type { Cli, ClientOptions } from "../cli.js";
 import { exitCodes, messageOf, type ExitCode } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";

@@ -5,10 +5,10 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, CutView, MemberView } from "@kvorum/core";
-import type { Held } from "../../doors/rest/backups/snapshots.js";
-import { partitionGroups } from "../../tools/backups/coverage.js";
-import type { Resume } from "../../tools/backups/pause.js";
-import type { BackupOptions, BackupSource } from "../../tools/backups/take-backup.js";
+import type { Held } from "../../api/rest/backups/snapshots.js";
+import { partitionGroups } from "../../backups/cluster/coverage.js";
+import type { Resume } from "../../backups/cluster/pause.js";
+import type { BackupOptions, BackupSource } from "../../backups/cluster/take-backup.js";
 import { KvorumApi } from "../api.js";
 import { CliError, messageOf } from "../exit.js";
 

@@ -1,7 +1,7 @@
 /** The time that `restore --at` names. Each time that a command prints can be pasted there, in any time zone (I964). */
 import { ConfigError } from "../../config/config-error.js";
-import { timeOf } from "../../tools/backups/catalogue.js";
-import type { Wish } from "../../tools/backups/choose.js";
+import { timeOf } from "../../backups/cluster/catalog.js";
+import type { Wish } from "../../backups/cluster/choose.js";
 import type { Cli } from "../cli.js";
 import { printable } from "../output.js";
 

@@ -1,8 +1,8 @@
 /** Tells the operator which tokens a restore brings back (I1175). */
 import { join } from "node:path";
 import { restoredTokens, type RestoredToken } from "@kvorum/core";
-import { createPrimitives, factsOf, LOG_FOLDER } from "../../tools/log-folder.js";
-import type { Restored } from "../../tools/restore-folder.js";
+import { createPrimitives, factsOf, LOG_FOLDER } from "../../storage/offline/log-folder.js";
+import type { Restored } from "../../backups/node/restore-folder.js";
 import type { Cli } from "../cli.js";
 import { plural, printable } from "../output.js";
 

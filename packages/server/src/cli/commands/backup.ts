@@ -1,10 +1,10 @@
 /** `backup`, `backups`, `backup-key`, `restore`: copies of a cluster or of one node, and the way back. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { UnwritableError } from "../../data-folder/unwritable.js";
-import type { BackupReport } from "../../tools/backup-folder.js";
-import type { Retention } from "../../tools/backups/prune.js";
-import type { Restored } from "../../tools/restore-folder.js";
+import { UnwritableError } from "../../storage/data-folder/unwritable.js";
+import type { BackupReport } from "../../backups/node/backup-folder.js";
+import type { Retention } from "../../backups/cluster/prune.js";
+import type { Restored } from "../../backups/node/restore-folder.js";
 import type { ListOptions } from "../backups/list.js";
 import {
   addClientCommand,
@@ -189,13 +189,13 @@ async function backup(cli: Cli, options: BackupOptions): Promise<void> {
 }
 
 async function copied(data: string, to: string): Promise<BackupReport> {
-  const { backupFolder } = await import("../../tools/backup-folder.js");
+  const { backupFolder } = await import("../../backups/node/backup-folder.js");
   return await backupFolder(data, to);
 }
 
 async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupReport> {
-  const { BrokenBackupError, receiveBackup } = await import("../../tools/receive-backup.js");
-  const { refuseExisting } = await import("../../tools/log-folder.js");
+  const { BrokenBackupError, receiveBackup } = await import("../../backups/node/receive-backup.js");
+  const { refuseExisting } = await import("../../storage/offline/log-folder.js");
   let report: BackupReport | undefined;
   await cli.client(ofOneNode(cli, options), async (api) => {
     // Checked first, so that the node makes no snapshot in vain.
@@ -245,8 +245,8 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
     const { restoreFrom } = await import("../backups/restore.js");
     ({ restored, ...source } = await restoreFrom(cli, { from, data, member, at, cluster, key, newCluster }));
   } else {
-    const { restoreFolder } = await import("../../tools/restore-folder.js");
-    const { staged } = await import("../../tools/staged-folder.js");
+    const { restoreFolder } = await import("../../backups/node/restore-folder.js");
+    const { staged } = await import("../../backups/node/staged-folder.js");
     restored = await staged([data], (stage) =>
       restoreFolder({ from: folder as string, data: stage.data, newCluster, log: progressOn(cli) }),
     );
@@ -266,7 +266,7 @@ async function restoreOne(cli: Cli, from: string, options: RestoreOptions): Prom
   const stray = flagAmong(options, ["data", "member", "newCluster", "rehearse"]);
   if (stray !== undefined)
     throw usageError(`--bucket and --table restore into a running cluster, and cannot be combined with ${stray}`);
-  const { restoreLive } = await import("../backups/live/restore-live.js");
+  const { restoreLive } = await import("../live-restore/restore-live.js");
   const noun = bucket === undefined ? "table" : "bucket";
   await restoreLive(cli, { ...options, from, at, key, noun, name: bucket ?? (table as string) });
 }

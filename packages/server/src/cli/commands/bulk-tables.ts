@@ -1,13 +1,13 @@
 /** `import` and `export` for a table, in DynamoDB's export format. */
 import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
-import { isFull, unwritable } from "../../data-folder/unwritable.js";
-import type { Rejected } from "../bulk/entry.js";
-import { InputError } from "../bulk/input/input-error.js";
-import { progressBar } from "../bulk/progress.js";
-import { dataFilesIn, writeExport } from "../bulk/tables/export-folder.js";
-import { readItems, type InputItem } from "../bulk/tables/read-items.js";
-import { batchesOf, type TableStore } from "../bulk/tables/table-store.js";
+import { isFull, unwritable } from "../../storage/data-folder/unwritable.js";
+import type { Rejected } from "../import-export/entry.js";
+import { InputError } from "../import-export/input/input-error.js";
+import { progressBar } from "../import-export/progress.js";
+import { dataFilesIn, writeExport } from "../import-export/tables/export-folder.js";
+import { readItems, type InputItem } from "../import-export/tables/read-items.js";
+import { batchesOf, type TableStore } from "../import-export/tables/table-store.js";
 import type { Cli } from "../cli.js";
 import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { keyLine, plural, printable } from "../output.js";

@@ -4,20 +4,20 @@ import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { TextDecoder } from "node:util";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { UnwritableError } from "../../data-folder/unwritable.js";
+import { UnwritableError } from "../../storage/data-folder/unwritable.js";
 import type { KvorumApi } from "../api.js";
-import { exportAll, type ExportSummary, type SiblingRule } from "../bulk/exporter.js";
-import { shownItem, type ImportSource, type Rejected, type SourceItem } from "../bulk/entry.js";
-import { ImportedBucket } from "../bulk/imported-bucket.js";
-import type { ImportSummary } from "../bulk/importer.js";
-import { InputError } from "../bulk/input/input-error.js";
-import type { NumberColumns } from "../bulk/input/numbers.js";
-import { jsonLine, settingsLine } from "../bulk/json-lines.js";
-import { progressBar } from "../bulk/progress.js";
-import { racedDeletesIn, tellRacedDeletes } from "../bulk/raced-deletes.js";
-import type { BulkStore, StoredValue } from "../bulk/store.js";
-import { TableStore } from "../bulk/tables/table-store.js";
-import { walk } from "../bulk/walk.js";
+import { exportAll, type ExportSummary, type SiblingRule } from "../import-export/exporter.js";
+import { shownItem, type ImportSource, type Rejected, type SourceItem } from "../import-export/entry.js";
+import { ImportedBucket } from "../import-export/imported-bucket.js";
+import type { ImportSummary } from "../import-export/importer.js";
+import { InputError } from "../import-export/input/input-error.js";
+import type { NumberColumns } from "../import-export/input/numbers.js";
+import { jsonLine, settingsLine } from "../import-export/json-lines.js";
+import { progressBar } from "../import-export/progress.js";
+import { racedDeletesIn, tellRacedDeletes } from "../import-export/raced-deletes.js";
+import type { BulkStore, StoredValue } from "../import-export/store.js";
+import { TableStore } from "../import-export/tables/table-store.js";
+import { walk } from "../import-export/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { formatBytes, keyLine, plural, printable } from "../output.js";
@@ -113,7 +113,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         tables.importTable(cli, store, file ?? (options.dir as string), options.json === true),
       );
       if (table) return;
-      (await import("../bulk/internal-buckets.js")).refuseInternal(bucket);
+      (await import("../import-export/internal-buckets.js")).refuseInternal(bucket);
       const source =
         options.dir === undefined ? await recordSource(cli, file as string, options) : await folderSource(options.dir);
       await cli
@@ -208,8 +208,8 @@ function encodingName(name: string): string {
 
 /** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
 async function recordSource(cli: Cli, file: string, options: ImportCommandOptions): Promise<Source> {
-  const { readTwice } = await import("../bulk/input/read-twice.js");
-  const { readInput } = await import("../bulk/input/read-input.js");
+  const { readTwice } = await import("../import-export/input/read-twice.js");
+  const { readInput } = await import("../import-export/input/read-input.js");
   const name = file === "-" ? "stdin" : file;
   const found = file === "-" ? undefined : await readable(file, () => stat(file));
   if (found?.isDirectory() === true)
@@ -271,8 +271,8 @@ async function runImport(
     );
   const bar = progressBar(cli.io.stderr, source.total);
   const started = performance.now();
-  const { importAll } = await import("../bulk/importer.js");
-  const { withStore } = await import("../bulk/with-store.js");
+  const { importAll } = await import("../import-export/importer.js");
+  const { withStore } = await import("../import-export/with-store.js");
   const importOptions = {
     concurrency: options.concurrency,
     blind: options.blind ?? false,
@@ -334,7 +334,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const style = { bucketHasTtl: config.ttl !== undefined, asText: options.text };
   const settings = options.settings === true ? settingsLine(config) : undefined;
   if (settings !== undefined && json) entries.push(JSON.stringify(settings));
-  const { withStore } = await import("../bulk/with-store.js");
+  const { withStore } = await import("../import-export/with-store.js");
   // Lines are written together: a write for each would cost more than reading its key.
   let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
   const print = (): Promise<void> => {

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { Argument, type Command } from "commander";
 import { certificatesIn, keyIn, type PemFile } from "@kvorum/client/tls";
 import { memberProblem } from "@kvorum/core/checks";
-import { writeSecret } from "../../data-folder/member-key.js";
-import { makePrivateFolder } from "../../data-folder/owner.js";
-import type { Issue } from "../../tls/issue.js";
+import { writeSecret } from "../../storage/data-folder/member-key.js";
+import { makePrivateFolder } from "../../storage/data-folder/owner.js";
+import type { Issue } from "../../network/tls/issue.js";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
 import { failedError, messageOf, usageError } from "../exit.js";
 import { addLines, ignoreFilesFor } from "../ignore-keys.js";
@@ -64,7 +64,7 @@ async function certs(cli: Cli, action: string, names: readonly string[], options
   const hosts = options.host.split(",").flatMap((host) => host.trim() || []);
   const wrong = hosts.find((host) => !HOST.test(host));
   if (wrong !== undefined) throw usageError(`--host: ${JSON.stringify(wrong)} is not a host name or address`);
-  const { issueFor, endOf } = await import("../../tls/issue.js");
+  const { issueFor, endOf } = await import("../../network/tls/issue.js");
   const authority = await authorityIn(options.dir);
   const role = action === "node" ? "member" : "client";
   const together = role === "member" ? options.together : undefined;
@@ -87,7 +87,7 @@ async function init(cli: Cli, { dir, days = AUTHORITY_DAYS }: CertsOptions): Pro
       `${dir} already contains a certificate authority; replacing it would invalidate all the certificates it ` +
         "has signed",
     );
-  const { issueAuthority, endOf } = await import("../../tls/issue.js");
+  const { issueAuthority, endOf } = await import("../../network/tls/issue.js");
   const authority = await issueAuthority(days);
   await save(dir, { "ca.key": authority.key, "ca.crt": authority.cert });
   cli.say(`${printable(join(dir, "ca.crt"))} is valid until ${endOf(authority)}`);

@@ -11,7 +11,7 @@ import {
   replacesWhole,
 } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
-import { guessedType } from "../../content-type.js";
+import { guessedType } from "../../values/content-type.js";
 import type { KvorumApi } from "../api.js";
 import { keyPath } from "../http/paths.js";
 import type { Stored } from "../http/replies.js";

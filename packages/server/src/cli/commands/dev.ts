@@ -5,12 +5,12 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { keepOwner } from "../../data-folder/owner.js";
+import { keepOwner } from "../../storage/data-folder/owner.js";
 import { formatAddress, parseAddress, type Address } from "../../config/address.js";
 import { availableMemory, checkMemory, defaultMemory } from "../../config/memory.js";
 import { environmentName, settingNames, settingOf } from "../../config/settings.js";
 import { parseSize } from "../../config/size.js";
-import { refuseWindows } from "../../data-folder/refuse-windows.js";
+import { refuseWindows } from "../../storage/data-folder/refuse-windows.js";
 import { quoted } from "@kvorum/core/checks";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
 import {

@@ -47,7 +47,7 @@ const reinstateHelp =
   "come back. If the other nodes have the data, start with an empty directory\ninstead. The same holds for a directory that has lost a part of its log.";
 
 async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void> {
-  const { reinstateFolder } = await import("../../tools/reinstate-folder.js");
+  const { reinstateFolder } = await import("../../storage/offline/reinstate-folder.js");
   const result = await reinstateFolder(data, progressOn(cli));
   const isDone = result !== "fine";
   if (json === true) return await cli.printJson({ reinstated: isDone, ...(isDone && result) });
@@ -59,12 +59,12 @@ async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void>
 }
 
 async function check(cli: Cli, { data, migrate, json }: FolderOptions): Promise<void> {
-  const { checkFolder } = await import("../../tools/check-folder.js");
+  const { checkFolder } = await import("../../storage/offline/check-folder.js");
   const { checkMemberAtUrl, isPlace } = await import("../backups/one-member.js");
-  const { FORMAT } = await import("../../data-folder/format-file.js");
+  const { FORMAT } = await import("../../storage/data-folder/format-file.js");
   let report = isPlace(data) ? await checkMemberAtUrl(cli, data) : await checkFolder(data);
   if (report.format < FORMAT && migrate === true && damageIn(report) === 0) {
-    const { migrateFolder } = await import("../../migration/migrate-folder.js");
+    const { migrateFolder } = await import("../../storage/migration/migrate-folder.js");
     await migrateFolder(data, progressOn(cli));
     report = await checkFolder(data);
   }

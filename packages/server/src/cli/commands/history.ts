@@ -5,7 +5,7 @@ import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
-import type { Name } from "../inbox/inbox-api.js";
+import type { Name } from "../conflicts/inbox-api.js";
 import { formatBytes, formatTime, plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { valueLine } from "../sibling-view.js";

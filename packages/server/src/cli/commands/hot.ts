@@ -2,7 +2,7 @@
 import { shownNames } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import type { Name } from "../inbox/inbox-api.js";
+import type { Name } from "../conflicts/inbox-api.js";
 import { printable } from "../output.js";
 import { readableName } from "../table-names.js";
 import { columns } from "../table.js";

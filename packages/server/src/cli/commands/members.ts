@@ -101,7 +101,7 @@ async function confirmed(
 ): Promise<"yes" | "no" | "not asked"> {
   if (yes === true || json === true || cli.io.stdin.isTTY !== true) return "not asked";
   cli.say(movesText(cli, await api.plan(change, name, {})));
-  const { Answers } = await import("../inbox/answers.js");
+  const { Answers } = await import("../conflicts/answers.js");
   const answers = new Answers(cli.io);
   const answer = await answers.ask(
     `${change === "leave" ? "Let" : "Remove"} ${printable(name)}${change === "leave" ? " leave" : ""}? [y/N] `,

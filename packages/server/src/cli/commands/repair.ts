@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RepairView } from "@kvorum/core";
 import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
-import { progressBar } from "../bulk/progress.js";
+import { progressBar } from "../import-export/progress.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
 import { exitCodes } from "../exit.js";
 import { formatBytes, plural, printable } from "../output.js";

@@ -8,7 +8,7 @@ import type { Envelope, SiblingView } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, sortOption, wholeNumber, type Cli, type KeyOptions } from "../cli.js";
 import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitCode } from "../exit.js";
-import { InboxApi, type Name, type Unmerged } from "../inbox/inbox-api.js";
+import { InboxApi, type Name, type Unmerged } from "../conflicts/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { bucketMeant, namesMeant, readableName } from "../table-names.js";
@@ -73,7 +73,7 @@ export function addResolveCommand(program: Command, cli: Cli): void {
       checkWalk(cli, options);
       return cli.client(options, async (api) => {
         const meant = bucket === undefined ? undefined : await bucketMeant(api, bucket);
-        return (await import("../inbox/walk.js")).walkInbox(cli, api, meant, options.all);
+        return (await import("../conflicts/walk.js")).walkInbox(cli, api, meant, options.all);
       });
     });
 }
@@ -119,7 +119,7 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     );
   if (envelope.version === undefined) refuseUnseen(cli, name, options);
   if (isDialog(cli, options)) {
-    await (await import("../inbox/walk.js")).walkInbox(cli, api, name);
+    await (await import("../conflicts/walk.js")).walkInbox(cli, api, name);
     return exitCodes.done;
   }
   const context = options.context ?? envelope.context ?? "";

@@ -104,12 +104,12 @@ async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
 
 /** The member that a data folder belongs to. Undefined if the folder is new, or does not say it. */
 async function nameIn(data: string): Promise<string | undefined> {
-  const { createPrimitives, logFolderOf, ownerOf } = await import("../../tools/log-folder.js");
+  const { createPrimitives, logFolderOf, ownerOf } = await import("../../storage/offline/log-folder.js");
   try {
     return (await ownerOf(await logFolderOf(data), await createPrimitives()))?.name;
   } catch (error) {
     // Without the name, the start would end before it has looked at the folder.
-    if (error instanceof (await import("../../data-folder/denied.js")).DeniedError) throw error;
+    if (error instanceof (await import("../../storage/data-folder/denied.js")).DeniedError) throw error;
     // The start itself will say what else is wrong with the folder.
     return undefined;
   }

@@ -1,7 +1,7 @@
 /** The envelope as the commands read it: a key with all its siblings. */
 import type { Origin } from "@kvorum/core";
 import { withDigits, type Json } from "@kvorum/core/checks";
-import type { SiblingDocument } from "../../doors/rest/keys/envelope.js";
+import type { SiblingDocument } from "../../api/rest/keys/envelope.js";
 import { failedError } from "../exit.js";
 import type { HttpReply } from "./messages.js";
 import { jsonOf } from "./replies.js";

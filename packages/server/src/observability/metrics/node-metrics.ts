@@ -8,7 +8,7 @@ import { systemClock } from "@kvorum/client/internal";
 import type { LogStats } from "@kvorum/store";
 import { limits, type NodeStats } from "@kvorum/core";
 import { HotKeys } from "../traffic/hot-keys.js";
-import { version } from "../../version.js";
+import { version } from "../../base/version.js";
 
 /** The names under which requests are counted. They are the same for HTTP, the peer protocol and embedded nodes. */
 export type Operation =

@@ -1,6 +1,6 @@
 /** Metrics of the peer protocol: its connections with members and clients, and what is sent over them. */
 import type { Registry } from "prom-client";
-import { addDoorMetrics } from "./door-metrics.js";
+import { addDoorMetrics } from "./api-metrics.js";
 import { addCounters, addGauges } from "./readings.js";
 
 export interface PeerTraffic {

@@ -10,7 +10,7 @@ import {
   type Span,
   type Tracer,
 } from "@opentelemetry/api";
-import { version } from "../../version.js";
+import { version } from "../../base/version.js";
 
 /** Undefined if the process has registered no tracer provider. Requests cost nothing more then. */
 export function spanObserver(self: string, primitives: Primitives): RequestObserver | undefined {

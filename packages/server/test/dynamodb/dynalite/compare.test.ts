@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { Rng } from "@kvorum/core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { count } from "../../../../core/test/counts.js";
-import { eventually, useDoors } from "../door.js";
+import { eventually, useDoors } from "../served.js";
 import type { Json } from "./random-expressions.js";
 import { RandomRequests, type Request } from "./random-requests.js";
 

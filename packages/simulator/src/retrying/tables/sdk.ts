@@ -2,7 +2,7 @@
 import type { Rng } from "@kvorum/core";
 import type { Answer } from "kvorum/internal";
 import { mayHaveLostReceipts, sleep, someOld, type Stage, Unanswered } from "../stage.js";
-import type { Doors } from "./doors.js";
+import type { Doors } from "./apis.js";
 
 export interface Call {
   readonly id: string;

@@ -4,7 +4,7 @@ import { order } from "../../check/order.js";
 import { differences, plainFind, problemsOfResults, rowText } from "../../check/plain-find.js";
 import { listDocuments, type Listing, type Wanted } from "../../workload/ordered/pages.js";
 import { INDEXES } from "../buckets.js";
-import { answerOf, sleep, until, type Errand } from "../../workload/errands.js";
+import { answerOf, sleep, until, type Errand } from "../../workload/routines.js";
 import { described, type Ledger, type SiteWrite } from "../ledger.js";
 import type { Site } from "../site.js";
 

@@ -1,6 +1,6 @@
 /** What any member says about a link is true: `syncedAt` (I651), and `diverged` (I649). */
 import type { Sibling } from "@kvorum/core";
-import { sleep, type Errand } from "../../workload/errands.js";
+import { sleep, type Errand } from "../../workload/routines.js";
 import { described, tagIn, type Ledger, type SiteWrite } from "../ledger.js";
 import type { Line } from "../line.js";
 import type { Site } from "../site.js";

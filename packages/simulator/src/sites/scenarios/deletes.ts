@@ -1,6 +1,6 @@
 /** Ways in which a deleted value could return from another site (I646, I648). */
 import { allHealers } from "../../world/healers.js";
-import { sleep, until } from "../../workload/errands.js";
+import { sleep, until } from "../../workload/routines.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 const RETURNS = "nothing-replaced-comes-back";

@@ -1,5 +1,5 @@
 /** Ways in which a link could lose a write, or fail to carry it (I645, I647, I650). */
-import { sleep } from "../../workload/errands.js";
+import { sleep } from "../../workload/routines.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 const LOST = "no-acknowledged-write-lost";

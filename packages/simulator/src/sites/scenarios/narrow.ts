@@ -1,5 +1,5 @@
 /** Links with a prefix, and read-only ones (I1070). */
-import { sleep } from "../../workload/errands.js";
+import { sleep } from "../../workload/routines.js";
 import { STAYS_OUTSIDE } from "../check/narrowing.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 

@@ -1,6 +1,6 @@
 /** Sites that go back to old data, and links that are made again (I649, I659). */
 import { backUp, goBack } from "../backups.js";
-import { sleep, type Errand } from "../../workload/errands.js";
+import { sleep, type Errand } from "../../workload/routines.js";
 import { restoreTwin } from "../troubles.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 

@@ -1,7 +1,7 @@
 /** Links that must come to rest without an operator's help (I666). */
 import { tokenText } from "@kvorum/core";
 import { nameOfId } from "../buckets.js";
-import { sleep, until, type Errand } from "../../workload/errands.js";
+import { sleep, until, type Errand } from "../../workload/routines.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 export const operating: readonly LinkedScenario[] = [

@@ -1,6 +1,6 @@
 /** Links on slow lines that break (I1060 to I1064). A rate in bytes per millisecond is one in kbit/s divided by 8. */
 import type { LinkView } from "@kvorum/core";
-import { sleep, until, type Errand } from "../../workload/errands.js";
+import { sleep, until, type Errand } from "../../workload/routines.js";
 import type { Line } from "../line.js";
 import type { Site } from "../site.js";
 import type { LinkedScenario, LinkedScene } from "./scene.js";

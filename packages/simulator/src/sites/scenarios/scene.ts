@@ -6,7 +6,7 @@ import type { SceneOptions } from "../../scenarios/scene.js";
 import { calmShape, type WorldShape } from "../../world/shape.js";
 import { healSites, judgeSites, linkProblems } from "../check/end.js";
 import { SiteClient } from "../client.js";
-import { answerOf, sleep, until, type Errand } from "../../workload/errands.js";
+import { answerOf, sleep, until, type Errand } from "../../workload/routines.js";
 import type { Line } from "../line.js";
 import { LinkOperator } from "../link-operator.js";
 import { LinkedWorld } from "../linked-world.js";

@@ -1,7 +1,7 @@
 /** Clients that edit and search documents while the faults strike, and an operator who adds the indexes and changes the merge rules. */
 import { isOrderedKind, type BucketChange, type Rng } from "@kvorum/core";
 import type { FindTerms } from "../../check/ranges.js";
-import { answerOf, begin, sleep, type Errand } from "../errands.js";
+import { answerOf, begin, sleep, type Errand } from "../routines.js";
 import { drawFields, drawSearch, indexedBuckets, indexNamesOf, indexSettingsOf } from "../../world/indexed.js";
 import { KEYS, kindSettingsOf, RULES, type Fields, type IndexedBucket, type IndexName } from "../../world/indexed.js";
 import type { Company } from "../company.js";

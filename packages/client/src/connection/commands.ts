@@ -1,0 +1,158 @@
+/** Turns calls into commands, and answers into results. The same for a member over TCP and a node in this process. */
+import {
+  expiresProblem,
+  operationTag,
+  operationTagOf,
+  sharedLimits,
+  ttlProblem,
+  utf8Length,
+  versionOfTag,
+} from "@kvorum/core/client";
+import { bucketProblem, keyNamesProblem } from "@kvorum/core/client";
+import type { Got, KeyKind, OperationTag, Primitives, PutCommand, PutDone } from "@kvorum/core/client";
+import { ValidationError } from "../errors.js";
+import { itemKeyOf, type ItemKey, type Key } from "../base/key.js";
+import { nodeText } from "../base/primitives.js";
+import { ReadResult } from "../results/read-result.js";
+import type { DeleteOptions, KindOptions, PutOptions, WriteResult } from "./request-options.js";
+import type { EntryPage, FindPage, RangePage } from "../transports/transport.js";
+
+/** The content of a write, without its options. */
+export type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
+
+export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
+export const NO_CONTEXT = new Uint8Array(0);
+
+/** @throws ValidationError for an invalid bucket, key or sort key. */
+export function checkedKey(bucket: string, named: Key, isOrdered?: boolean): ItemKey {
+  const names = itemKeyOf(named);
+  const problem = bucketProblem(bucket) ?? keyNamesProblem(names, isOrdered);
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  return names;
+}
+
+export function tooLarge(bytes: number, bytesMax: number): ValidationError {
+  return new ValidationError("too-large", `the value is ${bytes} bytes, and the limit is ${bytesMax}`);
+}
+
+export function entryPageOf(items: readonly (ItemKey & { readonly got: Got })[], cursor: string | null): EntryPage {
+  return { entries: items.map(({ key, sort, got }) => ({ key, sort, read: new ReadResult(nodeText, got) })), cursor };
+}
+
+export function findPageOf(
+  found: readonly (ItemKey & { readonly got: Got; readonly cursor: string })[],
+  next: string | null,
+): FindPage {
+  const items = found.map(({ key, sort, got, cursor }) => ({ key, sort, read: new ReadResult(nodeText, got), cursor }));
+  return { items, cursor: next };
+}
+
+export function rangePageOf(
+  items: readonly { readonly sort?: string | undefined; readonly got: Got }[],
+  cursor: string | null,
+): RangePage {
+  return { items: items.map(({ sort = "", got }) => ({ sort, read: new ReadResult(nodeText, got) })), cursor };
+}
+
+export function kindOf(options: KindOptions | undefined): KeyKind {
+  return options?.consistent === true ? "consistent" : "plain";
+}
+
+const NO_RECORD = new Uint8Array();
+
+/** `writer`: the client's name. @throws ValidationError for an invalid idempotency key. */
+export function putCommandOf(
+  primitives: Primitives,
+  id: Uint8Array,
+  write: Write,
+  options: PutOptions,
+  writer?: string,
+): PutCommand {
+  const { w, sloppy = true, ifAbsent = false, ifVersion, explain, own, changes, touch, patch, keepsValue } = options;
+  const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
+  const { document } = options;
+  const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
+  // Without any record, the member would take this for the first update of a client of 0.2.
+  const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
+  const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
+  return {
+    kind: "put",
+    id,
+    value,
+    contentType,
+    ttlSeconds,
+    expiresAtMs,
+    context: own ?? context,
+    replacesOwn: own !== undefined,
+    w,
+    sloppy,
+    ifAbsent,
+    ifMatch,
+    keepsValue,
+    operation: aged(operationOf(primitives, named, options), options),
+    writer,
+    changes: changes ?? (isBlind ? NO_RECORD : undefined),
+    touch,
+    patch,
+    document,
+    hops: 0,
+    explain,
+  };
+}
+
+/** A program may have its version from an `ETag`, in quotes. */
+function ifMatchOf(version: string): PutCommand["ifMatch"] {
+  return version === "*" ? "any" : [versionOfTag(version)];
+}
+
+function aged(operation: OperationTag | undefined, { ageMs }: DeleteOptions): OperationTag | undefined {
+  return operation === undefined || ageMs === undefined ? operation : { ...operation, ageMs: Math.ceil(ageMs) };
+}
+
+export function writeResult(done: PutDone): WriteResult {
+  const { context, siblings, version, value, expiresAtMs, needed, received, fallbacks, trace } = done;
+  // Copied, because a slice would keep the whole receive buffer in memory.
+  const result = {
+    context: context.slice(),
+    siblings,
+    version,
+    value: value?.slice(),
+    expires: expiresAtMs,
+    after: done.after && new ReadResult(nodeText, done.after),
+    quorum: { needed, received, fallbacks },
+  };
+  return trace === undefined ? result : { ...result, trace };
+}
+
+/** @throws ValidationError for an invalid `ttl` or `expires`, and for both together. */
+export function expiryOf({ ttl, expires }: PutOptions): Pick<PutCommand, "ttlSeconds" | "expiresAtMs"> {
+  const problem =
+    ttl !== undefined && expires !== undefined
+      ? "ttl and expires both set the value's expiry: pass only one"
+      : ttl !== undefined
+        ? ttlProblem(ttl)
+        : expires === undefined
+          ? undefined
+          : expiresProblem(expires);
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  return { ttlSeconds: ttl, expiresAtMs: expires };
+}
+
+/** Identifies a write by its idempotency key or operation id. Undefined if it has neither; then it must not be repeated. */
+function operationOf(
+  primitives: Primitives,
+  write: Parameters<typeof operationTag>[2],
+  { idempotencyKey, operationId, attempt }: DeleteOptions,
+): OperationTag | undefined {
+  if (idempotencyKey === undefined) return operationId && operationTagOf(primitives, operationId, write, attempt);
+  checkIdempotencyKey(idempotencyKey);
+  return operationTag(primitives, idempotencyKey, write, attempt);
+}
+
+/** @throws ValidationError for a key that nodes would refuse. */
+export function checkIdempotencyKey(idempotencyKey: string): void {
+  const bytes = utf8Length(idempotencyKey);
+  if (bytes > 0 && bytes <= sharedLimits.idempotencyKeyBytesMax) return;
+  const detail = `an idempotency key is 1-${sharedLimits.idempotencyKeyBytesMax} bytes of UTF-8, not ${bytes}`;
+  throw new ValidationError("bad-parameter", detail);
+}

@@ -1,0 +1,68 @@
+/** Checks the seeds of a client, and chooses how it reaches members: over TCP at their peer ports, or over WebSockets at URLs. */
+import type { Address } from "@kvorum/core/client";
+import { peerSockets, warn, webSockets } from "#platform";
+import { parseAddress } from "./address.js";
+import { reasonOf, ValidationError } from "../errors.js";
+import type { FrameSocket } from "./frame-socket.js";
+import type { TlsOptions } from "../tls/tls-options.js";
+import { UrlSocket } from "./url-socket.js";
+
+const CLIENT_PATH = "/v1/client";
+const CLIENT_PROTOCOL = "kvorum-client.1";
+const LOOPBACK = /^(127(\.\d+){3}|\[::1\]|(.+\.)?localhost)$/;
+
+export interface Dialer {
+  readonly seeds: readonly Address[];
+  /** Whether the seeds are URLs. Any member may then be behind each, and another one at the next connection. */
+  readonly hasUrls: boolean;
+  dial(address: Address): FrameSocket;
+}
+
+/** @throws ValidationError if a seed is invalid, or if this runtime or `tls` does not fit the seeds. */
+export async function dialerFor(
+  given: readonly string[],
+  tls: TlsOptions | undefined,
+  hasToken: boolean,
+): Promise<Dialer> {
+  const seeds = [...new Set(given)];
+  if (seeds.length === 0) refuse("at least one seed is needed, as HOST:PORT or as a URL");
+  if (!seeds.some(isUrl)) {
+    const open = await peerSockets(tls, hasToken).catch(refuse);
+    for (const seed of seeds) parseAddress(seed);
+    return { seeds, hasUrls: false, dial: (address) => open(parseAddress(address)) };
+  }
+  if (!seeds.every(isUrl)) refuse("the seeds are either all URLs or all HOST:PORT, not some of each");
+  const plain = seeds.map(socketUrlOf).filter(({ protocol }) => protocol === "ws:");
+  if (tls !== undefined && plain.length > 0) refuse("with the tls option, the URL must begin with https://");
+  // As over TCP, it is the node that decides whether it can be used without TLS. But it cannot see what lies before a proxy.
+  const exposed = hasToken && plain.find(({ hostname }) => !LOOPBACK.test(hostname));
+  if (exposed) warn("KVORUM_PLAIN_TOKEN", `the token travels unencrypted to ${exposed.host}; use a URL with https://`);
+  const open = await webSockets(tls, hasToken).catch(refuse);
+  return { seeds, hasUrls: true, dial: (seed) => new UrlSocket(() => open(socketUrlOf(seed).href, CLIENT_PROTOCOL)) };
+}
+
+/** Earlier releases refused all such seeds. */
+function isUrl(seed: string): boolean {
+  return /^[a-z]+:\/\//i.test(seed);
+}
+
+function socketUrlOf(seed: string): URL {
+  // Before the seed is quoted, since these parts may be secret.
+  if (/[@?#]/.test(seed))
+    refuse("a seed URL cannot have a user, password, query or fragment; pass a token with the token option");
+  try {
+    if (/^(http|ws)s?:\/\/[^\s/\\][^\s\\]*$/i.test(seed)) {
+      const url = new URL(seed.replace(/^http/i, "ws"));
+      const path = url.pathname.replace(/\/+$/, "");
+      url.pathname = path.endsWith(CLIENT_PATH) ? path : path + CLIENT_PATH;
+      return url;
+    }
+  } catch {
+    // Refused below.
+  }
+  return refuse(`a seed URL must look like https://db.example or http://127.0.0.1:7400, not ${JSON.stringify(seed)}`);
+}
+
+function refuse(problem: unknown): never {
+  throw new ValidationError("bad-parameter", reasonOf(problem));
+}

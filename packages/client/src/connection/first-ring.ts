@@ -1,0 +1,91 @@
+/** Gets the first ring of a new client from the seed that answers first. */
+import { sharedLimits } from "@kvorum/core/client";
+import { runsFirstRelease } from "#platform";
+import { parseAddress } from "./address.js";
+import type { ClientSession } from "./client-session.js";
+import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
+import { FIRST_RELEASE, FULL_STOP, THIS_RELEASE } from "./first-release.js";
+import { URL_OPENING_MS } from "./member-connection.js";
+import { isPassing } from "../base/retryable.js";
+import { UnopenedError } from "./url-socket.js";
+import { onAbort } from "../waits/aborts.js";
+import { now, timeOutAfter } from "../waits/time.js";
+
+/** Time between two attempts. The next one begins although the last may still be waiting. */
+const ASK_AGAIN_MS = 250;
+const LOOPBACK = /^(127\.|::1$)/;
+/** Only `connect` gives advice. If a client that has worked loses its members, its setup is not the cause. */
+const NO_PROCESS = ". Is a cluster running? `npx kvorum dev` starts one here";
+const NO_WEB_SOCKET =
+  ". Check that the URL leads to the HTTP port of a node of release 0.4 or later, that its --cors-origin " +
+  "allows this page's origin, and that each proxy forwards WebSocket upgrades of /v1/client";
+
+/**
+ * Asks the seeds for the ring until one answers or the timeout passes. Seeds may still be starting, and their names may not resolve yet.
+ * A seed that does not answer does not delay the next one. `plainSeeds`: those without TLS, which may be members of the first release.
+ * Without `givenMs`, a URL that has not failed yet gets the time that a slow line needs to open it.
+ */
+export function firstRing(
+  session: ClientSession,
+  givenMs: number | undefined,
+  signal?: AbortSignal,
+  plainSeeds: readonly string[] = [],
+): Promise<void> {
+  const begunMs = now();
+  const unfailed = new Set(session.dialer.hasUrls ? session.dialer.seeds : []);
+  let timeoutMs = givenMs ?? (unfailed.size > 0 ? URL_OPENING_MS : sharedLimits.requestTimeoutMs);
+  return new Promise((resolve, reject) => {
+    let failure: unknown = new TimeoutError("read", timeoutMs);
+    let cancelAsk = (): void => {};
+    const end = (settle: () => void): void => {
+      cancelAsk();
+      session.watchUnmet(undefined);
+      forget?.();
+      settle();
+    };
+    const forget = signal && onAbort(signal, () => end(() => reject(signal.reason)));
+    const probed = new Set<string>();
+    const old = new Set<string>();
+    const probe = async (seed: string): Promise<void> => {
+      probed.add(seed);
+      if (!(await runsFirstRelease(parseAddress(seed)))) return;
+      old.add(seed);
+      // Another seed may still answer.
+      if (plainSeeds.every((each) => old.has(each))) end(() => reject(tooOld(old)));
+    };
+    let hint = "";
+    session.watchUnmet((seed, { isCutOff, error }) => {
+      if (unfailed.delete(seed) && unfailed.size === 0)
+        timeoutMs = givenMs ?? Math.max(sharedLimits.requestTimeoutMs, Math.round(now() - begunMs));
+      if (error instanceof UnopenedError) hint = NO_WEB_SOCKET;
+      else if (error?.code === "ECONNREFUSED" && LOOPBACK.test(error.address ?? "")) hint ||= NO_PROCESS;
+      if (isCutOff && plainSeeds.includes(seed) && !probed.has(seed)) void probe(seed);
+    });
+    const ask = (): void => {
+      const leftMs = begunMs + timeoutMs - now();
+      if (leftMs <= 0) return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, hint)));
+      cancelAsk = timeOutAfter(Math.min(ASK_AGAIN_MS, leftMs), ask);
+      session.refreshRing().then(
+        () => end(resolve),
+        (error: unknown) => {
+          failure = error;
+          // A token function that fails at the start is likely to be wrong.
+          if (!(error instanceof KvorumError && isPassing(error)) || session.tokens.failure) end(() => reject(error));
+        },
+      );
+    };
+    ask();
+  });
+}
+
+function tooOld(seeds: ReadonlySet<string>): KvorumError {
+  const met = `${FIRST_RELEASE} at ${[...seeds].join(", ")} cannot work with this client, ${THIS_RELEASE}`;
+  return new KvorumError("protocol", `${met}: ${FULL_STOP}`);
+}
+
+/** The error of the whole wait, made from that of the last attempt. */
+function afterAll(failure: unknown, timeoutMs: number, hint: string): unknown {
+  if (failure instanceof TimeoutError) return new TimeoutError("read", timeoutMs);
+  if (!(failure instanceof UnreachableError)) return failure;
+  return new UnreachableError(`${failure.message}; tried for ${timeoutMs} ms${hint}`);
+}

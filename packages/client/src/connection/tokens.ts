@@ -1,0 +1,71 @@
+/** The token that a client greets with. If the program gave a function, that is asked for the first one, and again when members refuse it. */
+import type { Clock } from "@kvorum/core/client";
+import { tokenProblem } from "../buckets/option-check.js";
+import { reasonOf } from "../errors.js";
+
+/** A token, or a function that gives one. The function gives `""` if the user is signed out. */
+export type Token = string | (() => string | PromiseLike<string>);
+
+/** A function that has failed is not asked again sooner. The pause doubles with each failure. */
+const PAUSE_FIRST_MS = 100;
+const PAUSE_MAX_MS = 2_000;
+/** A function that has not settled by then is asked again. Its result is still taken if it comes first. */
+const PATIENCE_MS = 10_000;
+
+export class Tokens {
+  /** Empty if the client has none. Undefined while the function has yet to give one. */
+  current: string | undefined;
+  /** Counts the tokens that were given up. */
+  generation = 0;
+  /** Whether a member has accepted the current token. */
+  isProven = false;
+  /** Set if the function has failed since it gave the last token. */
+  failure: Error | undefined;
+  #asking: Promise<void> | undefined;
+  #askAgainMs = 0;
+  #failures = 0;
+
+  constructor(
+    readonly given: Token = "",
+    readonly clock: Clock,
+  ) {
+    if (typeof given === "string") this.current = given;
+  }
+
+  get isRenewable(): boolean {
+    return typeof this.given === "function";
+  }
+
+  drop(): void {
+    this.current = this.#asking = undefined;
+    this.isProven = false;
+    this.generation++;
+  }
+
+  /** Asks the function, once for all who wait. Resolves when it has answered, and rejects with an error for people. */
+  ask(): Promise<void> {
+    if (this.#asking === undefined || this.clock.monotonicMs() >= this.#askAgainMs) {
+      this.#askAgainMs = this.clock.monotonicMs() + PATIENCE_MS;
+      this.#asking = this.#call();
+    }
+    return this.#asking;
+  }
+
+  async #call(): Promise<void> {
+    const { generation, given } = this;
+    const isAwaited = (): boolean => generation === this.generation && this.current === undefined;
+    try {
+      const token: unknown = await (given as () => unknown)();
+      if (typeof token !== "string") throw new TypeError(`it must return a string, not ${typeof token}`);
+      // The result is not quoted: it may be a secret with a small flaw.
+      const problem = token === "" ? undefined : tokenProblem(token);
+      if (problem !== undefined) throw new TypeError(`it returned something other than a token; ${problem}`);
+      if (isAwaited()) [this.current, this.failure, this.#failures] = [token.trim(), undefined, 0];
+    } catch (cause) {
+      if (!isAwaited()) return;
+      this.failure = new Error(`the token function has failed: ${reasonOf(cause)}`, { cause });
+      this.#askAgainMs = this.clock.monotonicMs() + Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** this.#failures++);
+      throw this.failure;
+    }
+  }
+}

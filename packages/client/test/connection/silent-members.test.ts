@@ -1,0 +1,123 @@
+/** A machine that dies closes no connection. Calls whose keys depend on one member must notice its silence in time (I350). */
+import { expect, test, vi } from "vitest";
+import { RetryingTransport } from "../../src/transports/retrying.js";
+import { FakeClock } from "../fake-clock.js";
+import { bytes, cluster, connected, inboxOf } from "../fake-cluster.js";
+import { got, putDone, type FakeNode } from "../fake-node.js";
+
+/** The first member owns every partition first. The test answers its probes, or does not. */
+async function members(count: number) {
+  const clock = new FakeClock();
+  const nodes = await cluster(count);
+  const [first] = nodes as [FakeNode];
+  const raw = await connected(nodes, { clock });
+  const forProposer = { partition: 0, isForProposer: true } as never;
+  await vi.waitFor(() => {
+    const owner = raw.session.next(forProposer, [])!;
+    expect([owner.address, owner.ready]).toEqual([first.address, true]);
+    expect(raw.session.next(forProposer, [owner])?.ready ?? true).toBe(true);
+  }, 60_000);
+  const ring = first.ring!;
+  first.ring = undefined;
+  return { clock, nodes, inbox: inboxOf(nodes), first, ring, raw, client: new RetryingTransport(raw, 60_000) };
+}
+
+const transact = (client: RetryingTransport) =>
+  client.transact([{ op: "get", bucket: "b", key: "k" }], { affinity: 0.5 });
+const TRANSACTED = { kind: "transacted", failed: [], results: [] } as const;
+
+test.each([
+  ["put", (client: RetryingTransport) => client.put("b", "k", bytes(1), { consistent: true }), putDone()],
+  ["get", (client: RetryingTransport) => client.get("b", "k", { consistent: true, lostForMs: 0 }), got(bytes())],
+  ["transact", transact, TRANSACTED],
+] as const)("a %s leaves a silent member within 0.8 s", async (kind, call, answer) => {
+  const { clock, nodes, inbox, client } = await members(2);
+  const called = call(client);
+  expect((await inbox.take(kind)).node).toBe(nodes[0]);
+  clock.advance(800);
+  const again = await inbox.take(kind);
+  expect(again.node).toBe(nodes[1]);
+  again.reply(answer);
+  await called;
+});
+
+test("the retry is patient, so that a very slow network can carry its answer", async () => {
+  const { clock, inbox, first, ring, raw, client } = await members(1);
+  const called = transact(client);
+  await inbox.take("transact");
+  clock.advance(800);
+  first.ring = ring;
+  const again = await inbox.take("transact");
+  await raw.refreshRing();
+  clock.advance(3_000);
+  again.reply(TRANSACTED);
+  await called;
+  expect(first.greeted.length).toBe(2);
+});
+
+test("a member that is slow, but answers the probe, is waited for", async () => {
+  const { clock, inbox, first, client } = await members(1);
+  const called = transact(client);
+  const slow = await inbox.take("transact");
+  for (let probes = 0; probes < 5; probes++) {
+    clock.advance(300);
+    (await inbox.take("ping")).reply({ kind: "pong" });
+    // Its answer follows the probe's on the connection.
+    const read = client.get("b", "other", {});
+    (await inbox.take("get")).reply(got(bytes()));
+    await read;
+  }
+  slow.reply(TRANSACTED);
+  await called;
+  expect(first.greeted.length).toBe(1);
+});
+
+test("requests with one affinity go to one member, also while that is the busiest", async () => {
+  const { nodes, inbox, client } = await members(2);
+  const calls = [transact(client), transact(client), transact(client)];
+  for (const call of calls) {
+    const arrival = await inbox.take("transact");
+    expect(arrival.node).toBe(nodes[0]);
+    arrival.reply(TRANSACTED);
+    await call;
+  }
+});
+
+const ofDocument = { document: { action: "put" } } as const;
+const refusal = (code: "overloaded" | "quorum-not-met" | "bad-context") =>
+  ({ kind: "failed", failure: { code, detail: "no", effect: "none" } }) as const;
+
+test.each(["quorum-not-met", "bad-context"] as const)(
+  "I634: after %s, documents stay with the next owner",
+  async (code) => {
+    const { clock, nodes, inbox, client } = await members(2);
+    for (const isFirst of [true, false]) {
+      const called = client.put("b", "k", bytes(1), ofDocument);
+      if (isFirst) (await inbox.take("put")).reply(refusal(code));
+      const asked = await inbox.take("put");
+      expect(asked.node).toBe(nodes[1]);
+      asked.reply(putDone());
+      await called;
+      clock.advance(300);
+    }
+  },
+);
+
+test("a document waits for a busy owner, and does not return to one that is cut off", async () => {
+  const { clock, nodes, inbox, client } = await members(2);
+  const called = client.put("b", "k", bytes(1), ofDocument);
+  for (const [at, answer] of [refusal("quorum-not-met"), refusal("overloaded"), putDone()].entries()) {
+    const asked = await inbox.take("put");
+    expect(asked.node).toBe(nodes[Math.min(at, 1)]);
+    clock.advance(10);
+    asked.reply(answer);
+  }
+  await called;
+});
+
+test("a write of a document names the member of 0.2 that has refused it", async () => {
+  const { first, inbox, client } = await members(1);
+  const called = client.put("b", "k", bytes(1), ofDocument);
+  (await inbox.take("put")).reply(refusal("bad-context"));
+  await expect(called).rejects.toThrow(`a release later than 0.2: upgrade ${first.address}`);
+});

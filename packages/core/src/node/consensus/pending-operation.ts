@@ -1,0 +1,194 @@
+/**
+ * One operation at the node that took it in. It goes to the proposer, and after a setback to the next likely one, until
+ * it is answered or its time is over. From the first attempt that may have been proposed, it is a retry.
+ */
+import { ok, type Failure } from "../../base/failure.js";
+import type { KeyId } from "../../base/key-id.js";
+import { READ } from "../../consensus/functions.js";
+import { isMajority, majorityOf } from "../../consensus/majorities.js";
+import type { Answer, Operation } from "../../consensus/operation.js";
+import type { Reply } from "../api/api.js";
+import type { CallRecord } from "../api/request.js";
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets.js";
+import type { Placements } from "../membership/placements.js";
+import { HAS_LEFT } from "../membership/refusals.js";
+import type { Deadline, Deadlines } from "../rpc/deadlines.js";
+import type { Forwarded, Forwarding } from "./forwarding.js";
+import type { Job } from "./job.js";
+import type { KnownProposers } from "./known-proposers.js";
+import type { Owners } from "./owners.js";
+import type { Pace } from "./pace.js";
+import type { Proposer } from "./proposer.js";
+import { BUCKET_DELETED, TOO_LATE, type Setback } from "./retry-reason.js";
+
+export interface ErrandParts {
+  readonly environment: Environment;
+  readonly deadlines: Deadlines;
+  readonly placements: Pick<Placements, "of">;
+  readonly buckets: Pick<Buckets, "deletionsHeard" | "isDeletedSince">;
+  readonly proposers: KnownProposers;
+  readonly proposer: Proposer;
+  readonly forwarding: Forwarding;
+  readonly owners: Owners;
+  readonly pace: Pace;
+  /** Whether this member has recorded its own removal. */
+  readonly hasLeft: () => boolean;
+}
+
+/** The longest random pause after the first setback. It doubles with each further one, so that duels end. */
+const PAUSE_MS = 10;
+const PAUSE_MS_MAX = 200;
+const NOBODY: readonly string[] = [];
+
+export class Errand implements Job {
+  isGivenUp = false;
+  isProposed = false;
+  calls: CallRecord[] | undefined;
+  #done: Reply<Answer> | undefined;
+  #deadline: Deadline | undefined;
+  /** The members that have failed with it since all were last tried. */
+  #passed = NOBODY;
+  #setbacks = 0;
+  /** How often a proposer was given up that may still be at work. Each time, the next one gets longer. */
+  #losses = 0;
+  #failure = TOO_LATE.failure;
+  #givenAtMs = 0;
+  readonly #deletionsHeard: number;
+
+  constructor(
+    readonly parts: ErrandParts,
+    readonly key: KeyId,
+    readonly operation: Operation,
+    public isRetry: boolean,
+    readonly beganAtMs: number,
+    readonly deadlineAtMs: number,
+  ) {
+    this.#deletionsHeard = parts.buckets.deletionsHeard;
+  }
+
+  /** May be called again after a `blocked` answer. */
+  run(done: Reply<Answer>): void {
+    this.#done = done;
+    this.isGivenUp = false;
+    this.#deadline = this.parts.deadlines.at(this.deadlineAtMs, () => this.#giveUp());
+    this.#route();
+  }
+
+  /** A failure that is not the operation's own answer leaves open what another attempt does. */
+  failed(failure: Failure): Failure {
+    const mayHaveRun = (this.isRetry || this.isProposed) && this.operation.function !== READ;
+    return { ...failure, effect: mayHaveRun ? "unknown" : failure.effect };
+  }
+
+  /** The answer of this node's own proposer. */
+  end(result: Answer | Setback): void {
+    if (this.isGivenUp) return;
+    if (!("kind" in result)) this.isRetry ||= this.isProposed;
+    this.isProposed = false;
+    this.#take(this.parts.environment.self, result);
+  }
+
+  #route(): void {
+    if (this.isGivenUp) return;
+    if (this.parts.hasLeft()) {
+      this.#failure = HAS_LEFT.failure;
+      return void this.parts.environment.clock.after(0, () => this.#giveUp());
+    }
+    if (this.#hasLostBucket()) this.#failure = BUCKET_DELETED.failure;
+    if (this.#failure.code === "kind-fixed") return this.#giveUp();
+    const member = this.parts.proposers.choose(this.key.partition, this.#passed);
+    if (member !== undefined) return this.#give(member, 0);
+    // Every owner has failed. While too few seem alive, the client need not wait for its deadline to hear that.
+    if (!this.#seemsPossible() || this.#failure.code === "storage-full") return this.#giveUp();
+    this.#passed = NOBODY;
+    this.#pause();
+  }
+
+  /** `redirects`: how many members have named another proposer since the last setback. */
+  #give(member: string, redirects: number): void {
+    const { environment, proposers, proposer, forwarding } = this.parts;
+    const { self, clock } = environment;
+    const { key, deadlineAtMs } = this;
+    this.#givenAtMs = clock.monotonicMs();
+    if (member === self) return proposer.submit(key, this);
+    const call: CallRecord = {
+      member,
+      asked: "coordinate",
+      askedAtMs: this.#givenAtMs,
+      endedAtMs: 0,
+      answer: "none",
+    };
+    this.calls?.push(call);
+    this.isProposed = true;
+    forwarding.send(
+      member,
+      key,
+      this,
+      { insists: redirects > 1, patience: 2 ** this.#losses, deadlineAtMs },
+      (result: Forwarded) => {
+        if (this.isGivenUp) return;
+        this.isProposed = false;
+        call.endedAtMs = clock.monotonicMs();
+        call.answer = "kind" in result ? "done" : "refused";
+        if ("elsewhere" in result) {
+          if (this.#hasLostBucket()) return this.#route();
+          const isFit = redirects === 0 && proposers.isFit(key.partition, result.elsewhere, this.#passed);
+          return isFit ? this.#give(result.elsewhere, 1) : this.#give(member, 2);
+        }
+        if ("kind" in result) proposers.served(key.partition, member);
+        else if (result.failure.effect === "unknown") {
+          this.isRetry = true;
+          this.#losses++;
+        }
+        this.#take(member, result);
+      },
+    );
+  }
+
+  #take(member: string, result: Answer | Setback): void {
+    if ("kind" in result || result.isOutranked) this.parts.pace.worked(this.#givenAtMs);
+    if ("kind" in result) return this.#finish(ok(result));
+    if (isTelling(result.failure) || !isTelling(this.#failure)) this.#failure = result.failure;
+    if (!result.isOutranked) this.#passed = [...this.#passed, member];
+    this.#pause();
+  }
+
+  #pause(): void {
+    const { clock, rng } = this.parts.environment;
+    clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#setbacks++), () => this.#route());
+  }
+
+  /** Only clients' writes have names. Other operations go on after a deletion, so that transactions can be finished. */
+  #hasLostBucket(): boolean {
+    return this.parts.buckets.isDeletedSince(this.key.id, this.#deletionsHeard) && this.operation.name !== undefined;
+  }
+
+  #seemsPossible(): boolean {
+    const { placements, owners } = this.parts;
+    const placement = placements.of(this.key.partition);
+    return isMajority(
+      owners.electorateOf(placement).writers,
+      placement.all.filter((name) => owners.seemsAlive(name)),
+    );
+  }
+
+  #giveUp(): void {
+    const needed = majorityOf(this.parts.placements.of(this.key.partition).named.reads);
+    const count = isTelling(this.#failure) ? {} : { needed, received: 0 };
+    this.#finish({ ok: false, failure: this.failed({ ...count, ...this.#failure, effect: "none" }) });
+  }
+
+  #finish(outcome: Parameters<Reply<Answer>>[0]): void {
+    const done = this.#done;
+    this.#done = undefined;
+    this.isGivenUp = true;
+    this.#deadline?.cancel();
+    done?.(outcome);
+  }
+}
+
+/** Whether a failure says more than that one member was of no use. */
+function isTelling({ code, needed }: Failure): boolean {
+  return code !== "quorum-not-met" || needed !== undefined;
+}

@@ -1,0 +1,85 @@
+/**
+ * The buckets of `@kvorum/client` over a node in the same process. Requests are function calls to the node instead of
+ * frames over TCP.
+ */
+import { keptAlive, Kvorum, msOf, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
+import type { ClientDefaults } from "@kvorum/client";
+import { limits, type Primitives } from "@kvorum/core";
+import { Ending } from "./ending.js";
+import { LinkDoor, type LinkedNode } from "./link-access.js";
+import { EmbeddedLinks } from "./links.js";
+
+/** What this module needs from the node. */
+export interface EmbeddedNode extends LinkedNode {
+  readonly api: EmbeddedApi;
+  readonly primitives: Primitives;
+  readonly valueBytesMax: number;
+  /** The node's addresses as `host:port`; empty if it does not listen. */
+  readonly peerAddress: string;
+  readonly httpAddress: string;
+  readonly dynamodbAddress?: string | undefined;
+  stop(): Promise<void>;
+  readonly failed: Promise<Error>;
+  readonly departed: Promise<"departed">;
+}
+
+/** A client that runs its own node. Its reads and writes go directly to that node's coordinator. */
+export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
+  /** The address at which members and clients reach this node; undefined if it runs alone. */
+  readonly address: string | undefined;
+  /** The HTTP address; undefined if the node does not serve HTTP. */
+  readonly http: string | undefined;
+  /** The address of DynamoDB's API; undefined if the node does not serve it. */
+  readonly dynamodb: string | undefined;
+  /** The links of this node's cluster to other sites. */
+  readonly links: EmbeddedLinks;
+  readonly #linkDoor: LinkDoor;
+  readonly #failed: Promise<Error | undefined>;
+  readonly #departed: Promise<"departed" | undefined>;
+
+  /** @internal */
+  constructor(node: EmbeddedNode, defaults: ClientDefaults) {
+    const { api, primitives, valueBytesMax } = node;
+    const timeoutMs = msOf(defaults.timeout) ?? limits.requestTimeoutMs;
+    let onClosed = (): void => {};
+    const closed = new Promise<undefined>((resolve) => (onClosed = () => resolve(undefined)));
+    const close = (): Promise<void> => node.stop().finally(onClosed);
+    const ended = Promise.race([
+      node.departed.then(() => "this node has left the cluster; close it, and connect to a member"),
+      node.failed.then(({ message }) => `this node has ended: ${message}`),
+    ]);
+    const transport = new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, ended, close });
+    super(stackOver(transport, timeoutMs), defaults);
+    this.#linkDoor = new LinkDoor(node, transport.closed, ended);
+    this.links = new EmbeddedLinks(this.#linkDoor);
+    this.#failed = Promise.race([node.failed, node.departed.then(() => undefined), closed]);
+    this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
+    this.address = node.peerAddress === "" ? undefined : node.peerAddress;
+    this.http = node.httpAddress === "" ? undefined : node.httpAddress;
+    this.dynamodb = node.dynamodbAddress;
+  }
+
+  /** @internal */
+  static linkDoorOf(kv: EmbeddedKvorum<boolean>): LinkDoor {
+    return kv.#linkDoor;
+  }
+
+  /**
+   * Resolves with the reason when the node cannot continue, for example because its disk failed. It never rejects. The
+   * program should then call `close`. Reading this property keeps the process alive until the node ends. If the node is
+   * closed or leaves its cluster instead, an `await` of it goes on with undefined, which the type does not show. A
+   * callback whose result is not awaited is not called then.
+   */
+  get failed(): Promise<Error> {
+    return Ending.of(keptAlive(this.#failed));
+  }
+
+  /**
+   * Resolves when this member has left its cluster, as an operator asked, and has given its data to the others. The
+   * program should then call `close`. Like `failed`, this keeps the process alive, and an `await` of it goes on with
+   * undefined if the node ends in another way.
+   */
+  get departed(): Promise<"departed"> {
+    return Ending.of(keptAlive(this.#departed));
+  }
+}

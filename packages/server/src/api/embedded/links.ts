@@ -1,0 +1,101 @@
+/** `kv.links`: the status of an embedded node's links, and what an operator would do with `kvorum link`. */
+import type { Duration } from "@kvorum/client";
+import { checkOptions, KvorumError, msOf, TimeoutError, ValidationError, warnOfUnknown } from "@kvorum/client/internal";
+import { quote, type LinkStatus, type LinkView } from "@kvorum/core";
+import type { LinkDoor } from "./link-access.js";
+
+export interface LinkWaitOptions {
+  /** Milliseconds, a text such as `"30s"`, or `Infinity` (default: ten minutes). */
+  readonly timeout?: Duration | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface LinkResyncOptions {
+  /** Ends `diverged` by keeping the data of both sites. Keys whose tombstones are gone at one of them come back. */
+  readonly merge?: boolean | undefined;
+}
+
+const WAIT_MS = 10 * 60_000;
+const LOOK_MS = 50;
+/** If the other site has just ended `diverged`, this one learns it only with the next connection. */
+const DIVERGED_MS = 5_000;
+
+/** With a token, `list` and `wait` need the right `observe`, and the others `administer`. An unknown name gives `not-found`. */
+export class EmbeddedLinks {
+  readonly #door: LinkDoor;
+
+  /** @internal */
+  constructor(door: LinkDoor) {
+    this.#door = door;
+  }
+
+  /** All links of this node's cluster by name, also those that `open` was not given. It needs no network. */
+  async list(): Promise<LinkStatus[]> {
+    return this.#door.views("observe").map((view) => this.#door.statusOf(view));
+  }
+
+  /**
+   * Resolves when each write that either site acknowledged before this call is on both. It waits through `offline` and
+   * `blocked`, and keeps the process alive meanwhile.
+   * @throws TimeoutError with the link's state and reason, or KvorumError `link-refused` if the link is `diverged`.
+   */
+  async wait(name: string, options: LinkWaitOptions = {}): Promise<LinkStatus> {
+    checkCall("wait", name, options, ["timeout", "signal"]);
+    const { timeout: given = WAIT_MS, signal } = options;
+    const timeout = msOf(given);
+    checkOptions({ signal });
+    if (typeof timeout !== "number" || !(timeout > 0)) throw badCall("wait", "a timeout in milliseconds, above 0");
+    const [door, startMs] = [this.#door, performance.now()];
+    for (;;) {
+      signal?.throwIfAborted();
+      const view = door.views("observe").find((each) => each.name === name);
+      if (view === undefined) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
+      // The start is worked out anew each time, because a machine often sets its clock when the network returns.
+      const [status, waitedMs] = [door.statusOf(view), performance.now() - startMs];
+      if (view.syncedAtMs > door.node.links.nowMs() - waitedMs + 1) return status;
+      if (view.state === "diverged" && waitedMs >= Math.min(timeout, DIVERGED_MS))
+        throw new KvorumError("link-refused", stateText(status));
+      if (waitedMs >= timeout) throw new TimeoutError(`after ${timeout} ms, ${stateText(status)}`, timeout);
+      await door.pause(Math.min(LOOK_MS, timeout - waitedMs), signal);
+    }
+  }
+
+  /**
+   * Makes the sites compare all keys again. It resolves at once, also offline; {@link wait} tells when they have.
+   * @throws KvorumError `link-refused` if the link is `diverged`, unless `merge` is set.
+   */
+  async resync(name: string, options: LinkResyncOptions = {}): Promise<LinkStatus> {
+    checkCall("resync", name, options, ["merge"]);
+    const { merge = false } = options;
+    if (typeof merge !== "boolean") throw badCall("resync", "merge as true or false");
+    this.#requireRights(name);
+    return this.#door.statusOf(await this.#door.ask<LinkView>((admin, reply) => admin.resync(name, merge, reply)));
+  }
+
+  /** Ends the link on this side; the keys stay. Take it out of the options of `open` too, and remove it at the other site. */
+  async remove(name: string): Promise<void> {
+    checkCall("remove", name, {}, []);
+    this.#requireRights(name);
+    await this.#door.ask<true>((admin, reply) => admin.remove(name, reply));
+  }
+
+  #requireRights(name: string): void {
+    const named = this.#door.views("administer").filter((view) => view.name === name);
+    if (named.length === 0) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
+    for (const { buckets } of named) this.#door.require("administer", buckets);
+  }
+}
+
+function stateText({ name, state, reason }: LinkStatus): string {
+  return `the link ${name} is ${state}: ${reason ?? "not all writes are known to be on both sites yet"}`;
+}
+
+function checkCall(call: string, name: unknown, options: unknown, known: readonly string[]): void {
+  if (typeof name !== "string") throw badCall(call, "the name of a link");
+  if (typeof options !== "object" || options === null) throw badCall(call, `options as { ${known.join(", ")} }`);
+  warnOfUnknown(`links.${call}()`, options, known);
+}
+
+function badCall(call: string, what: string): ValidationError {
+  return new ValidationError("bad-parameter", `links.${call}() takes ${what}`);
+}

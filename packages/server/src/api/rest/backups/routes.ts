@@ -1,0 +1,130 @@
+/**
+ * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names what the client has from an
+ * earlier backup, which is left out. Neither changes anything. `/v1/backup/cuts` makes the snapshots of all members fit
+ * together, and `/v1/backup/pauses` does so for commands and members of 0.2.0.
+ */
+import { limits, ok, type CutView } from "@kvorum/core";
+import { readBody } from "../../../network/http/body.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument, USUAL_EXTENT } from "../json-body.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { backupOrder } from "../openapi/schemas.js";
+import {
+  LENGTH_HEADER,
+  OFFSET_HEADER,
+  SNAPSHOT_HEADER,
+  type Held,
+  type Resuming,
+  type Snapshots,
+} from "./snapshots.js";
+import { parseQuery, type Target } from "../target.js";
+
+export const BACKUP_TYPE = "application/vnd.kvorum.backup";
+
+export const backupRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/backup", needs: "backup", operation: undefined, handle: whole },
+  { method: "POST", path: "/v1/backup", needs: "backup", operation: undefined, handle: changed },
+  { method: "POST", path: "/v1/backup/cuts", needs: "backup", operation: undefined, handle: takeCut },
+  { method: "PUT", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: pause },
+  { method: "DELETE", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: resume },
+];
+
+const NAME = /^[\w-]{16,64}$/;
+const NAME_RULE = "16-64 of A-Z a-z 0-9 _ -";
+
+function takeCut(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  exchange.ask<CutView>(
+    (reply) => exchange.door.node.cuts.take(reply),
+    (cut) => exchange.json(200, cut),
+  );
+}
+
+function pause(exchange: Exchange, target: Target): void {
+  const name = pauseNameOf(target);
+  exchange.ask<void>(
+    (reply) => exchange.door.node.backupPauses.begin(name, () => reply(ok(undefined))),
+    () => exchange.send(204, {}, undefined),
+  );
+}
+
+function resume(exchange: Exchange, target: Target): void {
+  if (exchange.door.node.backupPauses.end(pauseNameOf(target))) return exchange.send(204, {}, undefined);
+  throw new ProblemError(
+    "not-found",
+    `no pause has this name; a pause ends automatically after ${limits.backupPauseMs} ms`,
+  );
+}
+
+function pauseNameOf({ path, query }: Target): string {
+  parseQuery(query, []);
+  const name = path.at(-1) as string;
+  if (!NAME.test(name)) throw new ProblemError("bad-parameter", `the name of a pause is ${NAME_RULE}`);
+  return name;
+}
+
+function whole(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const snapshots = snapshotsOf(exchange);
+  // HEAD does not state a length, because that would require a snapshot.
+  if (exchange.request.method === "HEAD") return exchange.send(200, { "Content-Type": BACKUP_TYPE }, undefined);
+  take(exchange, snapshots);
+}
+
+function changed(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const snapshots = snapshotsOf(exchange);
+  readBody(exchange, exchange.door.limits.valueBytesMax, (body) => {
+    const { cut, ...held } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
+    take(exchange, snapshots, held, cut);
+  });
+}
+
+function snapshotsOf({ door: { snapshots } }: Exchange): Snapshots {
+  if (snapshots === undefined) {
+    const detail =
+      "this node's storage engine cannot take snapshots while it runs: stop the node and copy its data " +
+      'directory, or run nodes with the engine "log"';
+    throw new ProblemError("not-supported", detail);
+  }
+  return snapshots;
+}
+
+function resumingOf({ request: { headers } }: Exchange): Resuming | undefined {
+  const name = headers[SNAPSHOT_HEADER.toLowerCase()];
+  const offset = headers[OFFSET_HEADER.toLowerCase()];
+  if (name === undefined && offset === undefined) return undefined;
+  if (NAME.test(String(name)) && /^\d{1,15}$/.test(String(offset ?? 0)))
+    return { name: String(name), offset: Number(offset ?? 0) };
+  throw new ProblemError("bad-parameter", `${SNAPSHOT_HEADER} is ${NAME_RULE}, and ${OFFSET_HEADER} a number of bytes`);
+}
+
+function take(exchange: Exchange, snapshots: Snapshots, held?: Held, cut?: number): void {
+  const resuming = resumingOf(exchange);
+  snapshots.take(held, resuming, cut).then(
+    (taken) => exchange.run(() => send(exchange, taken, resuming)),
+    (error: unknown) =>
+      exchange.run(() => {
+        throw error;
+      }),
+  );
+}
+
+function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>, resuming: Resuming | undefined): void {
+  if (taken.kind === "gone") throw new ProblemError("not-found", "this node no longer has its snapshot; back up again");
+  if (taken.kind === "busy")
+    throw new ProblemError("overloaded", "another backup of this node is being sent; try again");
+  if (taken.kind === "failed") throw new ProblemError("storage-failed", `no snapshot could be taken: ${taken.reason}`);
+  const headers = {
+    "Content-Type": BACKUP_TYPE,
+    "Cache-Control": "no-store",
+    "Content-Length": Math.max(0, taken.bytes - (resuming?.offset ?? 0)),
+    ...(resuming && { [LENGTH_HEADER]: taken.bytes }),
+  };
+  exchange.stream(headers, taken.stream, () => {
+    taken
+      .discard()
+      .catch((error: unknown) => exchange.door.log("warn", "a snapshot was left behind", { why: String(error) }));
+  });
+}

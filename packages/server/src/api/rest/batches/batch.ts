@@ -1,0 +1,208 @@
+/** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
+import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/core";
+import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
+import type { z } from "zod";
+import { NO_ROOM_TO_READ, type Reading } from "../../../network/http/reading.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import { whenHeard } from "../caught-up.js";
+import type { Exchange } from "../exchange.js";
+import { checkDocument } from "../json-body.js";
+import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
+import { documentTypeOf, questionsAfter } from "../keys/document-writes.js";
+import { contextText, itemDocument } from "../keys/envelope.js";
+import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
+import { ItemMerges } from "../keys/merged-reads.js";
+import { valueIn } from "../keys/operation-body.js";
+import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
+import { secondsOf } from "../lifetimes.js";
+import { checkedNames, checkSloppy, mergedFormOf, type QuorumParameters } from "../parameters.js";
+import { Denial, problemDocument, ProblemError } from "../problem.js";
+import type { Query } from "../target.js";
+import { batchOperation } from "./schemas.js";
+
+export const BATCH_PATH = "/v1/batch";
+
+type Fields = z.infer<typeof batchOperation>;
+
+const SOURCE_LENGTH_MAX = 256;
+
+const NOT_BEGUN: Failure = {
+  code: "overloaded",
+  detail: "the batch's time was over before this operation began; send it again, or give a longer timeout",
+  effect: "none",
+};
+
+export class Batch {
+  readonly #deadlineAtMs: number;
+  /** By id: the last operation on each key, for which the next one waits. */
+  readonly #last = new Map<string, Promise<object>>();
+  readonly #reads: Reading;
+  readonly #merges: ItemMerges | undefined;
+  #readBytes = 0;
+  #wasRefused = false;
+  /** Why this member cannot tell that a bucket is not ordered. */
+  #unheard: Failure | undefined;
+  readonly #mayLackKinds: boolean;
+
+  constructor(
+    readonly exchange: Exchange,
+    readonly query: Query,
+    readonly quorum: QuorumParameters,
+    readonly headers: WriteHeaders,
+    operations: readonly unknown[],
+  ) {
+    const form = mergedFormOf(query);
+    this.#merges = form && new ItemMerges(exchange.door, form);
+    this.#deadlineAtMs = exchange.door.clock.monotonicMs() + quorum.timeoutMs;
+    const { valueBytesMax, batchBytesMax } = exchange.door.limits;
+    const gets = (operations as readonly (Partial<Fields> | null)[]).filter((each) => each?.op === "get");
+    // The operations are not checked yet, so a bucket's name may be anything.
+    const buckets = new Set(gets.map((each) => (typeof each?.bucket === "string" ? each.bucket : "")));
+    this.#mayLackKinds = (operations as readonly (Partial<Fields> | null)[]).some(
+      (each) =>
+        each?.sort !== undefined &&
+        typeof each.bucket === "string" &&
+        exchange.door.node.bucketConfig(each.bucket).ordered !== true,
+    );
+    this.#reads = exchange.reading({
+      source: [...buckets].join().slice(0, SOURCE_LENGTH_MAX),
+      count: gets.length,
+      eachBytesMax: valueBytesMax,
+      answerBytesMax: batchBytesMax,
+      deadlineAtMs: this.#deadlineAtMs,
+    });
+  }
+
+  /** Hears a majority first if an operation has a sort key for a bucket that this member does not know as ordered (I520). */
+  whenKindsAreKnown(begin: () => void): void {
+    if (!this.#mayLackKinds) return begin();
+    whenHeard(this.exchange, (heard) => {
+      if (!heard.ok) this.#unheard = heard.failure;
+      begin();
+    });
+  }
+
+  /** Call it in the order of the operations. */
+  async run(document: unknown, index: number): Promise<object> {
+    try {
+      const fields = checkDocument(batchOperation, document);
+      this.#authorize(fields);
+      const { door } = this.exchange;
+      const { bucket, key, sort } = checkedNames(door, fields);
+      checkSloppy(door, this.query, bucket);
+      const { id } = door.node.keyOf(bucket, key, undefined, sort);
+      const work = fields.op === "get" ? this.#reading(id, fields) : this.#writing(id, fields, index);
+      const name = Buffer.from(id).toString("latin1");
+      const result = this.#last.get(name)?.then(work) ?? work();
+      this.#last.set(name, result);
+      return await result;
+    } catch (error) {
+      if (error instanceof Denial && this.#unheard !== undefined) return problemDocument(this.#unheard, "POST");
+      if (error instanceof ProblemError) return problemDocument(error.problem, "POST");
+      throw error;
+    }
+  }
+
+  #writesDocument(op: Fields["op"]): boolean {
+    return op === "put" && this.quorum.siblings === "document";
+  }
+
+  #authorize({ op, bucket, key }: Fields): void {
+    const { caller, door, request } = this.exchange;
+    const right = op === "get" ? "read" : this.#writesDocument(op) ? (["read", "write"] as const) : "write";
+    const why = refusalOf(caller, right, bucket, { key });
+    if (why === undefined) return;
+    const from = request.socket.remoteAddress;
+    if (!this.#wasRefused)
+      door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: BATCH_PATH, why });
+    this.#wasRefused = true;
+    throw new ProblemError(why, refusalText(why, right, caller));
+  }
+
+  #reading(id: Uint8Array, { op: _op, bucket, key: _key, sort: _sort, ...others }: Fields): () => Promise<object> {
+    const [other] = Object.keys(others);
+    if (other !== undefined) throw new ProblemError("bad-parameter", `a get takes no ${other}`);
+    const { primitives, limits } = this.exchange.door;
+    const full = (): object => {
+      const detail = `the response already has ${limits.batchBytesMax} bytes of values; read this key in another request`;
+      return problemDocument({ code: "too-large", detail, effect: "none" }, "POST");
+    };
+    const resultOf = (got: Got): object | Promise<object> => {
+      const { length } = got.body;
+      const isLeftOut = this.#readBytes >= limits.batchBytesMax && length > 0;
+      const answerBytes = isLeftOut ? 0 : length;
+      // The merge repeats the values of the siblings.
+      const keptBytes = this.#merges === undefined ? answerBytes : 2 * answerBytes;
+      if (!this.#reads.got(length, keptBytes, answerBytes)) return problemDocument(NO_ROOM_TO_READ, "POST");
+      if (isLeftOut) return full();
+      this.#readBytes += length;
+      const item = itemDocument(primitives, got);
+      if (this.#merges === undefined) return { status: [404, 200][item.siblings.length] ?? 300, ...item };
+      return this.#merges.of(bucket, got).then(({ status, fields }) => ({ status, ...item, ...fields }), failed);
+    };
+    return async () => {
+      const turn = await this.#reads.turn();
+      if (turn !== "go") return turn === "full" ? full() : problemDocument(NO_ROOM_TO_READ, "POST");
+      const outcome = await this.#ask((quorum) => reading(this.exchange, id, quorum));
+      if (outcome.ok) return resultOf(outcome.value);
+      this.#reads.failed();
+      return problemDocument(outcome.failure, "POST");
+    };
+  }
+
+  #writing(id: Uint8Array, fields: Fields, index: number): () => Promise<object> {
+    const { limits } = this.exchange.door;
+    const { op, ifMatch, ifAbsent = false, expires: expiresAtMs } = fields;
+    const ttlSeconds = secondsOf(fields.ttl);
+    const { value, contentType } = valueIn(fields);
+    const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds, expiresAtMs });
+    refuse(problem);
+    if (value !== undefined && value.length > limits.valueBytesMax)
+      throw new ProblemError(
+        "too-large",
+        `the value is ${value.length} bytes, and the limit is ${limits.valueBytesMax}`,
+      );
+    const { idempotencyKey: ofBatch, attempt, writer } = this.headers;
+    // No key that a client sends has a line break.
+    const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
+    const headers = { context: contextOf(fields.context ?? undefined, limits), idempotencyKey, attempt, writer };
+    const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);
+    const conditions: Write["conditions"] = { ifAbsent, ifMatch: versions, ifNoneMatch: undefined };
+    const document = this.#writesDocument(op) ? ({ action: "put", r: this.quorum.r } as const) : undefined;
+    const type = document === undefined ? (contentType ?? "") : documentTypeOf(contentType);
+    const what: Written = { value, contentType: type, document, ttlSeconds, expiresAtMs };
+    return async () => {
+      const outcome = await this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what));
+      if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
+      return written(
+        outcome.value,
+        document && (await questionsAfter(this.exchange.door, fields.bucket, outcome.value)),
+      );
+    };
+  }
+
+  async #ask<T>(question: (quorum: QuorumParameters) => Question<T>): Promise<Outcome<T>> {
+    const timeoutMs = this.#deadlineAtMs - this.exchange.door.clock.monotonicMs();
+    if (timeoutMs < 1) return { ok: false, failure: NOT_BEGUN };
+    return new Promise<Outcome<T>>(question({ ...this.quorum, timeoutMs }));
+  }
+}
+
+function written({ context, version, siblings }: PutDone, questions: number | undefined): object {
+  return {
+    status: 204,
+    context: contextText(context),
+    etag: version && entityTag(version),
+    siblingCount: siblings,
+    questions,
+  };
+}
+
+function failed(error: unknown): object {
+  if (error instanceof NodeFailure) return problemDocument(error.problem, "POST");
+  throw error;
+}
+
+function refuse(problem: string | undefined): void {
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
+}

@@ -1,0 +1,51 @@
+/** `POST /v1/batch`: many reads and writes in one request. Each is carried out and answered as if it had come alone. */
+import { ok } from "@kvorum/core";
+import { eachOf } from "../../../conflicts/at-once.js";
+import { paced } from "../../../base/pacing.js";
+import type { Exchange } from "../exchange.js";
+import { readInSteps } from "../json-body.js";
+import { operationsIn, refuseHeadersOfOneKey } from "../keys/operation-body.js";
+import { writeHeadersOf } from "../keys/write-headers.js";
+import { quorumsOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { parseQuery, type Target } from "../target.js";
+import { Batch, BATCH_PATH } from "./batch.js";
+
+export const batchRoutes: readonly Route[] = [
+  // Each operation's rights are checked when the body has named its bucket.
+  { method: "POST", path: BATCH_PATH, needs: "credential", operation: "batch", handle: batch },
+];
+
+function batch(exchange: Exchange, target: Target): void {
+  const { door, request } = exchange;
+  const { batchOperationsMax, batchBytesMax, batchOperationsAtOnce } = door.limits;
+  const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout", "siblings"]);
+  const quorum = quorumsOf(exchange, query, "");
+  refuseHeadersOfOneKey(request.headers);
+  const headers = writeHeadersOf(request.headers, door.limits);
+  readInSteps(exchange, batchBytesMax, operationsIn, (operations) => {
+    if (operations.length > batchOperationsMax) {
+      const detail = `a batch has at most ${batchOperationsMax} operations, not ${operations.length}`;
+      throw new ProblemError("bad-parameter", detail);
+    }
+    const running = new Batch(exchange, query, quorum, headers, operations);
+    running.whenKindsAreKnown(() =>
+      exchange.ask<object[]>(
+        (reply) =>
+          void eachOf(
+            [...operations.entries()],
+            ([at, each]) => paced(() => running.run(each, at)),
+            batchOperationsAtOnce,
+          ).then(
+            (results) => reply(ok(results)),
+            (error: unknown) =>
+              exchange.run(() => {
+                throw error;
+              }),
+          ),
+        (results) => exchange.json(200, { results }),
+      ),
+    );
+  });
+}

@@ -1,0 +1,141 @@
+/** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
+import {
+  isTableBucket,
+  mergeRulesProblem,
+  type BucketChange,
+  type BucketConfig,
+  type BucketCount,
+  unknownList,
+} from "@kvorum/core";
+import type { Table } from "../../../dynamodb/model/table.js";
+import { emptyPage } from "../../../conflicts/empty-bucket.js";
+import { readBody } from "../../../network/http/body.js";
+import { whenHeard } from "../caught-up.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument } from "../json-body.js";
+import { order, SMALL } from "../keys/key-work.js";
+import { secondsOf } from "../lifetimes.js";
+import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import { noKeys, type Route } from "../routes.js";
+import { bucketChange, emptyOrder } from "./schemas.js";
+import { parseQuery } from "../target.js";
+import type { Target } from "../target.js";
+
+const PATH = "/v1/buckets/:bucket";
+const EXAMPLE = '{"r":"quorum","w":"quorum","conflicts":"siblings"}';
+
+export const bucketRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/buckets", needs: "list", operation: "buckets", handle: list },
+  { method: "GET", path: PATH, needs: "read", reach: noKeys, operation: "get-bucket", handle: get },
+  { method: "PUT", path: PATH, needs: "configure", operation: "set-bucket", handle: put },
+  { method: "DELETE", path: PATH, needs: ["configure", "write"], operation: "set-bucket", handle: remove },
+  { method: "POST", path: `${PATH}/empty`, needs: ["list", "write"], operation: "set-bucket", handle: empty },
+];
+
+function list(exchange: Exchange, { query }: Target): void {
+  const { door } = exchange;
+  const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
+  exchange.ask<readonly BucketCount[]>(
+    (reply) => door.node.listBuckets(timeoutMs, reply),
+    (all) => {
+      const buckets = all
+        .filter(({ name }) => exchange.caller.may("list", name))
+        // A table that was just deleted may still be counted.
+        .filter(({ name }) => !isTableBucket(name) || door.tables?.catalogue.ofBucket(name) !== undefined)
+        .map(({ name, keys, total, estimated }) => {
+          const { consistency, ordered } = door.node.bucketConfig(name);
+          return {
+            name,
+            keys,
+            total,
+            estimated,
+            consistency,
+            ordered,
+            table: door.tables?.catalogue.ofBucket(name)?.name,
+          };
+        });
+      const partial = all[0]?.partial;
+      if (partial && buckets.length === 0) exchange.fail(unknownList("buckets").failure);
+      else exchange.json(200, { buckets, partial });
+    },
+  );
+}
+
+/** Buckets need not be created. One that was never configured has the default settings. */
+function get(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  const { node, tables } = exchange.door;
+  const answer = (): void => answerConfig(exchange, node.bucketConfig(bucket), tables?.catalogue.ofBucket(bucket));
+  if (node.knowsBucket(bucket)) answer();
+  else whenHeard(exchange, (heard) => (heard.ok ? answer() : exchange.fail(heard.failure)));
+}
+
+function put(exchange: Exchange, target: Target): void {
+  const { node, limits } = exchange.door;
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  readBody(exchange, limits.httpDocumentBytesMax, (body) => {
+    const change = changeOf(body, node.bucketConfig(bucket).n);
+    exchange.ask<BucketConfig>(
+      (reply) => node.setBucketConfig(bucket, change, reply, exchange.requester),
+      (config) => answerConfig(exchange, config),
+    );
+  });
+}
+
+function answerConfig(exchange: Exchange, config: BucketConfig, table?: Table): void {
+  exchange.json(200, { ...config, consistency: config.consistency ?? "available", table });
+}
+
+function remove(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  parseQuery(target.query, []);
+  exchange.ask<BucketConfig>(
+    (reply) => exchange.door.node.deleteBucket(bucket, reply, exchange.requester),
+    () => exchange.send(204, {}, undefined),
+  );
+}
+
+/** Deletes a page of keys. The client sends the cursor back until there is none. */
+function empty(exchange: Exchange, target: Target): void {
+  const bucket = bucketOf(target);
+  order(exchange, target, emptyOrder, SMALL, (keys, { cursor }, by) =>
+    emptyPage(keys, bucket, { cursor: cursor ?? undefined, by }),
+  );
+}
+
+function changeOf(body: Uint8Array, n: number): BucketChange {
+  const {
+    r,
+    w,
+    conflicts,
+    ttl,
+    merge,
+    changes,
+    indexes,
+    consistency,
+    ordered,
+    n: wanted,
+  } = readDocument(bucketChange, body, EXAMPLE);
+  const problem = mergeRulesProblem(merge ?? {});
+  if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
+  if (wanted !== undefined && wanted !== n) {
+    throw new ProblemError(
+      "n-fixed",
+      `n is ${n} for every bucket of this cluster, fixed when the cluster was created; leave n out`,
+    );
+  }
+  return {
+    ...(r !== undefined && { r: checkedQuorum("r", r, n) }),
+    ...(w !== undefined && { w: checkedQuorum("w", w, n) }),
+    ...(conflicts !== undefined && { conflicts }),
+    ...(ttl !== undefined && { ttl: secondsOf(ttl) || null }),
+    ...(merge !== undefined && { merge }),
+    ...(changes !== undefined && { changes }),
+    ...(indexes !== undefined && { indexes }),
+    ...(consistency !== undefined && { consistency }),
+    ...(ordered !== undefined && { ordered }),
+  };
+}

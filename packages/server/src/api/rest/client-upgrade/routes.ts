@@ -1,0 +1,26 @@
+/** The route at which the client connects from a page. Its token comes in the greeting, so headers and cookies open nothing (I1040). */
+import { offers, upgradeProblem } from "../../../network/http/upgrades.js";
+import { CLIENT_PATH, CLIENT_PROTOCOL } from "../../websocket/web-clients.js";
+import type { Exchange } from "../exchange.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+
+/** It is not measured: the requests on the connection are. */
+export const clientUpgradeRoutes: readonly Route[] = [
+  { method: "GET", path: CLIENT_PATH, needs: "nothing", operation: undefined, handle },
+];
+
+const OTHER_PROTOCOL = `this node speaks the subprotocol ${CLIENT_PROTOCOL}, which the client does not offer`;
+
+function handle(exchange: Exchange): void {
+  const { door, request, connection } = exchange;
+  const unfit = upgradeProblem(request, CLIENT_PATH) ?? (offers(request, CLIENT_PROTOCOL) ? undefined : OTHER_PROTOCOL);
+  if (unfit !== undefined) throw new ProblemError("bad-parameter", unfit);
+  if (door.webClients === undefined) throw new ProblemError("not-supported", "this node accepts no WebSockets");
+  exchange.awaits(door.webClients.acceptor(), (accept) => {
+    exchange.refuseIfStopping();
+    const problem = accept(request, connection);
+    if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
+    exchange.upgraded();
+  });
+}

@@ -1,0 +1,133 @@
+/**
+ * The cluster over HTTP: its members, its ring, its risks and repairs, and the state of one key on all replicas.
+ * Changes of the membership are in member-changes.ts.
+ */
+import {
+  linkStatusOf,
+  withKeyHidden,
+  type Explanation,
+  type JobsView,
+  type RepairView,
+  type RiskView,
+} from "@kvorum/core";
+import { asked } from "../../../base/node-failure.js";
+import { STATED_TOPIC, statedLines } from "../../../dynamodb/catalog/unprovided.js";
+import type { Exchange } from "../exchange.js";
+import { work } from "../keys/key-work.js";
+import { checkedNames, keyNamesOf, onlyTimeoutOf, timeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { cancelLeave, leave, plan, remove } from "./member-changes.js";
+import { parseQuery } from "../target.js";
+import type { Target } from "../target.js";
+
+export const clusterRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/cluster", needs: "observe", operation: "cluster", handle: cluster },
+  { method: "GET", path: "/v1/ring", needs: "observe", operation: "ring", handle: ring },
+  { method: "GET", path: "/v1/digests", needs: "observe", operation: "digests", handle: digests },
+  { method: "GET", path: "/v1/risk", needs: "observe", operation: "risk", handle: risk },
+  { method: "GET", path: "/v1/jobs", needs: "observe", operation: "jobs", handle: jobs },
+  { method: "GET", path: "/v1/repair", needs: "observe", operation: "repair-status", handle: repairStatus },
+  { method: "POST", path: "/v1/repair", needs: "operate", operation: "repair", handle: startRepair },
+  { method: "GET", path: "/v1/cluster/plan", needs: "observe", operation: "plan", handle: plan },
+  { method: "POST", path: "/v1/cluster/members/:name/leave", needs: "administer", operation: "leave", handle: leave },
+  {
+    method: "DELETE",
+    path: "/v1/cluster/members/:name/leave",
+    needs: "administer",
+    operation: "leave",
+    handle: cancelLeave,
+  },
+  { method: "DELETE", path: "/v1/cluster/members/:name", needs: "administer", operation: "remove", handle: remove },
+  {
+    method: "GET",
+    path: "/v1/kv/:bucket/:key/explain",
+    needs: ["observe", "read"],
+    operation: "explain",
+    handle: explain,
+  },
+];
+
+function cluster(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  const view = exchange.door.node.cluster();
+  const { oldest } = view.tombstones;
+  const mayList = (bucket: string): boolean => exchange.caller.may("list", bucket);
+  const tombstones = { ...view.tombstones, oldest: oldest && withKeyHidden(oldest, mayList) };
+  const links = exchange.door.node.links.list().map((link) => linkStatusOf(link, mayList));
+  exchange.json(200, { ...view, tombstones, ...(links.length > 0 && { links }), ...exchange.door.resources?.() });
+}
+
+/** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */
+function ring(exchange: Exchange, target: Target): void {
+  const { node } = exchange.door;
+  const query = parseQuery(target.query, ["bucket", "key", "sort"]);
+  const bucket = query.get("bucket") ?? "";
+  const key = query.get("key") ?? "";
+  if (bucket === "" && key === "") return exchange.json(200, node.ringView());
+  if (bucket === "" || key === "") {
+    throw new ProblemError(
+      "bad-parameter",
+      "give both bucket and key for the replicas of one key, or neither for the ring",
+    );
+  }
+  const { sort } = checkedNames(exchange.door, { bucket, key, sort: query.get("sort") });
+  exchange.json(200, node.place(node.keyOf(bucket, key, undefined, sort).id));
+}
+
+function digests(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  exchange.json(200, exchange.door.node.digests());
+}
+
+function risk(exchange: Exchange, { query }: Target): void {
+  const { node, tables } = exchange.door;
+  const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
+  const answers = Promise.all([
+    asked<RiskView>((reply) => node.risk(timeoutMs, reply, (bucket) => exchange.caller.may("list", bucket))),
+    tables && asked<ReadonlyMap<string, string>>((reply) => node.doorReports.ask(STATED_TOPIC, timeoutMs, reply)),
+  ]);
+  work(exchange, answers, ([view, reports]) => {
+    if (tables === undefined || reports === undefined) return view;
+    const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
+    // These lines leave `ok` alone, for which rolling restarts wait. The line about conflicts stays the last.
+    const at = view.lines.length - (view.conflicts ? 1 : 0);
+    return { ...view, lines: view.lines.toSpliced(at, 0, ...statedLines(tables.catalogue, up, reports)) };
+  });
+}
+
+function jobs(exchange: Exchange, { query }: Target): void {
+  const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
+  exchange.ask<JobsView>(
+    (reply) => exchange.door.node.jobs(timeoutMs, reply),
+    (view) => exchange.json(200, view),
+  );
+}
+
+function repairStatus(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  exchange.ask<RepairView>(
+    (reply) => exchange.door.node.repairStatus(reply),
+    (status) => exchange.json(200, status),
+  );
+}
+
+/** Answers when every reachable member has begun its repair, not when they have finished. */
+function startRepair(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  exchange.ask<RepairView>(
+    (reply) => exchange.door.node.repair(reply),
+    (status) => exchange.json(202, status),
+  );
+}
+
+function explain(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const { bucket, key, sort } = keyNamesOf(door, target);
+  const timeoutMs = onlyTimeoutOf(exchange, target);
+  const { id } = door.node.keyOf(bucket, key, undefined, sort);
+  exchange.ask<Explanation>(
+    (reply) => door.node.explain(id, timeoutMs, reply),
+    (explanation) => exchange.json(200, explanation),
+  );
+}

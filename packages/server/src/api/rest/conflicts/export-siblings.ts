@@ -1,0 +1,22 @@
+/** `GET /v1/conflicts/:bucket/:key/export`: a key's values with their histories, as `PUT` takes them (I638). */
+import { compareAge, mergeSettingsOf, valued } from "@kvorum/core";
+import { exportedVersions } from "../../../values/exported-versions.js";
+import { HISTORIES } from "../../../conflicts/computations.js";
+import type { Exchange } from "../exchange.js";
+import { keysOf, work } from "../keys/key-work.js";
+import { keyNamesOf, onlyTimeoutOf } from "../parameters.js";
+import type { Target } from "../target.js";
+
+export function exportSiblings(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(exchange.door, target);
+  const keys = keysOf(exchange, onlyTimeoutOf(exchange, target));
+  const exported = keys.read(name).then(async ({ state, merging }) => {
+    const versions = valued(state).toSorted(compareAge);
+    return exportedVersions(
+      versions,
+      (await keys.computeIfPossible(HISTORIES, { versions })) ?? [],
+      mergeSettingsOf(merging),
+    );
+  });
+  work(exchange, exported, (siblings) => ({ siblings }));
+}

@@ -1,0 +1,55 @@
+/** `PUT /v1/conflicts/:bucket/:key`: stores the versions of an export as siblings again, in one write (I605). */
+import { randomUUID } from "node:crypto";
+import { limits, withHistories, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
+import { expiring } from "../../../conflicts/decision-writes.js";
+import type { Exchange } from "../exchange.js";
+import { order } from "../keys/key-work.js";
+import { valueIn } from "../keys/operation-body.js";
+import { attemptOf, idempotencyKeyOf } from "../keys/write-headers.js";
+import { keyNamesOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Target } from "../target.js";
+import { siblingsOrder } from "./schemas.js";
+
+const NOT_TAKEN = ["kvorum-context", "kvorum-ttl", "kvorum-expires", "if-match", "if-none-match"];
+
+export function putSiblings(exchange: Exchange, target: Target): void {
+  const { door, request, caller } = exchange;
+  const { headers } = request;
+  const name = keyNamesOf(door, target);
+  const foreign = NOT_TAKEN.find((header) => headers[header] !== undefined);
+  if (foreign !== undefined)
+    throw new ProblemError(
+      "bad-parameter",
+      `${foreign} is not accepted here: the body specifies what is replaced, and what expires`,
+    );
+  const key = idempotencyKeyOf(headers["idempotency-key"], door.limits);
+  const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
+  // One value, the histories of two, and the most that any setting allows beside them, in base64.
+  const bytesMax = Math.ceil(1.5 * (3 * door.limits.valueBytesMax + limits.valueBytesCeiling));
+  order(exchange, target, siblingsOrder, bytesMax, async (keys, { siblings, replace = false }, writer) => {
+    if (keys.keepsLastWrite(name.bucket))
+      throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
+    const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
+      // An export has each type as it was stored, also one that no header could carry.
+      const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
+      const history = text === undefined ? undefined : Buffer.from(text, "base64");
+      return { value, contentType: contentType ?? guessed, history, ...expiring(expires), writer };
+    });
+    const write = { versions, keepsOthers: !replace };
+    const operation = `${caller.name}\n${key ?? randomUUID()}`;
+    await keys.writeSiblings(name, write, { operation, check: checkOf(door.primitives, write), isRetry });
+    const isIgnored = versions.some(({ history }) => history) && withHistories(versions, door.primitives) === undefined;
+    return { stored: versions.length, ...(isIgnored && { historyIgnored: true }) };
+  });
+}
+
+/** Never 0, which would match every other write with the same idempotency key. */
+function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
+  const add = (hash: bigint, { value, history, ...fields }: GivenVersion): bigint =>
+    [Buffer.from(JSON.stringify({ ...fields, writer: undefined })), value, history].reduce(
+      (seed, part) => (part === undefined ? seed : primitives.hash64(part, seed)),
+      hash,
+    );
+  return Number(BigInt.asUintN(32, versions.reduce(add, BigInt(keepsOthers)))) || 1;
+}

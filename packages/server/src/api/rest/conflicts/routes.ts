@@ -1,0 +1,262 @@
+/**
+ * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
+ * (docs/guide/inbox.md).
+ */
+import {
+  conflictOrders,
+  findBucketMeant,
+  type ConflictQuery,
+  type Right,
+  type Scope,
+  conflictsIfKnown,
+  type ConflictViews,
+} from "@kvorum/core";
+import type { z } from "zod";
+import { applyRule, undoRule } from "../../../conflicts/bulk.js";
+import { linesOf, readHistory, type Resolution } from "../../../conflicts/history.js";
+import { inboxStates, listInbox, showConflict, withQuestions } from "../../../conflicts/inbox.js";
+import type { NodeKeys } from "../../../conflicts/node-keys.js";
+import { NOTES_MAX, setNote } from "../../../conflicts/notes.js";
+import { resolve, type Decision } from "../../../conflicts/resolve.js";
+import { tableNameOf } from "../../../conflicts/table-items.js";
+import { undo } from "../../../conflicts/undo.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import { hasAll, requireAll, scoped } from "../credentials.js";
+import * as documents from "./documents.js";
+import { bulkOrder, bulkUndoOrder, noteChange, resolveOrder, STATE_CHARS_MAX, undoOrder } from "./schemas.js";
+import { valueDocument } from "../../../values/value-document.js";
+import type { Exchange } from "../exchange.js";
+import { keysOf, order, SMALL, work } from "../keys/key-work.js";
+import { checkedBucket, checkedNames, flag, keyNamesOf, oneOf, pageOf, timeoutOf, wholeNumber } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import { exportSiblings } from "./export-siblings.js";
+import { putSiblings } from "./put-siblings.js";
+import type { Reach, Route } from "../routes.js";
+import { decodeSegment, parameterOf, parseQuery, type Query, type Target } from "../target.js";
+
+const KEY = "/v1/conflicts/:bucket/:key";
+
+export const conflictRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/conflicts", needs: "list", reach: listed, operation: "conflicts", handle: list },
+  { method: "GET", path: KEY, needs: "read", operation: "conflicts", handle: show },
+  { method: "GET", path: `${KEY}/export`, needs: "read", operation: "conflicts", handle: exportSiblings },
+  { method: "PUT", path: KEY, needs: "write", operation: "put", handle: putSiblings },
+  { method: "POST", path: `${KEY}/resolve`, needs: ["read", "write"], operation: "resolve", handle: decide },
+  { method: "POST", path: `${KEY}/undo`, needs: ["read", "write"], operation: "resolve", handle: takeBack },
+  // All buckets share the room for notes, so one key's user must not fill it.
+  {
+    method: "PUT",
+    path: `${KEY}/note`,
+    needs: "write",
+    reach: () => ({ keys: { prefix: "" } }),
+    operation: "resolve",
+    handle: note,
+  },
+  { method: "GET", path: "/v1/resolutions", needs: "list", operation: "conflicts", handle: history },
+  { method: "POST", path: "/v1/resolutions", needs: ["read", "write"], operation: "resolve", handle: applyToMany },
+  {
+    method: "POST",
+    path: "/v1/resolutions/:id/undo",
+    needs: ["read", "write"],
+    operation: "resolve",
+    handle: takeBackMany,
+  },
+];
+
+/** The number of keys that a rule resolves in one request. */
+const BULK_DEFAULT = 100;
+const BULK_MAX = 500;
+/** Holds so many keys of the greatest length, even if JSON takes six bytes for each of their bytes. */
+const BULK_BYTES_MAX = 4 * 1024 * 1024;
+
+function listed({ query }: Target): Reach {
+  return { bucket: parameterOf(query, "bucket") };
+}
+
+function list(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const names = [
+    "bucket",
+    "age",
+    "state",
+    "deletes",
+    "merges",
+    "questions",
+    "order",
+    "limit",
+    "cursor",
+    "timeout",
+  ] as const;
+  const query = parseQuery(target.query, names);
+  const scope = scoped(exchange, ["list"], bucketIn(query).bucket);
+  const paging: ConflictQuery = {
+    ...pageOf(door, query),
+    ageMs: ageOf(query),
+    deletes: flag(query, "deletes", false),
+    ...(query.get("merges") && { merges: flag(query, "merges", false) }),
+    order: oneOf(query, "order", conflictOrders, "key"),
+  };
+  const timeoutMs = timeoutOf(exchange, query);
+  const state = oneOf(query, "state", inboxStates, "all");
+  const asksQuestions = flag(query, "questions", false);
+  const keys = keysOf(exchange, timeoutMs);
+  const asked = bucketMeant(exchange, keys, scope).then((bucket) => ({ ...paging, ...(bucket && { bucket }) }));
+  if (query.get("state") === undefined && !asksQuestions) {
+    const page = asked.then((all) => keys.conflicts(all)).then(known);
+    return work(exchange, page, ({ conflicts, cursor, total, others, unchecked, partial }) => ({
+      conflicts: conflicts.map((each) => withTable(keys, each)),
+      cursor,
+      total,
+      others,
+      unchecked,
+      partial,
+    }));
+  }
+  const mayRead = (name: string): boolean => exchange.caller.may("read", name);
+  const page = asked.then((all) => listInbox(keys, all, state)).then(known);
+  work(exchange, asksQuestions ? page.then((all) => withQuestions(keys, all, mayRead)) : page, (all) =>
+    documents.inboxDocument({ ...all, conflicts: all.conflicts.map((each) => withTable(keys, each)) }),
+  );
+}
+
+function known<Page extends ConflictViews>(page: Page): Page {
+  const outcome = conflictsIfKnown(page);
+  if (outcome.ok) return page;
+  throw new NodeFailure(outcome.failure);
+}
+
+function show(exchange: Exchange, target: Target): void {
+  const { door } = exchange;
+  const name = keyNamesOf(door, target);
+  const query = parseQuery(target.query, ["reading", "sort", "timeout"]);
+  const keys = keysOf(exchange, timeoutOf(exchange, query));
+  work(exchange, showConflict(keys, name, flag(query, "reading", false)), (shown) => ({
+    ...documents.conflictDocument(door.primitives, withTable(keys, name), shown),
+    mayConfigure: exchange.caller.may("configure", name.bucket),
+  }));
+}
+
+function decide(exchange: Exchange, target: Target): void {
+  const { limits } = exchange.door;
+  const name = keyNamesOf(exchange.door, target);
+  // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
+  const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
+  order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
+    const { context, how = "", document: isDocument } = asked;
+    const state = asked.state === undefined ? undefined : Buffer.from(asked.state, "base64");
+    const decision = { context: Buffer.from(context ?? "", "base64url"), result: resultOf(asked), how, by };
+    return documents.resolvedDocument(await resolve(keys, name, { ...decision, state, isDocument }));
+  });
+}
+
+function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
+  const { value, encoding = "utf8", contentType, delete: isDelete = false, expires, merge } = asked;
+  if (merge !== undefined) {
+    const other = (["value", "encoding", "contentType", "delete", "expires"] as const).find((each) => each in asked);
+    if (other === undefined) return { merge: merge === "exact" ? "merge" : merge };
+    throw new ProblemError("bad-parameter", `the body has "merge", and so cannot have "${other}"`);
+  }
+  if (isDelete === (value !== undefined)) {
+    throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
+  }
+  if (value === undefined) return { delete: true };
+  // Text that was sent in base64 is compared with the versions as text.
+  return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
+}
+
+function takeBack(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(exchange.door, target);
+  order(exchange, target, undoOrder, SMALL, async (keys, { resolution }, by) => ({
+    siblings: await undo(keys, name, resolution, by),
+  }));
+}
+
+function note(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(exchange.door, target);
+  order(exchange, target, noteChange, SMALL, async (keys, { postponed, assigned }, by) => {
+    const taken = { postponed, assigned, by: by ?? null, at: keys.nowMs() };
+    if (await setNote(keys, name, taken)) return documents.noteDocument(taken);
+    const detail = `at most ${NOTES_MAX} conflicts can be put off or assigned, and fewer with very long names; resolve some of them first`;
+    throw new ProblemError("overloaded", detail);
+  });
+}
+
+function history(exchange: Exchange, target: Target): void {
+  const query = parseQuery(target.query, ["bucket", "limit", "timeout"]);
+  const { bucket } = bucketIn(query);
+  const limit = wholeNumber(query, "limit", { least: 1, most: 500, unless: 100 });
+  const keys = keysOf(exchange, timeoutOf(exchange, query));
+  work(exchange, readHistory(keys), (entries) => {
+    const isShown = (name: string | null): boolean =>
+      name === null ? hasAll(exchange, "list") : exchange.caller.may("list", name);
+    const found = linesOf(entries, keys.nowMs()).filter(
+      (entry) => (bucket === undefined || entry.bucket === bucket) && isShown(entry.bucket),
+    );
+    return { resolutions: found.slice(0, limit).map((each) => documents.resolutionDocument(withTable(keys, each))) };
+  });
+}
+
+function applyToMany(exchange: Exchange, target: Target): void {
+  order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
+    const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
+    const ageMs = 1_000 * age;
+    // Unless the request names its keys, the answer tells which there are.
+    const needs: readonly Right[] = asked.keys === undefined ? ["read", "write", "list"] : ["read", "write"];
+    const allowed = (name: string | undefined): Scope =>
+      scoped(exchange, needs, name === undefined ? undefined : checkedBucket(name));
+    const previewed = asked.keys?.map((each) => {
+      allowed(each.bucket);
+      return { ...checkedNames(exchange.door, each), seen: each.seen };
+    });
+    const [only, other] = new Set(asked.keys?.map((each) => each.bucket));
+    if (bucket !== undefined && only !== undefined && (only !== bucket || other !== undefined)) {
+      throw new ProblemError("bad-parameter", `"keys" names a key outside of the bucket ${bucket}`);
+    }
+    const named = other === undefined ? (only ?? bucket) : undefined;
+    const most = Math.min(limit, BULK_MAX);
+    const page = {
+      rule,
+      previewed,
+      bucket: await bucketMeant(exchange, keys, allowed(named)),
+      ageMs,
+      merges: asked.merges,
+      limit: most,
+      cursor: cursor ?? undefined,
+      dryRun,
+      batch: batch ?? undefined,
+      by,
+    };
+    const done = await applyRule(keys, page);
+    return documents.bulkDocument({ ...done, results: done.results.map((each) => withTable(keys, each)) });
+  });
+}
+
+function takeBackMany(exchange: Exchange, target: Target): void {
+  const id = decodeSegment(target.path[3] ?? "", "the id");
+  // A rule may have changed keys of any bucket.
+  requireAll(exchange, "write");
+  order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
+    undoRule(keys, id, { page: Number(cursor ?? 0), by }),
+  );
+}
+
+function bucketMeant({ door }: Exchange, keys: NodeKeys, scope: Scope): Promise<string | undefined> {
+  return keys.ask((reply) => findBucketMeant(door.node, scope, keys.leftMs(), reply));
+}
+
+/** Adds the names by which people know an item of a table. */
+function withTable<T extends Pick<Resolution, "bucket" | "key" | "sort">>(keys: NodeKeys, about: T): T {
+  const { bucket, key, sort } = about;
+  return bucket === null || key === null
+    ? about
+    : { ...about, table: tableNameOf(keys.tableOf(bucket), { key, sort }) };
+}
+
+function bucketIn(query: Query): { readonly bucket?: string } {
+  const bucket = query.get("bucket") ?? "";
+  return bucket === "" ? {} : { bucket: checkedBucket(bucket) };
+}
+
+function ageOf(query: Query): number {
+  return 1_000 * wholeNumber(query, "age", { least: 0, most: 3_155_760_000, unless: 0 });
+}

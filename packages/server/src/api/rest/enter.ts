@@ -1,0 +1,123 @@
+/**
+ * The entry for all requests of the REST API. Here the requests of unknown web pages are refused (I120), and those of clients
+ * without the right that the route needs (I156).
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { distrustOf } from "@kvorum/client/internal";
+import { DISTRUSTED, everyone, refusalOf, refusalText, type Caller } from "@kvorum/core";
+import { begin } from "../../network/http/exchange.js";
+import type { CorsRules } from "../../network/http/origins.js";
+import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";
+import { credentialOf } from "./credentials.js";
+import { Exchange, type DoorContext } from "./exchange.js";
+import { refuseChangedPath } from "./mangled-paths.js";
+import { bucketOf, keyOf } from "./parameters.js";
+import { ProblemError, Denial } from "./problem.js";
+import type { Reach, Route } from "./routes.js";
+import { parseTarget } from "./target.js";
+
+/** What is known of a request before it is carried out. */
+export type Entry = Pick<Route, "operation" | "needs" | "path" | "reach">;
+
+/** Rights whose use is written to the log. */
+const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
+const TARGET_SHOWN = 200;
+const CORS: CorsRules = {
+  methods: "GET, HEAD, PUT, PATCH, POST, DELETE",
+  requestHeaders:
+    "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer, Last-Event-ID",
+  answerHeaders:
+    "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Questions, Kvorum-Siblings, Retry-After, WWW-Authenticate, X-Request-Id",
+};
+
+/** Runs `step` like {@link begin}, if the request is allowed. */
+export function enter(
+  door: DoorContext,
+  entry: Entry,
+  request: IncomingMessage,
+  response: ServerResponse,
+  step: (exchange: Exchange) => void,
+): void {
+  const { operation } = entry;
+  const isGrouped = operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
+  begin(Exchange, door, { request, response, operation, isGrouped }, (exchange) => {
+    if (!exchange.admitsPage(entry.path, CORS)) return;
+    const goOn = (): void => admit(exchange, entry, isGrouped, step);
+    const next =
+      request.method === "GET" || request.method === "HEAD" ? goOn : () => exchange.unlessLate(door.node, goOn);
+    if (mustWait(exchange, entry.needs)) whenCaughtUp(exchange, next);
+    else next();
+  });
+}
+
+function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchange: Exchange) => void): void {
+  try {
+    check(exchange, entry, isOfKey, false);
+    step(exchange);
+  } catch (error) {
+    if (!(error instanceof Denial)) throw error;
+    whenHeard(exchange, (heard) => {
+      if (!heard.ok) return exchange.fail(heard.failure);
+      check(exchange, entry, isOfKey, true);
+      step(exchange);
+    });
+  }
+}
+
+function check(exchange: Exchange, entry: Entry, isOfKey: boolean, isConfirmed: boolean): void {
+  const { request, operation } = exchange;
+  authorize(exchange, entry, isConfirmed);
+  refuseChangedPath(request);
+  refuseDate(request);
+  if (!isOfKey && operation !== "transaction" && operation !== "batch") refuseConditions(request);
+}
+
+/** No route can make a change depend on a date (I382). Beside `If-Match` the date does not count (RFC 9110 §13.1.4). */
+function refuseDate({ method, headers }: IncomingMessage): void {
+  if (method === "GET" || method === "HEAD" || headers["if-unmodified-since"] === undefined) return;
+  if (headers["if-match"] !== undefined) return;
+  const advice =
+    "writes are ordered by causality, not by dates: send a Kvorum-Context, or in a consistent bucket If-Match";
+  throw new ProblemError("bad-parameter", `the header if-unmodified-since is not taken: ${advice}`);
+}
+
+/** Only keys have versions. Ignoring a condition would carry out a request that its client did not mean (I382). */
+function refuseConditions({ method, headers }: IncomingMessage): void {
+  if (method === "GET" || method === "HEAD" || (headers["if-match"] ?? headers["if-none-match"]) === undefined) return;
+  throw new ProblemError("bad-parameter", "If-Match and If-None-Match are for keys; this request cannot honor them");
+}
+
+/** A client without a valid token learns nothing: all paths, buckets and keys have the same answer. */
+function authorize(exchange: Exchange, entry: Entry, isConfirmed: boolean): void {
+  const { door, request } = exchange;
+  const { needs, path } = entry;
+  if (needs === "nothing") return;
+  const caller = door.access.identify(credentialOf(request));
+  const reach = caller === everyone || caller === undefined ? undefined : reachOf(caller, entry, request);
+  const refusal = refusalOf(caller, needs, reach?.bucket, reach?.keys);
+  const isAudited = typeof needs === "string" ? AUDITED.includes(needs) : needs.some((each) => AUDITED.includes(each));
+  if (caller === everyone && !isAudited) return;
+  const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
+  if (caller === undefined || refusal !== undefined) {
+    const code = refusal ?? "unauthorized";
+    // It was written to the log before the majority was asked.
+    if (!isConfirmed || caller !== undefined) door.access.denied({ ...about, path, why: code });
+    const Refused = door.access.isUnheardOf(credentialOf(request)) ? Denial : ProblemError;
+    const distrust = code === "unauthorized" ? distrustOf(request.socket) : undefined;
+    const cause = distrust === undefined ? "" : `${DISTRUSTED} of this client: ${distrust}; `;
+    throw new Refused(
+      code,
+      cause + (door.access.grantProblem(credentialOf(request)) ?? refusalText(code, needs, caller)),
+    );
+  }
+  exchange.caller = caller;
+  if (isAudited) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });
+}
+
+function reachOf(caller: Caller, { path, reach }: Entry, { url }: IncomingMessage): Reach {
+  const target = parseTarget(url as string);
+  const bucket = path.includes("/:bucket") ? bucketOf(target) : undefined;
+  if (caller.isGrant !== true) return { bucket };
+  const keys = path.includes("/:bucket/:key") ? { key: keyOf(target) } : undefined;
+  return { bucket, keys, ...reach?.(target) };
+}

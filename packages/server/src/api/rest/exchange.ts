@@ -1,0 +1,174 @@
+/** One request of the REST API and its answer. All handlers read the request and send their answer through this class. */
+import type { OutgoingHttpHeaders } from "node:http";
+import {
+  everyone,
+  parseDuration,
+  refusalOf,
+  refusalText,
+  withoutPause,
+  type AccessControl,
+  type Caller,
+  type Keys,
+  type Needs,
+  type TokenAdmin,
+} from "@kvorum/core";
+import type { NodeApi, Primitives, Reply } from "@kvorum/core";
+import type { HttpContext } from "../../network/http/context.js";
+import { HttpExchange } from "../../network/http/exchange.js";
+import { joining, jsonPieces, type Pieces } from "../../values/json-pieces.js";
+import type { LinkTransport } from "../../network/links/transport.js";
+import type { WebClients } from "../websocket/web-clients.js";
+import { NodeFailure } from "../../base/node-failure.js";
+import { withPauses } from "../../base/pacing.js";
+import type { OwnResources } from "../../observability/memory-report.js";
+import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
+import type { Catalogue } from "../../dynamodb/catalog/catalog.js";
+import type { Stated } from "../../dynamodb/catalog/unprovided.js";
+import type { Snapshots } from "./backups/snapshots.js";
+import { problemAnswer, ProblemError, type Problem } from "./problem.js";
+import { parseTarget } from "./target.js";
+import type { TableDefinition } from "../../dynamodb/model/tables/definition.js";
+import { withWeakTagNamed } from "./keys/conditions.js";
+
+/** The tables of DynamoDB's API. All calls throw its errors. */
+export interface Tables {
+  readonly catalogue: Pick<Catalogue, "ofBucket" | "find" | "all">;
+  readonly stated: Stated;
+  /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
+  open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
+  restored(exchange: Exchange, name: string): RestoredTable;
+}
+
+/** The steps of `kvorum restore --table`. Each checks the caller's rights. */
+export interface RestoredTable {
+  describe(): Promise<object>;
+  define(definition: TableDefinition): Promise<object>;
+  drop(): Promise<object>;
+  put(versions: readonly { item: unknown; history?: string | undefined }[], ifAbsent: boolean): Promise<object>;
+  delete(key: unknown): Promise<object>;
+}
+
+export interface TableItems {
+  scan(after: unknown): Promise<{ readonly Items: readonly unknown[]; readonly LastEvaluatedKey?: object }>;
+  put(item: unknown): Promise<unknown>;
+  /** Equal for items that replace each other. Undefined if the item has no valid key. */
+  identityOf(item: unknown): string | undefined;
+}
+
+/** What all handlers use. */
+export interface DoorContext extends HttpContext {
+  readonly node: NodeApi;
+  readonly metrics: NodeMetrics;
+  readonly primitives: Primitives;
+  readonly access: AccessControl & TokenAdmin;
+  /** The open requests of watchers. */
+  readonly watching: Set<Exchange>;
+  readonly events: { open(exchange: Exchange): void };
+  /** Undefined if the storage engine cannot be backed up while it runs. */
+  readonly snapshots: Snapshots | undefined;
+  readonly tables?: Tables | undefined;
+  readonly linkTransport?: LinkTransport | undefined;
+  readonly webClients?: WebClients | undefined;
+  readonly resources?: (() => OwnResources) | undefined;
+}
+
+/** `POST /v1/batch` takes one too, but reports a missed quorum in the result of each operation. */
+const WITH_IDEMPOTENCY_KEY: readonly Exchange["operation"][] = ["put", "patch", "delete", "transaction"];
+
+/** An answer keeps its values on the heap while it pauses, so further large ones are printed at once. */
+const PAUSING_ANSWERS_MAX = 2;
+let pausingAnswers = 0;
+
+export class Exchange extends HttpExchange<DoorContext> {
+  /** Who sent the request. Handlers ask it which buckets an answer may show. */
+  caller: Caller = everyone;
+  /** `bucket/key`, if the request is about one: its errors begin with it. */
+  subject: string | undefined;
+
+  /** Known before the route has checked the parameter, and refused a wrong one. */
+  override get timeoutMs(): number {
+    const { query } = parseTarget(this.request.url as string);
+    const text = (/(?:^|&)timeout=([^&]*)/.exec(query)?.[1] ?? "").replace(/\+|%20/g, " ");
+    return /^\d+$/.test(text) ? Number(text) : (parseDuration(text) ?? super.timeoutMs);
+  }
+
+  override afterBody(step: () => void): void {
+    this.unlessLate(this.door.node, step);
+  }
+
+  /** Calls the node. If that fails, the failure is the answer; otherwise `answer` receives the result. */
+  ask<T>(question: (reply: Reply<T>) => void, answer: (value: T) => void): void {
+    this.asking();
+    question((outcome) => {
+      if (outcome.ok) this.run(() => answer(outcome.value));
+      else this.fail(outcome.failure);
+    });
+  }
+
+  /** As {@link ask}, for work that throws a `NodeFailure`. */
+  awaits<T>(result: Promise<T>, answer: (value: T) => void): void {
+    this.asking();
+    result.then(
+      (value) => this.run(() => answer(value)),
+      (error: unknown) => (error instanceof NodeFailure ? this.fail(error.problem) : this.caught(error)),
+    );
+  }
+
+  /** For what the route at `path` needs only with certain parameters. @throws ProblemError */
+  needs(needs: Needs, bucket: string, path: string, keys?: Keys): void {
+    const why = refusalOf(this.caller, needs, bucket, keys);
+    if (why === undefined) return;
+    const { method, socket } = this.request;
+    this.door.access.denied({ door: "http", by: this.caller.name, from: socket.remoteAddress, method, path, why });
+    throw new ProblemError(why, refusalText(why, needs, this.caller));
+  }
+
+  /** Answers with a JSON document. Caches must not store it, because its content may change at any time. */
+  json(status: number, value: unknown): void {
+    this.sendPieces(status, jsonPieces(value));
+  }
+
+  sendPieces(
+    status: number,
+    pieces: Pieces,
+    headers: OutgoingHttpHeaders = { "Content-Type": "application/json", "Cache-Control": "no-store" },
+  ): void {
+    const bytesMax = Math.max(this.door.limits.httpBytesMax, this.door.limits.httpOverdraftBytesMax);
+    const end = (body: Uint8Array | undefined): void => {
+      if (body !== undefined) return this.send(status, headers, body);
+      const detail = `the response is above ${bytesMax} bytes as JSON; read a key with siblings=newest, or with the client`;
+      this.fail({ code: "too-large", detail, effect: "unknown" });
+    };
+    const steps = joining(pieces, bytesMax);
+    const first = steps.next();
+    if (first.done === true) return end(first.value);
+    if (pausingAnswers === PAUSING_ANSWERS_MAX) return end(withoutPause(steps));
+    pausingAnswers++;
+    withPauses(steps)
+      .finally(() => pausingAnswers--)
+      .then(end)
+      .catch((error: unknown) => this.caught(error));
+  }
+
+  fail(given: Problem, headers: OutgoingHttpHeaders = {}): void {
+    const problem = withWeakTagNamed(given, this.request.headers["if-match"]);
+    const { subject } = this;
+    const isNamed = subject === undefined || problem.detail.startsWith(subject);
+    const named = isNamed ? problem : { ...problem, detail: `${subject}: ${problem.detail}` };
+    this.door.webClients?.noteRefusal(this.request, problem.detail);
+    const takesKey = WITH_IDEMPOTENCY_KEY.includes(this.operation);
+    const { status, headers: own, body } = problemAnswer(named, this.request.method, takesKey);
+    this.send(status, { ...own, "X-Request-Id": this.id, ...headers }, body, problem.code);
+  }
+
+  tooLarge(size: string, bytesMax: number): string {
+    return this.operation === "transaction" || this.operation === "batch"
+      ? `the limit for a ${this.operation} as JSON is ${bytesMax} bytes, and this one has ${size}`
+      : `the limit for a value is ${bytesMax} bytes, and this one has ${size}; store less under one key`;
+  }
+
+  protected answers(error: unknown): boolean {
+    if (error instanceof ProblemError) this.fail(error.problem);
+    return error instanceof ProblemError;
+  }
+}

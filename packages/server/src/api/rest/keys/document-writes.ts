@@ -1,0 +1,106 @@
+/** What `?siblings=document` makes of a PUT or a PATCH, and how it is answered (decision 84). */
+import type { OutgoingHttpHeaders } from "node:http";
+import { CURRENT_CONTEXT } from "@kvorum/core";
+import type { Failure, Got, KeyNames, PutDone } from "@kvorum/core";
+import { jsonPieces } from "../../../values/json-pieces.js";
+import { asked, NodeFailure } from "../../../base/node-failure.js";
+import type { DoorContext, Exchange } from "../exchange.js";
+import { ProblemError } from "../problem.js";
+import { answerWrite, causalHeaders, writtenHeaders } from "./answers.js";
+import { ENVELOPE_TYPE, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
+import { reading, writing, type Write, type Written } from "./key-calls.js";
+import { mergedEnvelope, mergedFields, type MergedRead } from "./merge-document.js";
+import { mergeOf, type Found } from "./merged-reads.js";
+
+export const DECISION_TYPE = "application/vnd.kvorum.decision+json";
+
+/** What HTTP libraries send for a string or for bytes, if their caller names no type. */
+const DEFAULT_TYPES = /^(?:text\/plain|application\/(?:octet-stream|x-www-form-urlencoded))\s*(?:;|$)/i;
+/** A patch counts a missing key as this. Its retry finds one if the key was deleted since. */
+const MISSING = Buffer.from("{}");
+
+/** The key's owner checks that the value is JSON. */
+export function documentTypeOf(contentType: string | undefined): string {
+  return contentType === undefined || DEFAULT_TYPES.test(contentType) ? "application/json" : contentType;
+}
+
+/** @throws ProblemError for headers that contradict the action */
+export function actionOfPut({ quorum, headers, conditions }: Write, changes: Written["changes"]): "put" | "update" {
+  if (changes !== undefined)
+    throw new ProblemError("bad-parameter", "a document always records its changes: leave out Kvorum-Changes");
+  if (!quorum.rebase) return "put";
+  // A possible retry is never refused, so this write would be merged although it asks not to be.
+  if (headers.idempotencyKey !== undefined && headers.attempt === undefined)
+    throw new ProblemError(
+      "bad-parameter",
+      "rebase=true with an Idempotency-Key needs Kvorum-Attempt: 1, or 2 for a retry",
+    );
+  if (!conditions.ifAbsent && headers.context !== CURRENT_CONTEXT) return "update";
+  const detail =
+    'rebase=true takes the Kvorum-Context of a read, or none for a new key; not "current" or If-None-Match';
+  throw new ProblemError("bad-parameter", detail);
+}
+
+export function submitDocument(exchange: Exchange, names: KeyNames, write: Write, what: Written): void {
+  const { clock } = exchange.door;
+  const deadlineAtMs = clock.monotonicMs() + write.quorum.timeoutMs;
+  const answer = asked<PutDone>(writing(exchange, write, what)).then(
+    (done) => answerDone(exchange, names, done, what),
+    async (error: unknown) => {
+      if (!(error instanceof NodeFailure) || error.problem.code !== "condition-failed") throw error;
+      const quorum = { ...write.quorum, explain: false, timeoutMs: Math.max(1, deadlineAtMs - clock.monotonicMs()) };
+      await answerStale(exchange, names, error.problem, await asked(reading(exchange, write.id, quorum)));
+    },
+  );
+  exchange.awaits(answer, () => {});
+}
+
+/** Undefined if they cannot be counted now: the write has succeeded all the same. */
+export async function questionsAfter(door: DoorContext, bucket: string, done: PutDone): Promise<number | undefined> {
+  try {
+    return (await mergeOf(door, foundIn(door, bucket, done.after as Got), "document", "value"))?.questions ?? 0;
+  } catch (error) {
+    if (error instanceof NodeFailure) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Only an answer that shows the document has the context of all versions. With that context, a caller that holds its
+ * own value would undo the changes of others with its next write (I637).
+ */
+async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { document }: Written): Promise<void> {
+  const { door, request } = exchange;
+  const asEnvelope = wantsEnvelope(request.headers.accept);
+  if (!asEnvelope && (document?.action === "put" || document?.action === "update"))
+    return answerWrite(exchange, done, await questionsAfter(door, names.bucket, done));
+
+  const found = foundIn(door, names.bucket, done.after as Got);
+  const { got, siblings } = found;
+  // The decision was to delete the document.
+  if (!asEnvelope && document?.action === "decide" && siblings.length === 0)
+    return answerWrite(exchange, { ...done, context: got.context }, 0);
+  const merge = await mergeOf(door, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);
+  const shown = { ...done, context: got.context, value: merge?.bytes ?? siblings.at(-1)?.value ?? MISSING };
+  if (!asEnvelope) return answerWrite(exchange, shown, merge?.questions ?? 0);
+  const envelope = { ...envelopeOf(names, got, siblings), trace: done.trace };
+  const headers = { ...writtenHeaders(shown, merge?.questions ?? 0), "Content-Type": ENVELOPE_TYPE };
+  exchange.sendPieces(200, jsonPieces(merge === undefined ? envelope : mergedEnvelope(envelope, merge)), headers);
+}
+
+function notShown(error: unknown): MergedRead {
+  if (!(error instanceof NodeFailure)) throw error;
+  const detail = `the write is stored, but the document cannot be shown: ${error.message}`;
+  throw new NodeFailure({ ...error.problem, detail, effect: "unknown" });
+}
+
+/** The refusal has all that the caller needs for its next attempt. */
+async function answerStale(exchange: Exchange, { bucket }: KeyNames, failure: Failure, got: Got): Promise<void> {
+  const merge = await mergeOf(exchange.door, foundIn(exchange.door, bucket, got), "document", "item");
+  const headers: OutgoingHttpHeaders = { ...causalHeaders(got), "Kvorum-Questions": String(merge?.questions ?? 0) };
+  exchange.fail({ ...failure, effect: "none", current: merge && mergedFields(merge) }, headers);
+}
+
+function foundIn({ primitives }: DoorContext, bucket: string, got: Got): Found {
+  return { bucket, got, siblings: siblingsOf(primitives, got) };
+}

@@ -1,0 +1,46 @@
+/** The overwritten values and discarded candidates of a key: to view, and to restore (decision 56). */
+import { stampMs, type PastVersion } from "@kvorum/core";
+import { listOverwritten, restoreVersion } from "../../../conflicts/overwritten.js";
+import { resolvedDocument } from "../conflicts/documents.js";
+import { restoreOrder } from "../conflicts/schemas.js";
+import { siblingDocument } from "./envelope.js";
+import type { Exchange } from "../exchange.js";
+import { keysOf, order, SMALL, work } from "./key-work.js";
+import { keyNamesOf, onlyTimeoutOf } from "../parameters.js";
+import type { Route } from "../routes.js";
+import type { Target } from "../target.js";
+
+const KEY = "/v1/kv/:bucket/:key";
+
+export const historyRoutes: readonly Route[] = [
+  { method: "GET", path: `${KEY}/history`, needs: "read", operation: "conflicts", handle: show },
+  { method: "POST", path: `${KEY}/restore`, needs: ["read", "write"], operation: "resolve", handle: restore },
+];
+
+function show(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(exchange.door, target);
+  const timeoutMs = onlyTimeoutOf(exchange, target);
+  work(exchange, listOverwritten(keysOf(exchange, timeoutMs), name), (versions) => ({
+    ...name,
+    versions: versions.map(pastDocument),
+  }));
+}
+
+function pastDocument(version: PastVersion): object {
+  const { name, value, discard } = version;
+  const discarded = discard && {
+    path: discard.path,
+    absent: discard.value === undefined,
+    at: stampMs(discard.byStamp),
+    by: discard.by,
+  };
+  return { ...siblingDocument(version), dot: name, bytes: value.length, discarded };
+}
+
+function restore(exchange: Exchange, target: Target): void {
+  const name = keyNamesOf(exchange.door, target);
+  order(exchange, target, restoreOrder, SMALL, async (keys, { dot, context: shown }, by) => {
+    const context = shown === undefined ? undefined : Buffer.from(shown ?? "", "base64url");
+    return resolvedDocument(await restoreVersion(keys, name, { dot, context, by }));
+  });
+}

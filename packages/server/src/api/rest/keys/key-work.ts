@@ -1,0 +1,69 @@
+/** Requests that take several steps on keys: reads their JSON body, lets the work run, and answers with its result or its problem. */
+import { ok } from "@kvorum/core";
+import type { z } from "zod";
+import { NodeKeys } from "../../../conflicts/node-keys.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import { UnknownVersion } from "../../../conflicts/overwritten.js";
+import { Unmerged } from "../../../conflicts/resolve.js";
+import { ChangedSince, UnknownResolution } from "../../../conflicts/undo.js";
+import type { Exchange } from "../exchange.js";
+import { checkDocument, parsing, readInSteps, USUAL_EXTENT } from "../json-body.js";
+import { onlyTimeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Target } from "../target.js";
+import { writerOf } from "./write-headers.js";
+
+/** For a body without a value. */
+export const SMALL = 64 * 1024;
+
+/** Reads a JSON body, does what it asks, and answers with the result. */
+export function order<S extends z.ZodType>(
+  exchange: Exchange,
+  target: Target,
+  schema: S,
+  bytesMax: number,
+  run: (keys: NodeKeys, asked: z.infer<S>, by: string | undefined) => Promise<object>,
+): void {
+  const timeoutMs = onlyTimeoutOf(exchange, target);
+  const by = writerOf(exchange.request.headers["kvorum-writer"]);
+  readInSteps(
+    exchange,
+    bytesMax,
+    (body) => parsing(body, USUAL_EXTENT),
+    (document) => {
+      const asked = checkDocument(schema, document);
+      work(exchange, run(keysOf(exchange, timeoutMs), asked, by), (result) => result);
+    },
+  );
+}
+
+export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {
+  const { node, primitives, clock, log, tables } = door;
+  return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables: tables?.catalogue });
+}
+
+/** Answers with what a promise gives; what it is rejected with becomes a problem. */
+export function work<T>(exchange: Exchange, result: Promise<T>, documentOf: (value: T) => object): void {
+  exchange.ask<T>(
+    (reply) => {
+      result.then(
+        (value) => reply(ok(value)),
+        (error: unknown) => exchange.run(() => refuse(exchange, error)),
+      );
+    },
+    (value) => exchange.json(200, documentOf(value)),
+  );
+}
+
+function refuse(exchange: Exchange, error: unknown): void {
+  if (error instanceof NodeFailure) return exchange.fail(error.problem);
+  if (error instanceof ChangedSince) throw new ProblemError("changed-since", `Can't undo: ${error.message}`);
+  if (error instanceof Unmerged) throw new ProblemError("siblings", error.message, { paths: error.undecided.open });
+  if (error instanceof UnknownResolution) {
+    throw new ProblemError("not-found", "no such resolution is known; resolutions are kept for 30 days");
+  }
+  if (error instanceof UnknownVersion) {
+    throw new ProblemError("not-found", "this version is not kept any more; the key's history lists those that are");
+  }
+  throw error;
+}

@@ -1,0 +1,155 @@
+/** The merge of a read, for `?siblings=merge` and `document`. Its values are JSON with the digits that they were written with. */
+import { mergeText } from "@kvorum/client/internal";
+import {
+  fail,
+  ok,
+  printJsonWithin,
+  limits,
+  showDocument,
+  siteField,
+  stampMs,
+  writerField,
+  type Primitives,
+  type Computation,
+  type Held,
+  type Json,
+  type MergeRules,
+  type OpenPath,
+  type Sibling,
+} from "@kvorum/core";
+import { merged as mergedItem } from "../../../dynamodb/model/items/merging.js";
+import { decodeItem } from "../../../dynamodb/model/items/stored.js";
+import { weightOfView } from "../../../conflicts/computations.js";
+import { mergerWith } from "../../../conflicts/merging.js";
+import { RawJson } from "../../../values/json-pieces.js";
+import type { MergedForm } from "../parameters.js";
+import type { EnvelopeDocument } from "./envelope.js";
+
+export interface MergeOrder {
+  /** Those with a value, in the order of the answer's siblings. */
+  readonly versions: readonly Sibling[];
+  /** Those that have raced them. Only a document asks about these. */
+  readonly deletes?: readonly Sibling[];
+  readonly rules: MergeRules;
+  readonly form: MergedForm;
+  /** `value`: the bytes, or the envelope if there are none. `item`: only `merged` and `paths`. */
+  readonly shows: "value" | "envelope" | "item";
+  /** Of an available table's item: its versions with the deletes, to show what SDKs see. */
+  readonly ofTable?: readonly Sibling[] | undefined;
+}
+
+export interface MergedRead {
+  /** 300: the merge has no complete value. 404: a table's item is deleted. */
+  readonly status: 200 | 300 | 404;
+  readonly questions: number;
+  /** Why `merged` says nothing of the value. */
+  readonly unmerged: string | undefined;
+  /** If the value was asked for, and is complete. */
+  readonly bytes: Uint8Array | undefined;
+  readonly contentType: string;
+  /** Fields of the envelope as JSON, if the answer is one: `merged`, `paths`, `ancestor`, and each sibling's `changed`. */
+  readonly fields: readonly (Uint8Array | undefined)[];
+}
+
+const VIEW_TOO_LARGE = fail(
+  "too-large",
+  `the description of this merge is above ${limits.mergeViewBytesMax} bytes; read the siblings instead`,
+);
+
+export const MERGE_READ: Computation<MergeOrder, MergedRead> = {
+  name: "merge",
+  weightOf: (order) =>
+    order.versions.length === 1 ? (order.versions[0] as Sibling).value.length : weightOfView(order),
+  run(order, primitives) {
+    const { status, value, bytes, contentType, open, unmerged, history } =
+      asDocument(order, primitives) ?? asMerge(order, primitives);
+    const fields: (Uint8Array | undefined)[] = [];
+    const isValue = order.shows === "value" && status === 200;
+    const read = { status, questions: open.length, unmerged, bytes: isValue ? bytes : undefined, contentType, fields };
+    if (isValue) return ok(read);
+    let room = limits.mergeViewBytesMax;
+    for (const field of [value, open.map(pathDocument), ...(order.shows === "item" ? [] : (history?.() ?? []))]) {
+      const json = field === undefined ? "" : printJsonWithin(room, field);
+      if (json === undefined) return VIEW_TOO_LARGE;
+      room -= json.length;
+      fields.push(json === "" ? undefined : Buffer.from(json));
+    }
+    return ok(read);
+  },
+};
+
+interface Shown extends Pick<MergedRead, "status" | "bytes" | "contentType"> {
+  readonly value: Json;
+  readonly open: readonly OpenPath[];
+  readonly unmerged?: string | undefined;
+  /** The ancestor, and then what each version has changed. */
+  readonly history?: () => readonly (Json | undefined)[];
+}
+
+/** Undefined if no document is asked for, or no version is JSON. */
+function asDocument(
+  { versions, deletes = [], rules, form, ofTable }: MergeOrder,
+  primitives: Primitives,
+): Shown | undefined {
+  if (form !== "document" && ofTable === undefined) return undefined;
+  const shown = showDocument([...versions, ...deletes], rules, {
+    text: primitives.text,
+    keyedHash: primitives.keyedHash,
+    mergeText,
+  });
+  if (shown === undefined) return undefined;
+  const { value, contentType, questions: open } = shown;
+  if (ofTable === undefined) return { status: 200, value, bytes: shown.bytes, contentType, open };
+  const { bytes } = mergedItem(primitives, ofTable);
+  if (bytes === undefined) return { status: 404, value: null, bytes, contentType, open: [] };
+  const status = form === "merge" && open.length > 0 ? 300 : 200;
+  return { status, value: decodeItem(bytes) as Json, bytes, contentType, open };
+}
+
+function asMerge({ versions, rules, form }: MergeOrder, primitives: Primitives): Shown {
+  const merge = mergerWith(rules, primitives).merge(versions);
+  const { value = null, bytes, contentType, open, reason } = merge;
+  const unmerged = reason ?? (form === "document" && bytes === undefined ? "no version is JSON" : undefined);
+  const history = (): (Json | undefined)[] => {
+    const ancestor = merge.ancestor();
+    return [ancestor && heldDocument(ancestor), ...merge.changed().map((each) => each.map(({ path }) => path))];
+  };
+  return { status: bytes === undefined ? 300 : 200, value, bytes, contentType, open, unmerged, history };
+}
+
+export interface MergedFields {
+  readonly merged: RawJson;
+  readonly paths: RawJson;
+  readonly unmerged?: string | undefined;
+}
+
+/** Not for a merge that has given only its bytes. */
+export function mergedFields({ fields: [merged, paths], unmerged }: MergedRead): MergedFields {
+  return { merged: new RawJson(merged as Uint8Array), paths: new RawJson(paths as Uint8Array), unmerged };
+}
+
+/** The merge must be that of the envelope's siblings, in their order. */
+export function mergedEnvelope(envelope: EnvelopeDocument, merge: MergedRead): object {
+  const [ancestor, ...changed] = merge.fields.slice(2).map((json) => json && new RawJson(json));
+  const siblings = envelope.siblings.map((sibling, at) => ({ ...sibling, changed: changed[at] }));
+  return { ...envelope, siblings, ...mergedFields(merge), ancestor };
+}
+
+function pathDocument({ path, kind, ancestor, candidates }: OpenPath): Json {
+  return {
+    path,
+    kind,
+    ...(ancestor !== undefined && { ancestor: heldDocument(ancestor) }),
+    candidates: candidates.map((candidate) => ({
+      ...heldDocument(candidate),
+      siblings: candidate.versions,
+      timestamp: stampMs(candidate.stamp),
+      ...siteField(candidate.site),
+      ...writerField(candidate.writer),
+    })),
+  };
+}
+
+function heldDocument({ value }: Held): Record<string, Json> {
+  return value === undefined ? {} : { value };
+}

@@ -1,0 +1,52 @@
+/** What the operations of a transaction and of a batch have in common: values as JSON, and conditions of their own. */
+import type { IncomingHttpHeaders } from "node:http";
+import type { Steps } from "@kvorum/core";
+import { z } from "zod";
+import { guessedType } from "../../../values/content-type.js";
+import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
+import { ProblemError } from "../problem.js";
+import { isContentType } from "./write-headers.js";
+
+const EXAMPLE = '{"operations":[{"op":"get","bucket":"accounts","key":"ada"}]}';
+const operationsBody = z.strictObject({ operations: z.array(z.unknown()) });
+const HEADERS_OF_ONE_KEY = [
+  ["if-match", "ifMatch"],
+  ["if-none-match", "ifAbsent"],
+  ["kvorum-ttl", "ttl"],
+  ["kvorum-expires", "expires"],
+  ["kvorum-context", "context"],
+] as const;
+
+/** The operations are not checked here, so that an error can name the one that is wrong. */
+export function* operationsIn(body: Uint8Array): Steps<readonly unknown[]> {
+  return checkDocument(operationsBody, yield* parsing(body, USUAL_EXTENT, EXAMPLE)).operations;
+}
+
+/** A condition or an expiry in a header would be ignored. @throws ProblemError */
+export function refuseHeadersOfOneKey(headers: IncomingHttpHeaders): void {
+  const [name, field] = HEADERS_OF_ONE_KEY.find(([each]) => headers[each] !== undefined) ?? [];
+  if (name !== undefined)
+    throw new ProblemError("bad-parameter", `${name} is for one key; give each operation its ${field}`);
+}
+
+interface ValueFields {
+  readonly value?: string | undefined;
+  readonly encoding?: "utf8" | "base64" | undefined;
+  readonly contentType?: string | undefined;
+}
+
+/** @throws ProblemError */
+export function valueIn(fields: ValueFields): { value: Uint8Array | undefined; contentType: string | undefined } {
+  const value = fields.value === undefined ? undefined : bytesOf(fields.value, fields.encoding);
+  const contentType = fields.contentType ?? (value && guessedType(value));
+  if (contentType === undefined || isContentType(contentType)) return { value, contentType };
+  throw new ProblemError("bad-parameter", "contentType consists of printable ASCII characters");
+}
+
+/** Node skips or replaces what it cannot convert. So the text is valid only if the bytes give it again. */
+function bytesOf(text: string, encoding: "utf8" | "base64" = "utf8"): Uint8Array {
+  const bytes = Buffer.from(text, encoding);
+  if (bytes.toString(encoding) === text) return bytes;
+  const expected = encoding === "utf8" ? "well-formed Unicode; send its bytes in base64" : "base64 with padding";
+  throw new ProblemError("bad-parameter", `the value is not ${expected}`);
+}

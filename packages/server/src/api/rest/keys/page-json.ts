@@ -1,0 +1,72 @@
+/**
+ * A page of items as JSON text: for each, its names and what `itemDocument` gives. As objects they would cost more than
+ * the whole read, because each clock has a field of another name, and so a hidden class of its own.
+ */
+import {
+  entityTag,
+  formatActor,
+  formatDot,
+  shownClock,
+  stampMs,
+  versionsOf,
+  type ItemPage,
+  type Primitives,
+  type Sibling,
+} from "@kvorum/core";
+import { contextText, siblingsOf } from "./envelope.js";
+import { SHOW_ITEM } from "../../../dynamodb/model/items/computations.js";
+import { computed } from "../../../base/pacing.js";
+import { stateIn } from "../../../dynamodb/model/items/merging.js";
+import type { MergedFields } from "./merge-document.js";
+import { RawJson, type Pieces } from "../../../values/json-pieces.js";
+import { valueDocument } from "../../../values/value-document.js";
+
+/** Only `entries` name their keys. `merged`: further fields of each item. */
+export function* pageJson(
+  primitives: Primitives,
+  name: "items" | "entries",
+  { items, cursor }: ItemPage,
+  merged: readonly (Partial<MergedFields> | undefined)[] = [],
+): Pieces {
+  yield `{"${name}":[`;
+  for (const [at, { key, sort, got }] of items.entries()) {
+    const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}`;
+    const version = field("context", contextText(got.context)) + field("etag", got.version && entityTag(got.version));
+    yield `${start}${field("sort", sort)}${version}"siblings":[`;
+    for (const [place, sibling] of siblingsOf(primitives, got).entries())
+      yield (place === 0 ? "" : ",") + siblingJson(sibling);
+    yield "]";
+    const more = merged[at];
+    if (more?.merged !== undefined) yield* [`,${field("unmerged", more.unmerged)}"merged":`, more.merged.piece];
+    if (more?.paths !== undefined) yield* [',"paths":', more.paths.piece];
+    yield "}";
+  }
+  yield `],"cursor":${JSON.stringify(cursor)}}`;
+}
+
+/** What SDKs see of several versions. The siblings do not tell: they lack deletes and change records. */
+export async function tableFields(primitives: Primitives, { items }: ItemPage): Promise<Partial<MergedFields>[]> {
+  const fields: Partial<MergedFields>[] = [];
+  for (const [at, { got }] of items.entries()) {
+    const versions = versionsOf(stateIn(primitives, got));
+    if (versions.length < 2) continue;
+    const { bytes } = await computed(primitives, SHOW_ITEM, { versions });
+    fields[at] = { merged: new RawJson(bytes ?? Buffer.from("null")) };
+  }
+  return fields;
+}
+
+function siblingJson({ value, contentType, dot, stamp, expiresAtMs, clock, origin }: Sibling): string {
+  const shown = valueDocument(value);
+  let events = "";
+  for (const [actor, n] of shownClock(clock, dot).entries())
+    events += `${events === "" ? "" : ","}"${formatActor(actor)}":${n}`;
+  const content = `${field("value", shown.value)}"encoding":"${shown.encoding}",${field("contentType", contentType)}`;
+  const times = `"timestamp":${stampMs(stamp)},${field("expires", expiresAtMs)}`;
+  const from = `${field("node", origin.node)}${field("site", origin.site)}${field("writer", origin.writer)}"fallback":${origin.fallback},"context":${origin.context}`;
+  return `{${content}"dot":"${formatDot(dot)}",${times}"clock":{${events}},"origin":{${from}}}`;
+}
+
+function field(name: string, value: string | number | undefined): string {
+  return value === undefined ? "" : `"${name}":${JSON.stringify(value)},`;
+}

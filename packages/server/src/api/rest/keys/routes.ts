@@ -1,0 +1,132 @@
+/** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
+import { documentBytesMax, isRegister, NO_VERSIONS, patchTypes, shownNames } from "@kvorum/core";
+import type { Got, KeyNames, PutDone } from "@kvorum/core";
+import { guessedType } from "../../../values/content-type.js";
+import { readBody } from "../../../network/http/body.js";
+import { answerRead, answerWrite } from "./answers.js";
+import { conditionsOf } from "./conditions.js";
+import { actionOfPut, DECISION_TYPE, documentTypeOf, submitDocument } from "./document-writes.js";
+import { wantsEnvelope } from "./envelope.js";
+import type { Exchange } from "../exchange.js";
+import { reading, writing, type Write, type Written } from "./key-calls.js";
+import { keyNamesOf, quorumParametersOf } from "../parameters.js";
+import { Denial } from "../problem.js";
+import type { Route } from "../routes.js";
+import type { Target } from "../target.js";
+import {
+  changesOf,
+  contentTypeOf,
+  expiryOf,
+  mediaTypeOf,
+  refuseContext,
+  refuseExpiry,
+  writeHeadersOf,
+} from "./write-headers.js";
+
+const PATH = "/v1/kv/:bucket/:key";
+
+export const kvRoutes: readonly Route[] = [
+  { method: "GET", path: PATH, needs: "read", operation: "get", handle: get },
+  { method: "PUT", path: PATH, needs: "write", operation: "put", handle: put },
+  // A patch answers with the new value, so it needs the right to read it.
+  { method: "PATCH", path: PATH, needs: ["read", "write"], operation: "patch", handle: patch },
+  { method: "DELETE", path: PATH, needs: "write", operation: "delete", handle: remove },
+];
+
+function get(exchange: Exchange, target: Target): void {
+  const { door, request } = exchange;
+  const names = namesOf(exchange, target);
+  const quorum = quorumParametersOf(exchange, target, names.bucket, true);
+  const asEnvelope = quorum.explain || wantsEnvelope(request.headers.accept);
+  const { id } = door.node.keyOf(names.bucket, names.key, undefined, names.sort);
+  const conditions = conditionsOf(request.headers);
+  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new Denial("bad-parameter", NO_VERSIONS);
+  exchange.ask<Got>(reading(exchange, id, quorum), (got) =>
+    answerRead(exchange, names, got, { form: quorum.siblings, asEnvelope, conditions }),
+  );
+}
+
+function put(exchange: Exchange, target: Target): void {
+  const { limits } = exchange.door;
+  const { headers } = exchange.request;
+  const write = writeOf(exchange, target);
+  const contentType = contentTypeOf(headers, limits);
+  const changes = changesOf(headers);
+  const expiry = expiryOf(headers);
+  if (write.quorum.siblings === "document") {
+    exchange.needs("read", write.names.bucket, PATH, { key: write.names.key });
+    const document = { action: actionOfPut(write, changes), r: write.quorum.r };
+    return readDocument(exchange, write, { contentType: documentTypeOf(contentType), document, ...expiry });
+  }
+  readBody(exchange, limits.valueBytesMax, (value) =>
+    submit(exchange, write, { value, contentType: contentType ?? guessedType(value), changes, ...expiry }),
+  );
+}
+
+function patch(exchange: Exchange, target: Target): void {
+  const { headers } = exchange.request;
+  const write = writeOf(exchange, target);
+  const { siblings, r } = write.quorum;
+  const contentType = mediaTypeOf(headers);
+  const isDecision = contentType === DECISION_TYPE;
+  if (!isDecision) refuseContext(headers);
+  const expiry = expiryOf(headers);
+  const types: readonly string[] = siblings === "document" ? [...patchTypes, DECISION_TYPE] : patchTypes;
+  if (!types.includes(contentType)) {
+    const detail = isDecision
+      ? "resolving conflicts needs siblings=document"
+      : `the Content-Type of a PATCH is ${types.join(" or ")}`;
+    const problem = { code: "unsupported-media-type", detail, effect: "none" } as const;
+    return exchange.fail(problem, { "Accept-Patch": types.join(", ") });
+  }
+  if (isDecision)
+    return readDocument(exchange, write, {
+      contentType: "application/json",
+      document: { action: "decide", r },
+      ...expiry,
+    });
+  if (siblings === "document")
+    return readDocument(exchange, write, { contentType, document: { action: "patch", r }, ...expiry });
+  readBody(exchange, exchange.door.limits.valueBytesMax, (value) =>
+    submit(exchange, write, { value, contentType, patch: { r }, ...expiry }),
+  );
+}
+
+function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written, "value">): void {
+  const { valueBytesMax } = exchange.door.limits;
+  readBody(exchange, what.document?.action === "patch" ? valueBytesMax : documentBytesMax(valueBytesMax), (value) =>
+    submitDocument(exchange, write.names, write, { value, ...what }),
+  );
+}
+
+/** The body of a DELETE is ignored. */
+function remove(exchange: Exchange, target: Target): void {
+  refuseExpiry(exchange.request.headers);
+  const write = writeOf(exchange, target);
+  submit(exchange, write, { value: undefined, contentType: "" });
+}
+
+function namesOf(exchange: Exchange, target: Target): KeyNames {
+  const names = keyNamesOf(exchange.door, target);
+  exchange.subject = shownNames(names);
+  return names;
+}
+
+interface NamedWrite extends Write {
+  readonly names: KeyNames;
+}
+
+/** Reads and checks everything except the body. */
+function writeOf(exchange: Exchange, target: Target): NamedWrite {
+  const { door, request } = exchange;
+  const names = namesOf(exchange, target);
+  const { bucket, key, sort } = names;
+  const quorum = quorumParametersOf(exchange, target, bucket, false);
+  const headers = writeHeadersOf(request.headers, door.limits);
+  const { id } = door.node.keyOf(bucket, key, undefined, sort);
+  return { names, id, headers, conditions: conditionsOf(request.headers), quorum };
+}
+
+function submit(exchange: Exchange, write: Write, what: Written): void {
+  exchange.ask<PutDone>(writing(exchange, write, what), (done) => answerWrite(exchange, done));
+}

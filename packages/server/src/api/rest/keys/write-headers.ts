@@ -1,0 +1,166 @@
+/** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, and the expiry. */
+import { isUtf8 } from "node:buffer";
+import type { IncomingHttpHeaders } from "node:http";
+import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, writerProblem } from "@kvorum/core";
+import type { PutCommand } from "@kvorum/core";
+import { parseLifetime } from "@kvorum/core/checks";
+import { DEFAULT_CONTENT_TYPE } from "../../../values/content-type.js";
+import type { HttpLimits } from "../../../network/http/context.js";
+import { ProblemError } from "../problem.js";
+
+export interface WriteHeaders {
+  /**
+   * The context that the client has received with a read. Empty if it did not read before. `CURRENT_CONTEXT`: the write replaces what a quorum read
+   * returns now. "nothing": the header was empty, which says that the read has found nothing.
+   */
+  readonly context: Uint8Array | "nothing";
+  readonly idempotencyKey: string | undefined;
+  /** 1 for the first attempt; undefined if the client does not say. */
+  readonly attempt: number | undefined;
+  /** The writer's name; undefined if the client does not say. */
+  readonly writer: string | undefined;
+}
+
+const NO_CONTEXT = new Uint8Array(0);
+const PRINTABLE = /^[\x20-\x7e]+$/;
+
+/**
+ * Standard headers that Kvorum does not support. They are refused, because a client that sends them relies on their
+ * effect.
+ */
+const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
+  ["content-range", "a value is written whole"],
+  ["content-encoding", "a value is kept as it comes, with its Content-Type and nothing else: name the coding there"],
+];
+
+export function writeHeadersOf(headers: IncomingHttpHeaders, limits: HttpLimits): WriteHeaders {
+  for (const [name, advice] of REFUSED) {
+    if (headers[name] !== undefined)
+      throw new ProblemError("bad-parameter", `the header ${name} is not taken: ${advice}`);
+  }
+  return {
+    context: contextOf(headers["kvorum-context"], limits),
+    idempotencyKey: idempotencyKeyOf(headers["idempotency-key"], limits),
+    attempt: attemptOf(headers["kvorum-attempt"]),
+    writer: writerOf(headers["kvorum-writer"]),
+  };
+}
+
+/**
+ * The content type that is stored with the value and returned by reads. Undefined for the one that curl sends with `-d`
+ * if its user gave none.
+ */
+export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits): string | undefined {
+  const type = headers["content-type"];
+  if (type === "application/x-www-form-urlencoded" && headers["user-agent"]?.startsWith("curl/") === true)
+    return undefined;
+  if (type === undefined || type === "") return DEFAULT_CONTENT_TYPE;
+  if (isContentType(type) && type.length <= limits.contentTypeBytesMax) return type;
+  const detail = `the Content-Type is at most ${limits.contentTypeBytesMax} printable ASCII characters`;
+  throw new ProblemError("bad-parameter", detail);
+}
+
+/** The Content-Type of a patch. Its parameters are ignored: JSON is UTF-8. */
+export function mediaTypeOf(headers: IncomingHttpHeaders): string {
+  return headers["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? "";
+}
+
+/** Refuses a context on a PATCH, whose client might take it for a condition. */
+export function refuseContext(headers: IncomingHttpHeaders): void {
+  if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
+  throw new ProblemError("bad-parameter", "a PATCH changes the current value, and takes no Kvorum-Context");
+}
+
+/** When the value expires; empty if the bucket's setting applies. */
+export function expiryOf(headers: IncomingHttpHeaders): Pick<PutCommand, "ttlSeconds" | "expiresAtMs"> {
+  const { "kvorum-ttl": text, "kvorum-expires": expires } = headers;
+  if (expires !== undefined) {
+    if (text === undefined) return { expiresAtMs: expiresOf(expires) };
+    throw new ProblemError("bad-parameter", "Kvorum-TTL and Kvorum-Expires both set the value's expiry: send only one");
+  }
+  if (text === undefined) return {};
+  const ttlSeconds = parseLifetime(String(text));
+  if (typeof ttlSeconds === "number") return { ttlSeconds };
+  throw new ProblemError("bad-parameter", `Kvorum-TTL ${ttlSeconds}`);
+}
+
+function expiresOf(text: string | readonly string[]): number {
+  if (typeof text !== "string" || !/^\d{1,16}(\.\d+)?$/.test(text)) {
+    throw new ProblemError("bad-parameter", `Kvorum-Expires is ${EXPIRES_WORDS}, not ${JSON.stringify(text)}`);
+  }
+  const problem = expiresProblem(Number(text));
+  if (problem === undefined) return Number(text);
+  throw new ProblemError("bad-parameter", `Kvorum-Expires: ${problem}`);
+}
+
+/** Undefined if the node may record what the value changes. */
+export function changesOf({ "kvorum-changes": text }: IncomingHttpHeaders): PutCommand["changes"] {
+  if (text === undefined) return undefined;
+  if (text === "unknown") return NO_CHANGES;
+  throw new ProblemError("bad-parameter", `Kvorum-Changes can only be "unknown", not ${JSON.stringify(text)}`);
+}
+
+/** Refuses an expiry on a DELETE, which would have no effect. */
+export function refuseExpiry(headers: IncomingHttpHeaders): void {
+  const name = ["Kvorum-TTL", "Kvorum-Expires"].find((each) => headers[each.toLowerCase()] !== undefined);
+  if (name === undefined) return;
+  throw new ProblemError("bad-parameter", `${name} is for PUT: what a DELETE removes is gone at once`);
+}
+
+/** Whether a stored content type can be sent in a header. Clients that do not use HTTP can store others. */
+export function isContentType(type: string): boolean {
+  return PRINTABLE.test(type);
+}
+
+export function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): WriteHeaders["context"] {
+  if (text === undefined) return NO_CONTEXT;
+  if (text === "") return "nothing";
+  if (text === "current") return CURRENT_CONTEXT;
+  if (typeof text === "string" && text.length <= limits.contextCharsMax) {
+    const bytes = Buffer.from(text, "base64url");
+    // Node ignores invalid characters. So the text is valid only if encoding the bytes again gives the same text.
+    if (bytes.toString("base64url") === text) return bytes;
+  }
+  const detail = 'the context is neither one that Kvorum has returned nor "current", which replaces the current value';
+  throw new ProblemError("bad-context", detail);
+}
+
+export function idempotencyKeyOf(key: string | readonly string[] | undefined, limits: HttpLimits): string | undefined {
+  if (key === undefined) return undefined;
+  if (typeof key === "string" && PRINTABLE.test(key) && key.length <= limits.idempotencyKeyBytesMax) return key;
+  const detail = `the Idempotency-Key is 1-${limits.idempotencyKeyBytesMax} printable ASCII characters, for example a UUID`;
+  throw new ProblemError("bad-parameter", detail);
+}
+
+/** The writer's name, sent as UTF-8 or percent-encoded. Browsers can only send the second. */
+export function writerOf(header: string | readonly string[] | undefined): string | undefined {
+  if (header === undefined) return undefined;
+  const name = typeof header === "string" ? percentDecoded(utf8Of(header)) : header.join(", ");
+  const problem = writerProblem(name);
+  if (problem !== undefined) throw new ProblemError("bad-parameter", `Kvorum-Writer: ${problem}`);
+  return name;
+}
+
+/** Node returns each byte of a header as one character. */
+function utf8Of(header: string): string {
+  const bytes = Buffer.from(header, "latin1");
+  return isUtf8(bytes) ? bytes.toString("utf8") : header;
+}
+
+/** Returns the text unchanged if it contains a percent sign that encodes nothing. */
+function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+export function attemptOf(attempt: string | readonly string[] | undefined): number | undefined {
+  if (attempt === undefined) return undefined;
+  if (typeof attempt === "string" && /^[1-9]\d{0,8}$/.test(attempt)) return Number(attempt);
+  throw new ProblemError(
+    "bad-parameter",
+    "Kvorum-Attempt is a whole number: 1 for the first attempt, 2 for the first retry",
+  );
+}

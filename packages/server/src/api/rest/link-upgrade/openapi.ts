@@ -1,0 +1,20 @@
+/** The WebSocket of links, as OpenAPI describes it. */
+import { LINK_PROTOCOL } from "@kvorum/core";
+import { LINK_PATH } from "../../../network/links/target.js";
+import { problems, type OperationDescription } from "../openapi/responses.js";
+
+export const linkUpgradeOperations: readonly OperationDescription[] = [
+  {
+    method: "get",
+    path: LINK_PATH,
+    operationId: "connectLink",
+    tags: ["cluster"],
+    summary:
+      "Open the WebSocket that a linked site uses. It requires the link's token, even if the cluster does not " +
+      "otherwise require authentication",
+    responses: {
+      "101": { description: `The connection switches to the subprotocol ${LINK_PROTOCOL}` },
+      ...problems("bad-parameter", "link-refused", "quorum-not-met", "stopping"),
+    },
+  },
+];

@@ -1,0 +1,74 @@
+/** The route at which another site calls. Only a link's token opens it, also in a cluster that asks for no credentials (I652). */
+import { LINK_PROTOCOL, tokenIdOf } from "@kvorum/core";
+import { offers, upgradeProblem } from "../../../network/http/upgrades.js";
+import { LINK_HEADER } from "../../../network/links/reasons.js";
+import { LINK_PATH } from "../../../network/links/target.js";
+import { whenCaughtUp, whenHeard } from "../caught-up.js";
+import { credentialOf } from "../credentials.js";
+import type { Exchange } from "../exchange.js";
+import { ProblemError, type ProblemName } from "../problem.js";
+import type { Route } from "../routes.js";
+
+/** It is not measured, so a site that calls again and again does not keep a node from stopping. */
+export const linkUpgradeRoutes: readonly Route[] = [
+  { method: "GET", path: LINK_PATH, needs: "nothing", operation: undefined, handle },
+];
+
+const NO_TOKEN = "this is the WebSocket of links; it needs a token of `kvorum link invite`, as Authorization: Bearer";
+const UNKNOWN_TOKEN =
+  "no link here has this token: it is wrong or replaced, or the link was removed; `kvorum link invite` gives a new one";
+
+function handle(exchange: Exchange): void {
+  const { door, request, response } = exchange;
+  const { token } = credentialOf(request);
+  response.setHeader(LINK_HEADER, LINK_PROTOCOL);
+  if (token === undefined) throw refusal(exchange, "unauthorized", NO_TOKEN);
+  if (door.node.isCaughtUp()) authorize(exchange, token);
+  else whenCaughtUp(exchange, () => authorize(exchange, token));
+}
+
+/** Only a member that has heard a majority says that a token is unknown (I520). */
+function authorize(exchange: Exchange, token: string): void {
+  const { links } = exchange.door.node;
+  if (links.admit(token) !== undefined) return upgrade(exchange, token);
+  const unknown = refusal(exchange, "unauthorized", UNKNOWN_TOKEN);
+  if (tokenIdOf(token) === undefined) throw unknown;
+  whenHeard(exchange, (heard) => {
+    if (links.admit(token) !== undefined) upgrade(exchange, token);
+    else exchange.fail(heard.ok ? unknown.problem : heard.failure);
+  });
+}
+
+function upgrade(exchange: Exchange, token: string): void {
+  const { door, request } = exchange;
+  const unfit = upgradeProblem(request, LINK_PATH);
+  if (unfit !== undefined) throw refusal(exchange, "bad-parameter", unfit);
+  if (!offers(request, LINK_PROTOCOL))
+    throw refusal(
+      exchange,
+      "link-refused",
+      `this site speaks the subprotocol ${LINK_PROTOCOL}, which the caller does not offer`,
+    );
+  if (door.linkTransport === undefined) throw new ProblemError("not-supported", "this node accepts no links");
+  exchange.awaits(door.linkTransport.acceptor(), (accept) => {
+    // The node or the link may have changed during the wait.
+    exchange.refuseIfStopping();
+    const take = door.node.links.admit(token);
+    if (take === undefined) throw refusal(exchange, "unauthorized", UNKNOWN_TOKEN);
+    const problem = accept(request, take);
+    if (problem !== undefined) throw refusal(exchange, "bad-parameter", problem);
+    exchange.upgraded();
+  });
+}
+
+/** Writes it to the audit log. */
+function refusal({ door, request }: Exchange, why: ProblemName, detail: string): ProblemError {
+  door.access.denied({
+    door: "http",
+    from: request.socket.remoteAddress,
+    method: request.method,
+    path: LINK_PATH,
+    why,
+  });
+  return new ProblemError(why, detail);
+}

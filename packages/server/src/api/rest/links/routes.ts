@@ -1,0 +1,128 @@
+/** Links to other clusters over HTTP: list, invite, add, resync and remove them (decision 85). */
+import { randomBytes } from "node:crypto";
+import { entryCovers, limits, linkStatusOf, quote, TOKEN_BYTES, tokenText, withoutPause } from "@kvorum/core";
+import type { LinkStatus, LinkView } from "@kvorum/core";
+import { parseDuration } from "@kvorum/core/checks";
+import { readBody } from "../../../network/http/body.js";
+import { whenHeard } from "../caught-up.js";
+import type { Exchange } from "../exchange.js";
+import { checkDocument, parsing, readDocument, USUAL_EXTENT } from "../json-body.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { decodeSegment, parseQuery, type Target } from "../target.js";
+import { linkInvitation, linkOrder, resyncOrder } from "./schemas.js";
+
+const PLACE_OF_NAME = 3;
+const EXAMPLE = '{"buckets":["carts"]} or {"to":"https://hq.example","token":"…"}';
+
+export const linkRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/links", needs: "observe", operation: "links", handle: list },
+  { method: "PUT", path: "/v1/links/:name", needs: "administer", operation: "links", handle: changing(put) },
+  { method: "DELETE", path: "/v1/links/:name", needs: "administer", operation: "links", handle: changing(remove) },
+  { method: "POST", path: "/v1/links/:name/resync", needs: "administer", operation: "links", handle: changing(resync) },
+];
+
+function list(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  const { links } = exchange.door.node;
+  exchange.json(200, { links: links.list().map((view) => statusOf(exchange, view)), now: Math.ceil(links.nowMs()) });
+}
+
+/** A token for some buckets changes only links of those (I654). */
+function changing(change: (exchange: Exchange, name: string, body: Uint8Array) => void): Route["handle"] {
+  return (exchange, { path, query }) => {
+    parseQuery(query, []);
+    const name = decodeSegment(path[PLACE_OF_NAME] ?? "", "the link's name");
+    readBody(exchange, exchange.door.limits.httpDocumentBytesMax, (body) => {
+      if (exchange.caller.buckets === undefined) return change(exchange, name, body);
+      // Another member may have made the link just now.
+      whenHeard(exchange, (heard) => {
+        const known = exchange.door.node.links.list().filter((link) => link.name === name);
+        if (!heard.ok && known.length === 0) return exchange.fail(heard.failure);
+        for (const { buckets } of known) requireBuckets(exchange, buckets);
+        change(exchange, name, body);
+      });
+    });
+  };
+}
+
+function put(exchange: Exchange, name: string, body: Uint8Array): void {
+  const document = withoutPause(parsing(body, USUAL_EXTENT, EXAMPLE));
+  const isCall = typeof document === "object" && document !== null && ("to" in document || "token" in document);
+  (isCall ? add : invite)(exchange, name, document);
+}
+
+function invite(exchange: Exchange, name: string, document: unknown): void {
+  const { buckets, prefix, readOnly, keepDeletes } = checkDocument(linkInvitation, document);
+  const keepDeletesMs = keepDeletes === undefined ? undefined : keepDeletesMsOf(keepDeletes);
+  requireBuckets(exchange, buckets);
+  const token = tokenText(randomBytes(TOKEN_BYTES));
+  exchange.ask<LinkView>(
+    (reply) =>
+      exchange.door.node.linkAdmin.invite(
+        name,
+        { buckets, prefix, readOnly, token, keepDeletesMs },
+        reply,
+        exchange.requester,
+      ),
+    (view) => answer(exchange, view, { change: "invite", keepDeletesMs }, token),
+  );
+}
+
+function add(exchange: Exchange, name: string, document: unknown): void {
+  const asked = checkDocument(linkOrder, document);
+  const order = { ...asked, forbids: (buckets: readonly string[]) => denialOf(exchange, buckets) };
+  exchange.ask<LinkView>(
+    (reply) => exchange.door.node.linkAdmin.add(name, order, reply, exchange.requester),
+    (view) => answer(exchange, view, { change: "add", to: view.to, merge: asked.merge, insecure: asked.insecure }),
+  );
+}
+
+function resync(exchange: Exchange, name: string, body: Uint8Array): void {
+  const merge = body.length > 0 && readDocument(resyncOrder, body, '{"merge":true}').merge === true;
+  exchange.ask<LinkView>(
+    (reply) => exchange.door.node.linkAdmin.resync(name, merge, reply, exchange.requester),
+    (view) => answer(exchange, view, { change: "resync", merge }),
+  );
+}
+
+function remove(exchange: Exchange, name: string): void {
+  exchange.ask<true>(
+    (reply) => exchange.door.node.linkAdmin.remove(name, reply, exchange.requester),
+    () => exchange.send(204, {}, undefined),
+  );
+}
+
+/** The request's own audit line has only its path, and so does not tell which data goes where. */
+function answer(exchange: Exchange, view: LinkView, about: object, token?: string): void {
+  const { door, caller } = exchange;
+  const { name: link, buckets, prefix, readOnly } = view;
+  const narrowing = { ...(prefix !== "" && { prefix }), ...(readOnly && { readOnly }) };
+  door.log("info", "audit", { door: "http", by: caller.name, link, buckets: buckets.join(), ...narrowing, ...about });
+  exchange.json(200, { ...statusOf(exchange, view), token });
+}
+
+function statusOf({ caller }: Exchange, view: LinkView): LinkStatus {
+  return linkStatusOf(view, (bucket) => caller.may("list", bucket));
+}
+
+function keepDeletesMsOf(given: number | string): number {
+  const ms = typeof given === "number" || /^\d+$/.test(given) ? Number(given) * 1_000 : parseDuration(given);
+  if (ms !== undefined && ms <= limits.ttlSecondsMax * 1_000) return Math.round(ms);
+  const detail = `keepDeletes takes a duration such as 7d, or at most ${limits.ttlSecondsMax} seconds; not ${quote(String(given))}`;
+  throw new ProblemError("bad-parameter", detail);
+}
+
+function requireBuckets(exchange: Exchange, buckets: readonly string[]): void {
+  const denial = denialOf(exchange, buckets);
+  if (denial !== undefined) throw new ProblemError("forbidden", denial);
+}
+
+/** Why the caller may not link these buckets. A denial is also written to the log. */
+function denialOf({ caller, door, request }: Exchange, buckets: readonly string[]): string | undefined {
+  const other = buckets.find((bucket) => caller.buckets?.some((entry) => entryCovers(entry, bucket)) === false);
+  if (other === undefined) return undefined;
+  const [from, { method }] = [request.socket.remoteAddress, request];
+  door.access.denied({ door: "http", by: caller.name, from, method, path: "/v1/links/:name", why: "forbidden" });
+  return `the request's token has no permissions on the bucket ${quote(other)}, and so none on its links`;
+}

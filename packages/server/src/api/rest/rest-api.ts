@@ -1,0 +1,167 @@
+/** The REST API: finds the route of a request, whose handler answers it. All errors become problem documents (RFC 9457). */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { CERTIFICATE_TOPIC, openAccess } from "@kvorum/core";
+import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
+import type { HttpContext } from "../../network/http/context.js";
+import type { HttpDoor } from "../../network/http/server.js";
+import { refuseWrongPort } from "../../network/http/wrong-port.js";
+import { forgetBucket } from "../../conflicts/deleted-bucket.js";
+import { NodeKeys } from "../../conflicts/node-keys.js";
+import { addDoorMetrics } from "../../observability/metrics/api-metrics.js";
+import { STATED_TOPIC } from "../../dynamodb/catalog/unprovided.js";
+import { backupRoutes } from "./backups/routes.js";
+import { batchRoutes } from "./batches/routes.js";
+import { bucketRoutes } from "./buckets/routes.js";
+import { clientUpgradeRoutes } from "./client-upgrade/routes.js";
+import { clusterRoutes } from "./cluster/routes.js";
+import { conflictRoutes } from "./conflicts/routes.js";
+import { consoleRoutes } from "./console/routes.js";
+import { enter, type Entry } from "./enter.js";
+import { Events } from "./events.js";
+import type { DoorContext, Exchange } from "./exchange.js";
+import { indexRoutes } from "./indexes/routes.js";
+import { historyRoutes } from "./keys/history-routes.js";
+import { kvRoutes } from "./keys/routes.js";
+import { linkRoutes } from "./links/routes.js";
+import { listRoutes } from "./keys/list-routes.js";
+import { liveDocuments } from "./console/live-documents.js";
+import type { Usage } from "../../observability/metrics/usage.js";
+import type { SlowRequests } from "../../observability/traffic/slow-requests.js";
+import { Traffic } from "../../observability/traffic/traffic.js";
+import { linkUpgradeRoutes } from "./link-upgrade/routes.js";
+import { refuseMangledKey } from "./mangled-paths.js";
+import { nodeRoutes } from "./node/routes.js";
+import { USAGE_TOPIC } from "./console/overview-schemas.js";
+import { isServerProblem, problemAnswer, ProblemError } from "./problem.js";
+import { Router, type Route } from "./routes.js";
+import { parseTarget, type Target } from "./target.js";
+import { tableRoutes } from "./tables/routes.js";
+import { tokenRoutes } from "./tokens/routes.js";
+import type { Snapshots } from "./backups/snapshots.js";
+import { transactionRoutes } from "./transactions/routes.js";
+import { trafficRoutes } from "./traffic/routes.js";
+import { watchRoutes } from "./watch/routes.js";
+
+export interface RestDoorOptions {
+  readonly node: NodeApi;
+  readonly primitives: Primitives;
+  readonly metrics: DoorContext["metrics"];
+  readonly snapshots?: Snapshots | undefined;
+  readonly tables?: DoorContext["tables"];
+  readonly linkTransport?: DoorContext["linkTransport"];
+  readonly webClients?: DoorContext["webClients"];
+  readonly slowRequests?: SlowRequests;
+  /** Who may send requests; everybody if undefined. */
+  readonly access?: AccessControl & TokenAdmin;
+  /** What the risk report says of this node's certificate; undefined without TLS. */
+  readonly certificate?: (() => CertificateReport) | undefined;
+  /** What this node takes of its machine. */
+  readonly usage?: () => Usage;
+  readonly resources?: DoorContext["resources"];
+}
+
+export interface RestDoor extends HttpDoor {
+  /** Ends the streams of events. Call it before the server closes, which would wait for them. */
+  close(): void;
+}
+
+/** All routes of the HTTP API. */
+export const routes: readonly Route[] = [
+  ...kvRoutes,
+  ...batchRoutes,
+  ...transactionRoutes,
+  ...historyRoutes,
+  ...listRoutes,
+  ...indexRoutes,
+  ...watchRoutes,
+  ...conflictRoutes,
+  ...bucketRoutes,
+  ...tableRoutes,
+  ...clusterRoutes,
+  ...linkUpgradeRoutes,
+  ...clientUpgradeRoutes,
+  ...trafficRoutes,
+  ...backupRoutes,
+  ...tokenRoutes,
+  ...linkRoutes,
+  ...nodeRoutes,
+  ...consoleRoutes,
+];
+
+const router = new Router(routes);
+
+/** How long the deletion of a bucket waits until its notes and decisions are removed. */
+const FORGET_MS = 1_000;
+
+export function createRestDoor(http: HttpContext, options: RestDoorOptions): RestDoor {
+  const { clock, limits, log } = http;
+  const { node, primitives, metrics, snapshots, access = openAccess } = options;
+  addDoorMetrics(metrics.registry, "http", http.connections, limits.httpBytesMax);
+  const events = new Events(liveDocuments({ node, primitives, clock, log }), clock, limits.httpEventStreamsMax);
+  const traffic = new Traffic(metrics, options.slowRequests, clock, isServerProblem);
+  node.doorReports.source = (topic) => {
+    const { certificate, usage, tables } = options;
+    if (topic === STATED_TOPIC) return tables && JSON.stringify(tables.stated);
+    if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());
+    if (topic === USAGE_TOPIC)
+      return usage && JSON.stringify({ ...usage(), ...options.resources?.(), keys: node.stats().liveKeys });
+    return traffic.report(topic);
+  };
+  traffic.start();
+  node.afterDeletion = (bucket, done) => {
+    const keys = new NodeKeys({ node, primitives, clock, log, timeoutMs: FORGET_MS });
+    const about = (error: unknown) => ({ bucket, why: String(error) });
+    void forgetBucket(keys, bucket)
+      .catch((error: unknown) => log("warn", "the resolution history still names a deleted bucket", about(error)))
+      .finally(done);
+  };
+  const door: DoorContext = {
+    ...http,
+    metrics,
+    node,
+    primitives,
+    access,
+    events,
+    watching: new Set(),
+    snapshots,
+    tables: options.tables,
+    linkTransport: options.linkTransport,
+    webClients: options.webClients,
+    resources: options.resources,
+  };
+  return {
+    serve: (request, response) => serve(door, request, response),
+    answerTo: problemAnswer,
+    close() {
+      events.close();
+      traffic.stop();
+    },
+  };
+}
+
+/** What a request for an unknown path needs: a client without a valid token must not learn which paths exist. */
+const NO_ROUTE: Entry = { operation: "other", needs: "credential", path: "" };
+
+function serve(door: DoorContext, request: IncomingMessage, response: ServerResponse): void {
+  const url = request.url as string;
+  const target = parseTarget(url);
+  const route = router.find(request.method, target.path);
+  enter(door, route ?? NO_ROUTE, request, response, (exchange) => {
+    if (url.includes("#")) throw new ProblemError("bad-parameter", "a # in the request's target must be sent as %23");
+    if (route === undefined) return refuseRoute(exchange, target);
+    exchange.refuseIfStopping();
+    route.handle(exchange, target);
+  });
+}
+
+function refuseRoute(exchange: Exchange, { path }: Target): void {
+  if (exchange.request.headers["x-amz-target"] !== undefined)
+    return refuseWrongPort(exchange, "this is Kvorum's HTTP API; DynamoDB's API is on the port of --dynamodb");
+  const allowed = router.methodsAt(path);
+  if (allowed.length === 0) {
+    refuseMangledKey(path);
+    throw new ProblemError("no-such-route", "there is no such path; /v1/openapi.json lists all paths");
+  }
+  const detail = `${exchange.request.method} is not for this path; it takes ${allowed.join(", ")}`;
+  exchange.fail({ code: "method-not-allowed", detail, effect: "none" }, { Allow: allowed.join(", ") });
+}

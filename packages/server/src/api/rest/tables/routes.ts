@@ -1,0 +1,232 @@
+/**
+ * The stored names of a table, its items for `import` and `export`, and its definition and items for `restore`. These run DynamoDB's own operations, so the
+ * same rules hold. A token is enough for them, and DynamoDB's door need not be open.
+ */
+import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome, type Right } from "@kvorum/core";
+import { DynamoError } from "../../../dynamodb/model/errors.js";
+import { namesOfTyped } from "../../../dynamodb/model/items/keys.js";
+import type { Table } from "../../../dynamodb/model/table.js";
+import { ITEMS_EXTENT } from "../../../dynamodb/model/body.js";
+import { paced, withPauses } from "../../../base/pacing.js";
+import { readBody } from "../../../network/http/body.js";
+import { eachOf } from "../../../conflicts/at-once.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import type { Exchange, RestoredTable, TableItems } from "../exchange.js";
+import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
+import { Denial, ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { decodeSegment, parseQuery, type Target } from "../target.js";
+import { tableDocuments } from "./schemas.js";
+
+const PATH = "/v1/tables/:name/items";
+const DEFINITION = "/v1/tables/:name/definition";
+/** Enough for the most tags and indexes with the longest names. */
+const DEFINITION_BYTES_MAX = 512 * 1024;
+
+// The rights are on the table's name, which may be longer than a bucket's. Grants are not for tables.
+export const tableRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/tables/:name", needs: "token", operation: undefined, handle: find },
+  { method: "GET", path: PATH, needs: "token", operation: "list", handle: listItems },
+  { method: "POST", path: PATH, needs: "token", operation: "batch", handle: putItems },
+  { method: "GET", path: DEFINITION, needs: "token", operation: "get-bucket", handle: getDefinition },
+  { method: "PUT", path: DEFINITION, needs: "token", operation: "set-bucket", handle: putDefinition },
+  { method: "DELETE", path: "/v1/tables/:name", needs: "token", operation: "set-bucket", handle: drop },
+  { method: "POST", path: "/v1/tables/:name/restore", needs: "token", operation: "batch", handle: restoreItems },
+];
+
+/** A refusal is not audited: commands ask before they use any name as a bucket's. */
+function find(exchange: Exchange, target: Target): void {
+  const query = parseQuery(target.query, ["key", "sort"]);
+  const name = nameOf(target);
+  if (!bucketRights.some((right) => exchange.caller.may(right, name)))
+    throw new ProblemError("forbidden", refusalTexts.forbidden);
+  const table = exchange.door.tables?.catalogue.find(name);
+  if (table === undefined) throw noTable(name);
+  exchange.json(200, { name, bucket: table.bucket, ...storedNames(table, query.get("key"), query.get("sort")) });
+}
+
+function storedNames(table: Table, key: string | undefined, sort: string | undefined): object {
+  if (key === undefined && sort === undefined) return {};
+  if (key === undefined) throw new ProblemError("bad-parameter", "sort needs key");
+  try {
+    return namesOfTyped(table.key, { key, sort });
+  } catch (error) {
+    throw asProblem(error);
+  }
+}
+
+function listItems(exchange: Exchange, target: Target): void {
+  const cursor = parseQuery(target.query, ["cursor"]).get("cursor");
+  const table = tableOf(exchange, target, "Scan");
+  const after = cursor ? keyIn(cursor) : undefined;
+  answer(exchange, async () => {
+    const { Items: items, LastEvaluatedKey: last } = await table.scan(after);
+    return { items, cursor: last === undefined ? null : Buffer.from(JSON.stringify(last)).toString("base64url") };
+  });
+}
+
+function putItems(exchange: Exchange, target: Target): void {
+  const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
+  parseQuery(target.query, []);
+  const table = tableOf(exchange, target, "PutItem");
+  readBody(exchange, batchBytesMax, (body) => {
+    answer(exchange, async () => {
+      const { items } = checkDocument(tableDocuments.TableItems, await parsedItems(body));
+      return { refused: await putAll(table, items, batchOperationsAtOnce) };
+    });
+  });
+}
+
+/** An item that is nested too deeply passes here, so that it is refused alone. */
+function parsedItems(body: Uint8Array): Promise<unknown> {
+  return withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));
+}
+
+function getDefinition(exchange: Exchange, target: Target): void {
+  const table = restoredOf(exchange, target, "read");
+  answer(exchange, () => table.describe());
+}
+
+function putDefinition(exchange: Exchange, target: Target): void {
+  const table = restoredOf(exchange, target, "configure");
+  readBody(exchange, DEFINITION_BYTES_MAX, (body) => {
+    answer(exchange, async () => table.define(checkDocument(tableDocuments.TableDefinition, await parsedItems(body))));
+  });
+}
+
+function drop(exchange: Exchange, target: Target): void {
+  const table = restoredOf(exchange, target, "configure");
+  answer(exchange, () => table.drop().then(() => ({ deleted: true })));
+}
+
+function restoreItems(exchange: Exchange, target: Target): void {
+  const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
+  const table = restoredOf(exchange, target, "write");
+  // This refuses an unknown table before the body is read.
+  tableOf(exchange, target, "PutItem");
+  readBody(exchange, batchBytesMax, (body) => {
+    answer(exchange, async () => {
+      const { writes, ifAbsent = false } = checkDocument(tableDocuments.TableWrites, await parsedItems(body));
+      const put = (write: (typeof writes)[number]): Promise<object> =>
+        "versions" in write ? table.put(write.versions, ifAbsent) : table.delete(write.delete);
+      return { refused: await putAll({ put, identityOf: () => undefined }, writes, batchOperationsAtOnce) };
+    });
+  });
+}
+
+/** A caller without the `right` is refused before its body is read. The operation itself may need further rights. */
+function restoredOf(exchange: Exchange, target: Target, right: Right): RestoredTable {
+  exchange.needs(right, nameOf(target), "/v1/tables/:name");
+  parseQuery(target.query, []);
+  const { tables } = exchange.door;
+  if (tables === undefined) throw noTable(nameOf(target));
+  return tables.restored(exchange, nameOf(target));
+}
+
+interface Writer<Item> extends Pick<TableItems, "identityOf"> {
+  put(item: Item): Promise<unknown>;
+}
+
+interface Refused {
+  readonly index: number;
+  readonly reason: string;
+}
+
+/** The failure of one item stands for the request, so it says that nothing was written only if that holds for all. */
+async function putAll<Item>(table: Writer<Item>, items: readonly Item[], atOnce: number): Promise<Refused[]> {
+  const refused: Refused[] = [];
+  let mayHaveStored = false;
+  const putInOrder = async (indexes: readonly number[]): Promise<void> => {
+    for (const index of indexes) {
+      try {
+        await paced(() => table.put(items[index] as Item));
+        mayHaveStored = true;
+      } catch (error) {
+        mayHaveStored ||= error instanceof NodeFailure && error.problem.effect === "unknown";
+        if (problemNameOf(error) !== "bad-parameter") throw error;
+        refused.push({ index, reason: (error as DynamoError).message });
+      }
+    }
+  };
+  try {
+    await eachOf(indexesByKey(table, items), putInOrder, atOnce);
+  } catch (error) {
+    throw mayHaveStored ? withUnknownEffect(error) : error;
+  }
+  return refused.sort((a, b) => a.index - b.index);
+}
+
+/** Items with one key must be written in order: if the first had to wait, it could otherwise replace the last. */
+function indexesByKey(table: Pick<TableItems, "identityOf">, items: readonly unknown[]): number[][] {
+  const groups = new Map<string | number, number[]>();
+  items.forEach((item, index) => {
+    const identity = table.identityOf(item) ?? index;
+    const group = groups.get(identity);
+    if (group === undefined) groups.set(identity, [index]);
+    else group.push(index);
+  });
+  return [...groups.values()];
+}
+
+function withUnknownEffect(error: unknown): unknown {
+  if (error instanceof NodeFailure) return new NodeFailure({ ...error.problem, effect: "unknown" });
+  const code = problemNameOf(error);
+  return code === undefined ? error : new NodeFailure(fail(code, (error as DynamoError).message, "unknown").failure);
+}
+
+function tableOf(exchange: Exchange, target: Target, operation: "Scan" | "PutItem"): TableItems {
+  const name = nameOf(target);
+  try {
+    const table = exchange.door.tables?.open(exchange, name, operation);
+    if (table !== undefined) return table;
+  } catch (error) {
+    if (problemNameOf(error) !== "not-found") throw asProblem(error);
+  }
+  throw noTable(name);
+}
+
+function nameOf({ path }: Target): string {
+  return decodeSegment(path[PATH.split("/").indexOf(":name")] ?? "", "the table's name");
+}
+
+function noTable(name: string): ProblemError {
+  return new Denial("not-found", `there is no table ${name}; create it with CreateTable in the DynamoDB API`);
+}
+
+function keyIn(cursor: string): unknown {
+  try {
+    return JSON.parse(Buffer.from(cursor, "base64url").toString());
+  } catch {
+    throw new ProblemError("bad-parameter", "the cursor is not one that a page of this table has given");
+  }
+}
+
+function answer(exchange: Exchange, work: () => Promise<object>): void {
+  const failed = (error: unknown): Outcome<never> => {
+    if (!(error instanceof NodeFailure)) throw asProblem(error);
+    // These routes take no quorum parameters.
+    const detail = error.problem.detail.replace(/, or ask for fewer with [rw]$/, "");
+    return { ok: false, failure: { ...error.problem, detail } };
+  };
+  exchange.ask<object>(
+    (reply) =>
+      void work()
+        .then(ok, failed)
+        .then(reply, (error: unknown) => exchange.caught(error)),
+    (document) => exchange.json(200, document),
+  );
+}
+
+function problemNameOf(error: unknown): FailureCode | undefined {
+  if (!(error instanceof DynamoError)) return undefined;
+  if (error.type === "AccessDeniedException") return "forbidden";
+  if (error.type === "ResourceNotFoundException") return "not-found";
+  if (error.type === "ResourceInUseException") return "kind-fixed";
+  const isRefusal = ["ValidationException", "SerializationException", "LimitExceededException"].includes(error.type);
+  return isRefusal ? "bad-parameter" : "overloaded";
+}
+
+function asProblem(error: unknown): unknown {
+  const name = problemNameOf(error);
+  return name === undefined ? error : new ProblemError(name, (error as DynamoError).message);
+}

@@ -1,0 +1,126 @@
+/** Tokens over HTTP, for administrators: list, create and revoke them, and admit new members (decision 50). */
+import { randomBytes } from "node:crypto";
+import {
+  fail,
+  hashOfToken,
+  TOKEN_BYTES,
+  tokenIdOf,
+  tokenText,
+  type LinkView,
+  type Primitives,
+  type TokenAdmin,
+  type TokenRecord,
+} from "@kvorum/core";
+import type { z } from "zod";
+import { accessKeyOf } from "../../../dynamodb/model/access-keys.js";
+import { readBody } from "../../../network/http/body.js";
+import { whenHeard } from "../caught-up.js";
+import type { Exchange } from "../exchange.js";
+import { readDocument } from "../json-body.js";
+import { secondsOf } from "../lifetimes.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { decodeSegment, parseQuery, type Target } from "../target.js";
+import { joinTokenOrder, tokenOrder } from "./schemas.js";
+
+const PLACE_OF_NAME = 3;
+const JOIN_SECONDS = 3_600;
+
+export const tokenRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: list },
+  { method: "POST", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: create },
+  { method: "DELETE", path: "/v1/tokens/:name", needs: "administer", operation: "tokens", handle: revoke },
+  { method: "POST", path: "/v1/join-tokens", needs: "administer", operation: "tokens", handle: admitMember },
+];
+
+/** A new token. Its text is not stored anywhere: who loses it needs another one. */
+export function newToken(
+  primitives: Primitives,
+  asked: Pick<TokenRecord, "kind" | "name" | "rights" | "buckets" | "grants" | "expiresAtMs">,
+  text = tokenText(randomBytes(TOKEN_BYTES)),
+): { readonly text: string; readonly record: Parameters<TokenAdmin["addToken"]>[0] } {
+  return { text, record: { ...asked, id: tokenIdOf(text) ?? "", hash: hashOfToken(primitives, text) } };
+}
+
+function list(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  const { access } = exchange.door;
+  // Also without a majority, because a token can be revoked then.
+  whenHeard(exchange, (heard) => {
+    const tokens = access.tokens().map(documentOf);
+    if (!heard.ok && tokens.length === 0) return exchange.fail(heard.failure);
+    const links = invitedLinks(exchange);
+    exchange.json(200, { required: access.isRequired, tokens, links, partial: !heard.ok || undefined });
+  });
+}
+
+/** Each has a token, which belongs to the link and ends with it. */
+function invitedLinks({ door }: Exchange): Pick<LinkView, "name" | "buckets">[] {
+  return door.node.links.list().flatMap(({ name, buckets, to }) => (to === "" ? [{ name, buckets }] : []));
+}
+
+function create(exchange: Exchange, target: Target): void {
+  order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl, dynamodb, grants }) => ({
+    ...{ kind: "access", name, rights, buckets, dynamodb, grants },
+    expiresAtMs: ttl === undefined ? 0 : expiryAfter(exchange, ttl),
+  }));
+}
+
+function admitMember(exchange: Exchange, target: Target): void {
+  order(exchange, target, joinTokenOrder, ({ name, ttl = JOIN_SECONDS }) => ({
+    ...{ kind: "join", name, rights: [], buckets: [] },
+    expiresAtMs: expiryAfter(exchange, ttl),
+  }));
+}
+
+function expiryAfter({ door }: Exchange, ttl: number | string): number {
+  const seconds = secondsOf(ttl);
+  if (seconds === 0) throw new ProblemError("bad-parameter", "the ttl of a token is at least a second");
+  return door.clock.wallMs() + 1_000 * seconds;
+}
+
+function order<S extends z.ZodType>(
+  exchange: Exchange,
+  { query }: Target,
+  schema: S,
+  tokenFor: (asked: z.infer<S>) => Parameters<typeof newToken>[1] & { readonly dynamodb?: boolean | undefined },
+): void {
+  parseQuery(query, []);
+  const { access, primitives, limits } = exchange.door;
+  readBody(exchange, limits.httpDocumentBytesMax, (body) => {
+    const { dynamodb, ...asked } = tokenFor(readDocument(schema, body));
+    const { text, record } = newToken(primitives, asked);
+    const key = dynamodb === true ? access.memberKey && accessKeyOf(access.memberKey, record) : undefined;
+    const grantKey = record.grants === true ? access.grantKeyOf(record) : undefined;
+    exchange.ask<TokenRecord>(
+      (reply) => access.addToken(record, reply, exchange.requester),
+      (added) => exchange.json(201, { ...documentOf(added), token: text, grantKey, ...key }),
+    );
+  });
+}
+
+function revoke(exchange: Exchange, target: Target): void {
+  parseQuery(target.query, []);
+  const name = decodeSegment(target.path[PLACE_OF_NAME] ?? "", "the token's name");
+  const isOfLink = (): boolean => invitedLinks(exchange).some((link) => link.name === name);
+  const pointer =
+    `${name} is the token of a link: \`kvorum link remove ${name}\` revokes it, ` +
+    `and \`kvorum link invite ${name}\` replaces it`;
+  exchange.ask<number>(
+    (reply) =>
+      exchange.door.access.revokeTokens(
+        name,
+        (outcome) =>
+          reply(
+            !outcome.ok && outcome.failure.code === "not-found" && isOfLink() ? fail("not-found", pointer) : outcome,
+          ),
+        exchange.requester,
+      ),
+    (revoked) => exchange.json(200, { revoked, link: isOfLink() ? name : undefined }),
+  );
+}
+
+function documentOf({ id, kind, name, rights, buckets, grants, createdAtMs, expiresAtMs }: TokenRecord): object {
+  const about = { id, kind, name, rights, buckets: buckets.length === 0 ? null : buckets, grants: grants || undefined };
+  return { ...about, created: createdAtMs, expires: expiresAtMs === 0 ? null : expiresAtMs };
+}

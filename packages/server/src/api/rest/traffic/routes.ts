@@ -1,0 +1,95 @@
+/** What all members report: their clients' requests of the last hour, hot keys, slow requests with their traces, and what they use of their machines. */
+import type { z } from "zod";
+import type { Name } from "../../../conflicts/node-keys.js";
+import { tableNameOf } from "../../../conflicts/table-items.js";
+import type { TrafficTopic } from "../../../observability/traffic/traffic.js";
+import { requireAll } from "../credentials.js";
+import type { Exchange } from "../exchange.js";
+import { memberUsage, USAGE_TOPIC } from "../console/overview-schemas.js";
+import { timeoutOf, wholeNumber } from "../parameters.js";
+import type { Route } from "../routes.js";
+import { parseQuery, type Query, type Target } from "../target.js";
+import { memberHotKeys, memberSlowRequests, memberTraffic } from "./schemas.js";
+
+export const trafficRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/traffic", needs: "observe", operation: "traffic", handle: traffic },
+  { method: "GET", path: "/v1/hot-keys", needs: ["observe", "list"], operation: "traffic", handle: hotKeys },
+  { method: "GET", path: "/v1/slow-requests", needs: ["observe", "list"], operation: "traffic", handle: slowRequests },
+  { method: "GET", path: "/v1/usage", needs: "observe", operation: "traffic", handle: usage },
+];
+
+const LIMIT = { least: 1, most: 50, unless: 20 };
+
+function traffic(exchange: Exchange, { query }: Target): void {
+  gather(exchange, parseQuery(query, ["timeout"]), "traffic", memberTraffic, byMember);
+}
+
+function usage(exchange: Exchange, { query }: Target): void {
+  gather(exchange, parseQuery(query, ["timeout"]), USAGE_TOPIC, memberUsage, byMember);
+}
+
+function byMember(reports: readonly (readonly [string, object])[], unreached: readonly string[]): object {
+  return { members: reports.map(([node, report]) => ({ node, ...report })), unreached };
+}
+
+function hotKeys(exchange: Exchange, target: Target): void {
+  requireAll(exchange, "list");
+  const query = parseQuery(target.query, ["limit", "timeout"]);
+  const limit = wholeNumber(query, "limit", LIMIT);
+  gather(exchange, query, "hot-keys", memberHotKeys, (reports, unreached) => ({
+    members: reports.map(([node, { requests, keys }]) => ({
+      node,
+      requests,
+      keys: keys.slice(0, limit).map((key) => withTable(exchange, key)),
+    })),
+    unreached,
+  }));
+}
+
+function slowRequests(exchange: Exchange, { query }: Target): void {
+  requireAll(exchange, "list");
+  gather(exchange, parseQuery(query, ["timeout"]), "slow-requests", memberSlowRequests, (reports, unreached) => ({
+    requests: reports
+      .flatMap(([node, requests]) => requests.map((request) => ({ node, ...withTable(exchange, request) })))
+      .toSorted((a, b) => b.at - a.at),
+    unreached,
+  }));
+}
+
+function withTable<T extends Name>({ door }: Exchange, name: T): T {
+  return { ...name, table: tableNameOf(door.tables?.catalogue.ofBucket(name.bucket), name) };
+}
+
+/** Answers with what `documentOf` makes of all members' reports. One that is no valid report counts as none. */
+function gather<S extends z.ZodType>(
+  exchange: Exchange,
+  query: Query,
+  topic: TrafficTopic | typeof USAGE_TOPIC,
+  schema: S,
+  documentOf: (reports: readonly (readonly [string, z.infer<S>])[], unreached: readonly string[]) => object,
+): void {
+  const { door } = exchange;
+  exchange.ask<ReadonlyMap<string, string>>(
+    (reply) => door.node.doorReports.ask(topic, timeoutOf(exchange, query), reply),
+    (texts) => {
+      const reports = [...texts].flatMap(([node, text]) => {
+        const report = schema.safeParse(parsed(text));
+        if (report.success) return [[node, report.data] as const];
+        door.log("warn", "invalid report of a member", { node, topic, why: report.error.message.slice(0, 200) });
+        return [];
+      });
+      const answered = new Set(reports.map(([node]) => node));
+      const names = door.node.cluster().members.map(({ name }) => name);
+      const unreached = names.filter((name) => !answered.has(name));
+      exchange.json(200, documentOf(reports, unreached));
+    },
+  );
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

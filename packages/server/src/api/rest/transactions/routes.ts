@@ -1,0 +1,161 @@
+/** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
+import { entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
+import type { Steps, Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
+import type { z } from "zod";
+import { NO_ROOM_TO_READ, type Turn } from "../../../network/http/reading.js";
+import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
+import { valueDocument } from "../../../values/value-document.js";
+import type { Exchange } from "../exchange.js";
+import { checkDocument, readInSteps } from "../json-body.js";
+import { operationsIn, refuseHeadersOfOneKey, valueIn } from "../keys/operation-body.js";
+import { secondsOf } from "../lifetimes.js";
+import { timeoutOf } from "../parameters.js";
+import { ProblemError } from "../problem.js";
+import type { Route } from "../routes.js";
+import { parseQuery, type Target } from "../target.js";
+import { transactionOperation } from "./schemas.js";
+import { attemptOf, idempotencyKeyOf, writerOf } from "../keys/write-headers.js";
+
+const PATH = "/v1/transactions";
+
+export const transactionRoutes: readonly Route[] = [
+  // The rights on the buckets are checked when the body has named them.
+  { method: "POST", path: PATH, needs: "credential", operation: "transaction", handle: transact },
+];
+
+function transact(exchange: Exchange, target: Target): void {
+  const { caller, door, request } = exchange;
+  const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
+  const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], door.limits);
+  const maybeRetry = attemptOf(request.headers["kvorum-attempt"]) !== 1;
+  const writer = writerOf(request.headers["kvorum-writer"]);
+  refuseHeadersOfOneKey(request.headers);
+  const read = (body: Uint8Array): Steps<SentOperation[]> => transactionIn(body, door.limits.transactionKeysMax);
+  // Base64 and JSON's escapes make values longer.
+  readInSteps(exchange, 2 * door.limits.clientFrameBytesMax, read, (operations) => {
+    authorize(exchange, operations);
+    const command = door.node.names.transaction(caller.name, { kind: "transact", operations, idempotencyKey, writer });
+    const run = (leftMs: number, reply: Reply<Transacted>): void =>
+      door.node.transact(command, { door: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
+        if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
+        else refuseKind(exchange, operations, outcome.failure.detail, leftMs, reply);
+      });
+    exchange.ask<Transacted>(
+      (reply) => inTurn(exchange, operations, timeoutMs, run, reply),
+      (transacted) => answer(exchange, operations, transacted),
+    );
+  });
+}
+
+/** Runs a transaction when there is memory for the values that it reads. */
+function inTurn(
+  exchange: Exchange,
+  operations: readonly Operation[],
+  timeoutMs: number,
+  run: (leftMs: number, reply: Reply<Transacted>) => void,
+  reply: Reply<Transacted>,
+): void {
+  const gets = operations.filter(({ op }) => op === "get");
+  if (gets.length === 0) return run(timeoutMs, reply);
+  const { clock, limits } = exchange.door;
+  const deadlineAtMs = clock.monotonicMs() + timeoutMs;
+  const reading = exchange.reading({
+    source: `${gets.length} of ${gets[0]?.bucket.slice(0, 256)}`,
+    count: 1,
+    eachBytesMax: Math.min(gets.length * limits.valueBytesMax, limits.transactionBytesMax),
+    answerBytesMax: Infinity,
+    deadlineAtMs,
+  });
+  const ended: Reply<Transacted> = (outcome) => {
+    if (outcome.ok && outcome.value.failed.length === 0)
+      reading.got(outcome.value.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0));
+    reply(outcome);
+  };
+  const begin = (turn: Turn): void => {
+    if (turn === "go") run(Math.max(1, Math.ceil(deadlineAtMs - clock.monotonicMs())), ended);
+    else reply({ ok: false, failure: NO_ROOM_TO_READ });
+  };
+  reading
+    .turn()
+    .then(begin)
+    .catch((error: unknown) => exchange.caught(error));
+}
+
+function* transactionIn(body: Uint8Array, most: number): Steps<SentOperation[]> {
+  const operations = yield* operationsIn(body);
+  if (operations.length > most)
+    throw new ProblemError("bad-parameter", `a transaction has 1-${most} operations, not ${operations.length}`);
+  const checked: SentOperation[] = [];
+  for (const [index, document] of operations.entries()) {
+    yield;
+    try {
+      checked.push(operationOf(checkDocument(transactionOperation, document)));
+    } catch (error) {
+      if (!(error instanceof ProblemError)) throw error;
+      throw new ProblemError(error.problem.code, `operation ${index}: ${error.message}`);
+    }
+  }
+  return checked;
+}
+
+/** `ifMatch` is the condition as it was sent, for the text of a refusal. */
+type SentOperation = Operation & { readonly ifMatch: string | undefined };
+
+function operationOf(document: z.infer<typeof transactionOperation>): SentOperation {
+  const { op, bucket, key, sort, ifMatch, ifAbsent, expires: expiresAtMs } = document;
+  const ttlSeconds = secondsOf(document.ttl);
+  const { value, contentType } = valueIn(document);
+  const ifVersion = ifMatch === undefined ? undefined : versionIn(ifMatch);
+  return { op, bucket, key, sort, ifMatch, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs };
+}
+
+function versionIn(ifMatch: string): string {
+  const versions = matchOf("ifMatch", ifMatch);
+  if (versions === "any") return "*";
+  if (versions.length > 1) throw new ProblemError("bad-parameter", "in a transaction, ifMatch is * or one entity tag");
+  // A weak tag and the tag "*" match nothing, like the empty version.
+  return versions.find((version) => version !== "*") ?? "";
+}
+
+function authorize({ caller, door, request }: Exchange, operations: readonly Operation[]): void {
+  const refused = refusalOfTransaction(caller, operations);
+  if (refused === undefined) return;
+  const { code: why, detail } = refused;
+  const from = request.socket.remoteAddress;
+  door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: PATH, why });
+  throw new ProblemError(why, detail);
+}
+
+/**
+ * An available bucket is a mistake in the request, as it is for `If-Match`. A 409 would invite a retry.
+ * The node's `detail` advises to make the bucket consistent. With a table's name, that would make an empty bucket beside the table.
+ */
+function refuseKind(
+  { door }: Exchange,
+  operations: readonly Operation[],
+  detail: string,
+  timeoutMs: number,
+  reply: Reply<never>,
+): void {
+  const index = operations.findIndex(({ bucket }) => door.node.bucketConfig(bucket).consistency !== "consistent");
+  const bucket = operations[index]?.bucket;
+  const tableBucket = bucket && door.tables?.catalogue.find(bucket)?.bucket;
+  findBucketMeant(door.node, { bucket, tableBucket }, timeoutMs, (meant) => {
+    const ofTable =
+      `operation ${index}: ${bucket} is a table, not a bucket: use TransactWriteItems or TransactGetItems in the ` +
+      "DynamoDB API";
+    reply(fail("bad-parameter", meant.ok && meant.value !== bucket ? ofTable : detail));
+  });
+}
+
+function answer(exchange: Exchange, operations: readonly SentOperation[], { failed, results }: Transacted): void {
+  if (failed.length === 0) return exchange.json(200, { results: results.map(resultDocument) });
+  const which = failed.length === 1 ? "condition of operation" : "conditions of operations";
+  const detail = `the ${which} ${failed.join(", ")} failed, so nothing was written`;
+  const weak = failed.map((at) => operations[at]?.ifMatch).find((tag) => tag?.includes("W/"));
+  exchange.fail(withWeakTagNamed({ code: "condition-failed", detail, effect: "none", failed }, weak));
+}
+
+function resultDocument({ version, expiresAtMs: expires, value }: OperationResult): object {
+  return { etag: version && entityTag(version), expires, ...(value && valueDocument(value)) };
+}

@@ -1,0 +1,53 @@
+/** The data of `change` events. The watchers of a node get the same objects, so each change is merged and printed once. */
+import type { KeyChange, Primitives } from "@kvorum/core";
+import { jsonBytes } from "../../../values/json-pieces.js";
+import type { DoorContext } from "../exchange.js";
+import { itemDocument } from "../keys/envelope.js";
+import { ItemMerges, type MergedItem } from "../keys/merged-reads.js";
+import type { MergedForm } from "../parameters.js";
+
+export type ChangeJson = string | Buffer;
+
+/** Larger documents are not copied for each watcher. */
+const JOINED_BYTES_MAX = 16 * 1024;
+
+const plain = new WeakMap<KeyChange, ChangeJson>();
+const merged: Record<MergedForm, WeakMap<KeyChange, Promise<ChangeJson>>> = {
+  merge: new WeakMap(),
+  document: new WeakMap(),
+};
+
+export function changeJson(primitives: Primitives, change: KeyChange): ChangeJson {
+  const json = plain.get(change) ?? printed(primitives, change);
+  plain.set(change, json);
+  return json;
+}
+
+/** @throws NodeFailure if the node is too busy */
+export async function mergedChangesJson(
+  door: DoorContext,
+  bucket: string,
+  changes: readonly KeyChange[],
+  form: MergedForm,
+): Promise<ChangeJson[]> {
+  const merges = new ItemMerges(door, form);
+  const known = merged[form];
+  const all = [];
+  for (const change of changes) {
+    let json = known.get(change);
+    if (json === undefined) {
+      json = merges.of(bucket, change.got).then((item) => printed(door.primitives, change, item));
+      known.set(change, json);
+      json.catch(() => known.delete(change));
+    }
+    all.push(await json);
+  }
+  return all;
+}
+
+function printed(primitives: Primitives, { key, sort, got }: KeyChange, merge?: MergedItem): ChangeJson {
+  const item = itemDocument(primitives, got);
+  const deleted = item.siblings.length === 0 || merge?.status === 404;
+  const json = jsonBytes({ key, sort, deleted, ...item, ...merge?.fields }, Infinity) as Buffer;
+  return json.length > JOINED_BYTES_MAX ? json : json.toString();
+}

@@ -1,0 +1,133 @@
+/**
+ * The events of one watcher. It asks the node for the next page only when the client has read the last, so a slow client
+ * takes no more memory than two pages, and these count towards the memory of all connections (I427).
+ */
+import { Readable } from "node:stream";
+import type { ClientWatched, Failure, Outcome, WatchScope } from "@kvorum/core";
+import { NodeFailure } from "../../../base/node-failure.js";
+import type { Exchange } from "../exchange.js";
+import type { MergedForm } from "../parameters.js";
+import { changeJson, mergedChangesJson, type ChangeJson } from "./change-json.js";
+
+/** How often the stream checks the token, its memory, and whether the node is about to stop. */
+const LOOK_MS = 500;
+const RETRY_MS = 250;
+/** How long a browser waits before it connects again. */
+const RECONNECT_MS = 1_000;
+
+export class WatchStream extends Readable {
+  #cursor = "";
+  /** Whether a page is asked for, or the first one is still to come. */
+  #isBusy = true;
+  #isOver = false;
+  #countedBytes = 0;
+  #cancelLook = (): void => {};
+
+  constructor(
+    readonly exchange: Exchange,
+    readonly scope: WatchScope,
+    readonly isAllowed: () => boolean,
+    readonly form: MergedForm | undefined,
+  ) {
+    super({ highWaterMark: 1 });
+  }
+
+  /** `cursor`: what the client has sent, if anything. */
+  begin(cursor: string, first: ClientWatched): void {
+    if (!this.exchange.open) return;
+    this.#cursor = cursor || first.cursor;
+    this.push(`retry: ${RECONNECT_MS}\nevent: ready\nid: ${this.#cursor}\ndata: {}\n\n`);
+    this.#look();
+    if (first.isReset || first.changes.length > 0) return this.#show(first);
+    this.#cursor = first.cursor;
+    this.#ask();
+  }
+
+  override _read(): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    // All watchers get their events before any of them asks for more.
+    setImmediate(() => this.#ask());
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#isOver = true;
+    this.#cancelLook();
+    done(error);
+  }
+
+  #ask(): void {
+    const { door, connection } = this.exchange;
+    if (this.#isOver) return;
+    const query = { ...this.scope, cursor: this.#cursor, waitMs: door.limits.watchWaitMs };
+    door.node.watches.watch(query, (outcome) => this.#take(outcome), connection.hangup);
+  }
+
+  #take(outcome: Outcome<ClientWatched>): void {
+    if (this.#isOver) return;
+    if (!this.isAllowed()) return this.#end();
+    if (outcome.ok) return this.#show(outcome.value);
+    if (!isPassing(outcome.failure)) return this.#end();
+    if (this.readableLength === 0) this.push(":\n\n");
+    this.exchange.door.clock.after(RETRY_MS, () => this.#ask());
+  }
+
+  /** If the node is too busy to merge, the cursor stays, and the page is asked for again. */
+  #show(page: ClientWatched): void {
+    const { door } = this.exchange;
+    if (this.form === undefined)
+      return this.#send(
+        page,
+        page.changes.map((change) => changeJson(door.primitives, change)),
+      );
+    mergedChangesJson(door, this.scope.bucket, page.changes, this.form).then(
+      (documents) => (this.#isOver ? undefined : this.#send(page, documents)),
+      (error: unknown) =>
+        error instanceof NodeFailure ? this.#take({ ok: false, failure: error.problem }) : this.destroy(error as Error),
+    );
+  }
+
+  /** A page's cursor lies behind all its changes, so only the last one may carry it. */
+  #send({ isReset, changes, cursor }: ClientWatched, documents: readonly ChangeJson[]): void {
+    const pieces: (string | Buffer)[] = [];
+    let text = "";
+    for (const [at, document] of documents.entries()) {
+      text += `event: change\nid: ${at === changes.length - 1 ? cursor : this.#cursor}\ndata: `;
+      if (typeof document === "string") text += document;
+      else {
+        pieces.push(text, document);
+        text = "";
+      }
+      text += "\n\n";
+    }
+    if (isReset) text = `event: reset\nid: ${cursor}\ndata: {}\n\n`;
+    // An id without data is no event, but the client resumes from it.
+    else if (changes.length === 0) text = cursor === this.#cursor ? ":\n\n" : `id: ${cursor}\n\n`;
+    this.#cursor = cursor;
+    for (const piece of pieces) this.push(piece);
+    this.#isBusy = false;
+    this.push(text);
+  }
+
+  #look(): void {
+    const { door, response, connection } = this.exchange;
+    const { connections, clock } = door;
+    const unreadBytes = this.readableLength + response.writableLength;
+    connection.account.release(this.#countedBytes);
+    this.#countedBytes = connection.account.take(unreadBytes, clock.monotonicMs()) ? unreadBytes : 0;
+    const mustEnd = connections.isStopping || connections.isLeaving || !this.isAllowed();
+    if (this.#countedBytes < unreadBytes || (mustEnd && unreadBytes > 0)) return void response.destroy();
+    if (mustEnd) this.#end();
+    this.#cancelLook = clock.after(LOOK_MS, () => this.#look());
+  }
+
+  /** The client connects again, and then hears why, or reaches another node. */
+  #end(): void {
+    if (!this.#isOver) this.push(null);
+    this.#isOver = true;
+  }
+}
+
+export function isPassing({ code }: Failure): boolean {
+  return code === "quorum-not-met" || code === "overloaded" || code === "clock-skew";
+}

@@ -1,0 +1,184 @@
+/**
+ * The list of what a backup contains (docs/formats/backup.md): one JSON file for each backup, which is written last. It
+ * names the files of all members as lists of pieces, most of which were stored by earlier backups.
+ */
+import { createHash } from "node:crypto";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { z } from "zod";
+import { BACKUP_FILE_NAME, wholeOf } from "../node/read-backup.js";
+import type { BackupStore, ListedFile } from "./store.js";
+
+export const CATALOGUE_FORMAT = 3;
+export const CATALOGUES_FOLDER = "backups/";
+export const FILES_FOLDER = "files/";
+
+const storedName = z.string().regex(/^files\/(?:[A-Za-z0-9_-][A-Za-z0-9._-]*\/){2}[A-Za-z0-9][A-Za-z0-9._-]*$/);
+const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
+/** A stretch of a member's file, which is one file in the place. */
+const piece = z.strictObject({
+  bytes: z.int().nonnegative(),
+  /** Of the contents, before encryption. */
+  sha256,
+  /** Where its contents are. */
+  stored: storedName,
+  /** Size and checksum after encryption, with which the piece can be checked without the secret key. From format 2 on. */
+  encrypted: z.strictObject({ bytes: z.int().nonnegative(), sha256 }).optional(),
+  /** Its stamp in the place when its checksum was last known to be right. From format 2 on. */
+  stamp: z.string().optional(),
+});
+const fileHead = {
+  name: z.string().regex(BACKUP_FILE_NAME),
+  /** Set for a file that never changes again. */
+  id: z.string().optional(),
+};
+const file = z
+  .strictObject({ ...fileHead, bytes: z.int().nonnegative(), pieces: z.array(piece) })
+  .refine(({ bytes, pieces }) => bytes === pieces.reduce((sum, each) => sum + each.bytes, 0));
+/** Up to format 2, each file is one piece. */
+const wholeFile = piece
+  .extend(fileHead)
+  .transform(({ name, id, ...only }): StoredFile => ({ name, id, bytes: only.bytes, pieces: [only] }));
+const membersWith = <File extends z.ZodType>(each: File) =>
+  z.array(z.strictObject({ name: z.string().min(1), files: z.array(each) })).min(1);
+/** Partitions that have the same owners. */
+const partitionGroup = z.strictObject({
+  count: z.int().positive(),
+  /** The owners, without those that were still receiving the data. */
+  holders: z.array(z.string()),
+  /** Among so many of them, one has each write that a majority of the owners acknowledged. */
+  needed: z.int().positive(),
+});
+const backup = z.strictObject({
+  format: z.literal([1, 2, CATALOGUE_FORMAT]),
+  createdBy: z.string(),
+  /** When it began, in ms since the epoch. It contains everything that was acknowledged before. */
+  at: z.int().positive(),
+  /** Like `at`, but above that of all backups that were in the place, also after a clock was wrong. From format 2 on. */
+  order: z.int().positive().optional(),
+  cluster: z.string(),
+  /** The member that answered at `--url`. */
+  via: z.string().optional(),
+  /** The public keys for which the files are encrypted; none if they are not. */
+  recipients: z.array(z.string()),
+  members: membersWith(file),
+  missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
+  /** From format 2 on. */
+  partitions: z.array(partitionGroup).optional(),
+  /** Whether the snapshots fit together, by a cut (I501) or a pause (I487). From format 2 on. */
+  paused: z.boolean().optional(),
+});
+
+const earlierBackup = backup.extend({ members: membersWith(wholeFile) });
+
+export type Piece = z.infer<typeof piece>;
+export type StoredFile = z.infer<typeof file>;
+export type PartitionGroup = z.infer<typeof partitionGroup>;
+export type Backup = z.infer<typeof backup>;
+
+/** A catalogue is damaged, or of another version. */
+export class CatalogueError extends Error {
+  override readonly name = "CatalogueError";
+}
+
+/** The name of a backup: its time in UTC. Names are in the order of their times. */
+export function backupName(at: number): string {
+  return new Date(at).toISOString().replaceAll(":", "-");
+}
+
+/** The time that a name says, in ms since the epoch; undefined if it is no name of a backup. */
+export function timeOf(name: string): number | undefined {
+  const match = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)$/.exec(name);
+  const at = match === null ? Number.NaN : Date.parse(`${match[1]}:${match[2]}:${match[3]}`);
+  return Number.isNaN(at) ? undefined : at;
+}
+
+/** The name of the backup that stored a file. */
+export function storedBy(stored: string): string {
+  return stored.slice(FILES_FOLDER.length).split("/")[0] ?? "";
+}
+
+export function filesOf({ members }: Backup): StoredFile[] {
+  return members.flatMap(({ files }) => files);
+}
+
+export function piecesOf(contents: Backup): Piece[] {
+  return filesOf(contents).flatMap(({ pieces }) => pieces);
+}
+
+export function bytesOf(contents: Backup): number {
+  return filesOf(contents).reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** The catalogues of all backups, in the order of their times. `name` is that of the backup. */
+export async function listCatalogues(store: BackupStore): Promise<readonly ListedFile[]> {
+  return (await store.list(CATALOGUES_FOLDER))
+    .filter(({ name }) => name.endsWith(".json"))
+    .map((listed) => ({ ...listed, name: listed.name.slice(CATALOGUES_FOLDER.length, -".json".length) }))
+    .filter(({ name }) => timeOf(name) !== undefined)
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The names of all backups, in the order of their times. */
+export async function listBackups(store: BackupStore): Promise<readonly string[]> {
+  return (await listCatalogues(store)).map(({ name }) => name);
+}
+
+export async function readBackupOf(store: BackupStore, name: string): Promise<Backup> {
+  const path = `${CATALOGUES_FOLDER}${name}.json`;
+  const { check, ...document } = z
+    .record(z.string(), z.unknown())
+    .catch({})
+    .parse(parseJson((await wholeOf(await store.get(path))).toString()));
+  const { format } = document;
+  if (typeof format === "number" && format > CATALOGUE_FORMAT) {
+    throw new CatalogueError(`${path} has format ${format}, this reads up to ${CATALOGUE_FORMAT}: use a newer Kvorum`);
+  }
+  const read =
+    format === CATALOGUE_FORMAT
+      ? backup.safeParse({ ...document, members: unpacked(document["members"]) })
+      : earlierBackup.safeParse(document);
+  const isUnchanged = check === (format === 1 ? undefined : checkOf(document));
+  if (!read.success || !isUnchanged || read.data.at !== timeOf(name)) throw new CatalogueError(`${path} is damaged`);
+  return read.data;
+}
+
+export async function writeBackup(store: BackupStore, contents: Backup): Promise<void> {
+  // Compressed, because this list is all that the backup of an idle cluster stores.
+  const document = { ...contents, members: gzipSync(JSON.stringify(contents.members)).toString("base64") };
+  await putJson(store, `${CATALOGUES_FOLDER}${backupName(contents.at)}.json`, {
+    ...document,
+    check: checkOf(document),
+  });
+}
+
+function unpacked(members: unknown): unknown {
+  try {
+    return JSON.parse(gunzipSync(Buffer.from(members as string, "base64")).toString());
+  } catch {
+    return undefined;
+  }
+}
+
+export async function putJson(store: BackupStore, path: string, document: unknown): Promise<void> {
+  await store.put(path, only(Buffer.from(`${JSON.stringify(document)}\n`)));
+}
+
+function checkOf(document: object): string {
+  return createHash("sha256").update(JSON.stringify(document)).digest("hex");
+}
+
+export async function removeBackup(store: BackupStore, name: string): Promise<void> {
+  await store.remove(`${CATALOGUES_FOLDER}${name}.json`);
+}
+
+async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,95 @@
+/** Backups in a folder, such as that of a mounted network disk. */
+import { createReadStream } from "node:fs";
+import { open, readdir, rename, rm, rmdir, stat, type FileHandle } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { keepOwner, makePrivateFolder, otherOwnerOf, type Owner } from "../../storage/data-folder/owner.js";
+import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
+import { syncFolder } from "../../storage/data-folder/sync-folder.js";
+import { unwritable } from "../../storage/data-folder/unwritable.js";
+import { CATALOGUES_FOLDER } from "./catalog.js";
+import type { BackupStore, ListedFile } from "./store.js";
+
+/** The end of the name of a file that is being written. A process that was killed may leave one behind. */
+const UNFINISHED = ".part";
+
+const ATTEMPTS_MAX = 5;
+
+export class FolderStore implements BackupStore {
+  constructor(readonly place: string) {}
+
+  async put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#write(name, contents).catch((error: unknown) => {
+      throw unwritable(error, "the backup destination", this.place) ?? error;
+    });
+  }
+
+  async #write(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
+    const path = join(this.place, name);
+    const folder = dirname(path);
+    const unfinished = `${path}${UNFINISHED}`;
+    // The place itself may belong to root, as the top of a volume does.
+    const owner = otherOwnerOf(join(this.place, CATALOGUES_FOLDER));
+    const file = await created(unfinished, owner);
+    try {
+      keepOwner(unfinished, owner);
+      for await (const chunk of contents) await file.writeFile(chunk);
+      await file.datasync();
+    } catch (error) {
+      await rm(unfinished, { force: true });
+      throw error;
+    } finally {
+      await file.close();
+    }
+    await rename(unfinished, path);
+    await syncFolder(folder);
+  }
+
+  async get(name: string): Promise<AsyncIterable<Uint8Array>> {
+    const file = await open(join(this.place, name));
+    return createReadStream("", { fd: file });
+  }
+
+  async list(folder: string): Promise<readonly ListedFile[]> {
+    // Folder by folder, because another process may remove one meanwhile, and the others must still be listed.
+    const entries = (await readdir(join(this.place, folder), { withFileTypes: true }).catch(unlessGone)) ?? [];
+    const listed = entries.map(async (entry): Promise<readonly ListedFile[]> => {
+      const name = join(folder, entry.name);
+      if (entry.isDirectory()) return await this.list(name);
+      const found = await stat(join(this.place, name)).catch(unlessGone);
+      if (found?.isDirectory() === true) return await this.list(name);
+      if (found?.isFile() !== true) return [];
+      return [{ name, bytes: found.size, isArchived: false, stamp: `${found.mtimeMs} ${found.ctimeMs}` }];
+    });
+    return (await Promise.all(listed)).flat();
+  }
+
+  async remove(name: string): Promise<void> {
+    const path = join(this.place, name);
+    await rm(path, { force: true });
+    // Empty folders go too. Another file may be in it, so the first error ends this.
+    for (let folder = dirname(path); folder !== this.place; folder = dirname(folder)) {
+      try {
+        await rmdir(folder);
+      } catch {
+        return;
+      }
+    }
+  }
+}
+
+/** Another process removes the folders that it has emptied, also between our making one and our opening the file. */
+async function created(path: string, owner: Owner | undefined): Promise<FileHandle> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await makePrivateFolder(dirname(path), owner);
+      return await open(path, "w", PRIVATE_FILE.mode);
+    } catch (error) {
+      if (attempt === ATTEMPTS_MAX) throw error;
+      unlessGone(error);
+    }
+  }
+}
+
+function unlessGone(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+}

@@ -1,0 +1,205 @@
+/**
+ * What a place really holds. A catalogue only says what was stored once: since then a lifecycle rule, a disk or a person
+ * may have removed, archived or changed its files. Listing, pruning, restoring and the next backup all ask this class.
+ */
+import { encryptedBytes } from "./age/age-file.js";
+import {
+  FILES_FOLDER,
+  filesOf,
+  listBackups,
+  listCatalogues,
+  readBackupOf,
+  type Backup,
+  type Piece,
+  type StoredFile,
+} from "./catalog.js";
+import { coverageOf, type Coverage } from "./coverage.js";
+import { Meter } from "./meter.js";
+import { UNARCHIVE } from "./place-errors.js";
+import type { BackupStore, ListedFile } from "./store.js";
+
+export interface Catalogued {
+  readonly name: string;
+  readonly backup: Backup;
+  /** Of its catalogue. */
+  readonly stamp?: string | undefined;
+}
+
+export interface Trouble {
+  readonly name: string;
+  readonly why: string;
+}
+
+/** A backup as it is now. */
+export interface Judged extends Catalogued, Coverage {
+  /** The members whose files are all there. */
+  readonly members: readonly string[];
+  /** The members that were not backed up, and those whose files are no longer all there. */
+  readonly missing: readonly Trouble[];
+  /** Whether it has lost members since it was taken. */
+  readonly isDamaged: boolean;
+}
+
+export interface Catalogues {
+  /** Oldest first. */
+  readonly backups: readonly Catalogued[];
+  /** The backups whose catalogues are damaged, of a later format, or can't be fetched. */
+  readonly unreadable: readonly Trouble[];
+}
+
+export function orderOf({ order, at }: Backup): number {
+  return order ?? at;
+}
+
+/** So many catalogues are fetched at once. */
+const READS_MAX = 8;
+
+/** Fetches the catalogues that are not among `known`, or have changed since. The others are returned as they are. */
+export async function readCatalogues(store: BackupStore, known: readonly Catalogued[] = []): Promise<Catalogues> {
+  const backups: Catalogued[] = [];
+  const unreadable: Trouble[] = [];
+  const byName = new Map(known.map((each) => [each.name, each]));
+  let last = known.at(-1)?.backup;
+  const listed = (await listCatalogues(store)).values();
+  const reader = async (): Promise<void> => {
+    for (const { name, stamp, isArchived } of listed) {
+      const earlier = byName.get(name);
+      if (earlier !== undefined && stamp !== undefined && earlier.stamp === stamp && !isArchived) {
+        backups.push(earlier);
+        continue;
+      }
+      try {
+        last = sharing(await readBackupOf(store, name), last);
+        backups.push({ name, backup: last, stamp });
+      } catch (error) {
+        unreadable.push({ name, why: (error as Error).message });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: READS_MAX }, reader));
+  const byTime = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
+  return {
+    backups: backups.toSorted((a, b) => orderOf(a.backup) - orderOf(b.backup) || byTime(a, b)),
+    unreadable: unreadable.toSorted(byTime),
+  };
+}
+
+/** Lets `backup` use the equal entries of `other`, so that a hundred catalogues take little more memory than one. */
+function sharing(backup: Backup, other: Backup | undefined): Backup {
+  const entries = new Map((other === undefined ? [] : filesOf(other)).map((file) => [JSON.stringify(file), file]));
+  const shared = (file: StoredFile): StoredFile => entries.get(JSON.stringify(file)) ?? file;
+  return { ...backup, members: backup.members.map(({ name, files }) => ({ name, files: files.map(shared) })) };
+}
+
+export interface ReadOptions {
+  /** Read all files: a disk can change a file without changing its stamp. */
+  readonly verify?: boolean | undefined;
+  /** The place as this process last saw it. What has not changed since is not read again, unless it is to be verified. */
+  readonly earlier?: Place | undefined;
+}
+
+export class Place implements Catalogues {
+  /** The checksums of the files that need not be read, or were read already. */
+  readonly #checksums = new Map<string, Promise<string>>();
+  /** The files that could not be read. */
+  readonly #unread = new Set<string>();
+  /** What the store has said about the files that it may have archived. It holds only within one backup (I1176). */
+  #archived = new Map<string, Promise<boolean>>();
+
+  private constructor(
+    readonly store: BackupStore,
+    readonly backups: Catalogues["backups"],
+    readonly unreadable: Catalogues["unreadable"],
+    readonly files: ReadonlyMap<string, ListedFile>,
+  ) {}
+
+  /** A file is only read if no catalogue has its present stamp, which means that it was written again or copied. */
+  static async read(store: BackupStore, { verify = false, earlier }: ReadOptions = {}): Promise<Place> {
+    const { backups, unreadable } = await readCatalogues(store, verify ? [] : earlier?.backups);
+    // After the catalogues, because their files were stored before them.
+    const files = new Map((await store.list(FILES_FOLDER)).map((file) => [file.name, file]));
+    // A backup that another process has pruned meanwhile would seem damaged.
+    const still = new Set(await listBackups(store));
+    const isThere = ({ name }: { readonly name: string }): boolean => still.has(name);
+    // With `--keep 1`, a newer backup may have replaced all that were listed.
+    if (still.size > 0 && ![...backups, ...unreadable].some(isThere))
+      return await Place.read(store, { verify, earlier });
+    const place = new Place(store, backups.filter(isThere), unreadable.filter(isThere), files);
+    if (verify) return place;
+    for (const { pieces } of new Set(backups.flatMap(({ backup }) => filesOf(backup)))) {
+      for (const piece of pieces) {
+        if (piece.stamp === undefined || piece.stamp !== files.get(piece.stored)?.stamp) continue;
+        place.#checksums.set(piece.stored, Promise.resolve((piece.encrypted ?? piece).sha256));
+      }
+    }
+    // A file that could not be read gets another chance, and one without a stamp may have changed.
+    if (earlier !== undefined)
+      place.#learn(earlier, (stored) => !earlier.#unread.has(stored) && files.get(stored)?.stamp !== undefined);
+    return place;
+  }
+
+  /** Looks at the place again within one backup, without reading the unchanged files a second time. */
+  async again(): Promise<Place> {
+    const place = await Place.read(this.store, { earlier: this });
+    place.#learn(this, () => true);
+    place.#archived = this.#archived;
+    for (const stored of this.#unread) place.#unread.add(stored);
+    return place;
+  }
+
+  #learn(earlier: Place, isValid: (stored: string) => boolean): void {
+    for (const [stored, checksum] of earlier.#checksums) {
+      const isSame = this.files.has(stored) && this.files.get(stored)?.stamp === earlier.files.get(stored)?.stamp;
+      if (isSame && isValid(stored)) this.#checksums.set(stored, checksum);
+    }
+  }
+
+  async judge({ name, backup }: Catalogued): Promise<Judged> {
+    const members: string[] = [];
+    const damaged: Trouble[] = [];
+    for (const member of backup.members) {
+      let why: string | undefined;
+      for (const piece of member.files.flatMap(({ pieces }) => pieces)) why ??= await this.faultOf(piece, backup);
+      if (why === undefined) members.push(member.name);
+      else damaged.push({ name: member.name, why });
+    }
+    const missing = [...backup.missing, ...damaged];
+    return { name, backup, members, missing, isDamaged: damaged.length > 0, ...coverageOf(backup, members) };
+  }
+
+  /** Why a piece of `backup` can't be restored; undefined if it can. */
+  async faultOf(piece: Piece, backup: Backup): Promise<string | undefined> {
+    const { stored } = piece;
+    const listed = this.files.get(stored);
+    if (listed === undefined) return `${stored} is gone`;
+    try {
+      if (listed.isArchived || (await this.#askIfArchived(listed))) return `${stored} is archived: ${UNARCHIVE}`;
+    } catch (error) {
+      return `${stored} can't be read: ${(error as Error).message}`;
+    }
+    const known = backup.recipients.length === 0 ? piece : piece.encrypted;
+    const bytes = known?.bytes ?? encryptedBytes(piece.bytes, backup.recipients.length);
+    if (listed.bytes !== bytes) return `${stored} is damaged: it has ${listed.bytes} bytes instead of ${bytes}`;
+    // Format 1 has no checksum of an encrypted file.
+    if (known === undefined) return undefined;
+    const checksum = this.#checksums.get(stored) ?? this.#checksumOf(stored);
+    this.#checksums.set(stored, checksum);
+    try {
+      return (await checksum) === known.sha256 ? undefined : `${stored} is damaged`;
+    } catch (error) {
+      this.#unread.add(stored);
+      return `${stored} can't be read: ${(error as Error).message}`;
+    }
+  }
+
+  #askIfArchived({ name, askIfArchived }: ListedFile): Promise<boolean> | undefined {
+    if (askIfArchived !== undefined && !this.#archived.has(name)) this.#archived.set(name, askIfArchived());
+    return this.#archived.get(name);
+  }
+
+  async #checksumOf(stored: string): Promise<string> {
+    const meter = new Meter();
+    for await (const chunk of await this.store.get(stored)) meter.add(chunk);
+    return meter.end().sha256;
+  }
+}

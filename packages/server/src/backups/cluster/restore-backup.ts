@@ -1,0 +1,123 @@
+/**
+ * Makes data folders from a backup in a {@link BackupStore}: of one member or of all. Every piece is compared with the
+ * checksum in the catalogue before a folder is made.
+ */
+import { randomBytes, type KeyObject } from "node:crypto";
+import { basename, join } from "node:path";
+import { DataFolderError } from "../../storage/data-folder/errors.js";
+import { makePrivateFolder } from "../../storage/data-folder/owner.js";
+import { createPrimitives, LOG_FOLDER, logFolderOf, ownerOf } from "../../storage/offline/log-folder.js";
+import { written } from "../node/receive-backup.js";
+import { makeJoiningFolder, restoreFolder, type Restored } from "../node/restore-folder.js";
+import { staged, type StagedFolder } from "../node/staged-folder.js";
+import { decrypted } from "./age/age-file.js";
+import { backupName, piecesOf, type StoredFile } from "./catalog.js";
+import { Meter } from "./meter.js";
+import type { Judged } from "./place.js";
+import { removeNote, writeNote } from "./running.js";
+import type { BackupStore } from "./store.js";
+
+export interface RestoreBackupOptions {
+  readonly store: BackupStore;
+  readonly found: Judged;
+  /** The secret keys, if the backup is encrypted. */
+  readonly identities: readonly KeyObject[];
+  /** The data folder to make, or the folder that gets one data folder for each member. */
+  readonly data: string;
+  /** Only this member; undefined for all. */
+  readonly member: string | undefined;
+  /** See {@link restoreFolder}. All members need a label: without one, a new one is drawn. */
+  readonly newCluster: string | undefined;
+  /** Called for each chunk that was fetched. */
+  readonly onFetched?: (member: string, bytes: number) => void;
+}
+
+export async function restoreBackup(options: RestoreBackupOptions): Promise<readonly Restored[]> {
+  const { found, member, newCluster, data } = options;
+  if (member === undefined) {
+    const label = newCluster ?? `${found.name} ${randomBytes(8).toString("hex")}`;
+    const targets = found.members.map((name) => join(data, folderName(name)));
+    return await holding(options, () =>
+      staged(targets, (folder, at) => restoreMember(options, found.members[at] as string, folder, label)),
+    );
+  }
+  if (newCluster === undefined) {
+    // The other members have its data, and newer: nothing needs to be read.
+    return await staged([data], (folder) =>
+      makeJoiningFolder(folder.data, { name: member, cluster: found.backup.cluster }),
+    );
+  }
+  if (!found.members.includes(member)) {
+    const why = found.missing.find(({ name }) => name === member)?.why;
+    throw new DataFolderError(
+      `the backup has no ${member}${why === undefined ? "" : ` (${why})`}; it has ${found.members.join(", ")}`,
+    );
+  }
+  return await holding(options, () => staged([data], (folder) => restoreMember(options, member, folder, newCluster)));
+}
+
+/** Keeps other processes from pruning the backup's pieces while `read` runs (I963). */
+async function holding<T>({ store, found }: RestoreBackupOptions, read: () => Promise<T>): Promise<T> {
+  const needs = piecesOf(found.backup).map(({ stored }) => stored);
+  // A restore must also work with credentials that may only read.
+  const note = await writeNote(store, backupName(Date.now()), needs).catch(() => undefined);
+  try {
+    return await read();
+  } finally {
+    if (note !== undefined) await removeNote(store, note);
+  }
+}
+
+function folderName(member: string): string {
+  if (member === basename(member) && !/^\.\.?$/.test(member)) return member;
+  throw new DataFolderError(`a directory cannot be named ${JSON.stringify(member)}: restore this member with --member`);
+}
+
+async function restoreMember(
+  options: RestoreBackupOptions,
+  name: string,
+  { scratch, data }: StagedFolder,
+  newCluster: string,
+): Promise<Restored> {
+  const { members, cluster } = options.found.backup;
+  await makePrivateFolder(join(scratch, LOG_FOLDER));
+  for (const file of members.find((each) => each.name === name)?.files ?? []) {
+    const path = join(scratch, file.name);
+    await written(path, async (handle) => {
+      for await (const chunk of contentsOf(options, file)) {
+        await handle.writeFile(chunk);
+        options.onFetched?.(name, chunk.length);
+      }
+    }).catch((error: unknown) => {
+      if (error instanceof DataFolderError) throw error;
+      throw new DataFolderError(`${path} can't be written: ${(error as Error).message}`, { cause: error });
+    });
+  }
+  const owner = await ownerOf(await logFolderOf(scratch), await createPrimitives());
+  if (owner !== undefined && (owner.name !== name || owner.cluster !== cluster)) {
+    throw new DataFolderError(
+      `what the backup has as ${name} of cluster ${cluster} is ${owner.name} of cluster ${owner.cluster}: restore another backup (--at)`,
+    );
+  }
+  return await restoreFolder({ from: scratch, data, newCluster, move: true });
+}
+
+/** The contents of a file, decrypted. They may only be used if this ends without an error. */
+export async function* contentsOf(
+  { store, found, identities }: Pick<RestoreBackupOptions, "store" | "found" | "identities">,
+  { name, pieces }: StoredFile,
+): AsyncGenerator<Uint8Array> {
+  for (const { stored, bytes, sha256 } of pieces) {
+    const meter = new Meter();
+    try {
+      const contents = await store.get(stored);
+      yield* meter.through(found.backup.recipients.length === 0 ? contents : decrypted(contents, identities));
+    } catch (error) {
+      throw new DataFolderError(`${stored} of the backup can't be read: ${(error as Error).message}`, { cause: error });
+    }
+    const fetched = meter.end();
+    if (fetched.bytes !== bytes || fetched.sha256 !== sha256) {
+      throw new DataFolderError(`${stored} of the backup (${name}) is damaged: restore another backup (--at)`);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/** Keeps the snapshots that this node has taken for cuts (I501), as hard links, until a backup fetches them. */
+import { copyFile, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { limits } from "@kvorum/core";
+import type { LogSnapshot } from "@kvorum/store";
+import { DataFolderError } from "../../storage/data-folder/errors.js";
+import { FORMAT_FILE } from "../../storage/data-folder/format-file.js";
+import { makePrivateFolder } from "../../storage/data-folder/owner.js";
+import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
+import { linked, MANIFEST } from "./backup-folder.js";
+import { createPrimitives, LOG_FOLDER, ownerOf } from "../../storage/offline/log-folder.js";
+
+interface Kept {
+  readonly folder: string;
+  readonly lengths: LogSnapshot["files"];
+  readonly made: Promise<void>;
+  readonly expiry: NodeJS.Timeout;
+}
+
+export class CutSnapshots {
+  readonly #kept = new Map<number, Kept>();
+
+  constructor(readonly data: string) {}
+
+  keep(id: number, snapshot: LogSnapshot): void {
+    const [oldest] = this.#kept.keys();
+    if (oldest !== undefined && this.#kept.size >= limits.backupCutsMax) this.#drop(oldest);
+    const folder = join(this.data, `backup-${id}.tmp`);
+    const made = this.#link(folder, snapshot).finally(() => snapshot.release());
+    // `move` reports the failure.
+    made.catch(() => {});
+    const expiry = setTimeout(() => this.#drop(id), limits.backupCutKeptMs).unref();
+    this.#kept.set(id, { folder, lengths: snapshot.files, made, expiry });
+  }
+
+  has(id: number): boolean {
+    return this.#kept.has(id);
+  }
+
+  /** Makes the snapshot the folder `to`. Its open segments go on growing, so the result tells where they end. @throws DataFolderError */
+  async move(
+    id: number,
+    to: string,
+    { checksIdentity }: { readonly checksIdentity: boolean },
+  ): Promise<LogSnapshot["files"]> {
+    const kept = this.#kept.get(id);
+    try {
+      if (kept === undefined) throw new Error("its time is over");
+      await kept.made;
+      await rename(kept.folder, to);
+      if (checksIdentity && (await ownerOf(join(to, LOG_FOLDER), await createPrimitives())) === undefined)
+        throw new Error("its identity can't be read");
+      return kept.lengths;
+    } catch (error) {
+      throw new DataFolderError(`the snapshot of ${this.data} has failed: ${(error as Error).message}`, {
+        cause: error,
+      });
+    } finally {
+      this.#drop(id);
+    }
+  }
+
+  async #link(folder: string, { files, manifest }: LogSnapshot): Promise<void> {
+    const log = join(folder, LOG_FOLDER);
+    for (const each of [folder, log]) await makePrivateFolder(each);
+    for (const name of files.keys()) {
+      await linked(join(this.data, LOG_FOLDER), log, name).catch((error: NodeJS.ErrnoException) => {
+        // A start makes a lost index file again from its segment.
+        if (error.code !== "ENOENT" || !name.endsWith(".idx")) throw error;
+      });
+    }
+    await writeFile(join(log, MANIFEST), manifest, PRIVATE_FILE);
+    await copyFile(join(this.data, FORMAT_FILE), join(folder, FORMAT_FILE));
+  }
+
+  #drop(id: number): void {
+    const kept = this.#kept.get(id);
+    if (kept === undefined) return;
+    this.#kept.delete(id);
+    clearTimeout(kept.expiry);
+    const remove = (): Promise<void> => rm(kept.folder, { recursive: true, force: true });
+    // If this fails, the next start deletes the folder.
+    kept.made.then(remove, remove).catch(() => {});
+  }
+}

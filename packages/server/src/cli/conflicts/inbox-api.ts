@@ -1,0 +1,164 @@
+/** The conflict inbox over HTTP (docs/guide/inbox.md), as `kvorum resolve` uses it. */
+import type { ContentKind } from "@kvorum/core";
+import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
+import type { TableName } from "../../conflicts/table-items.js";
+import type { KvorumApi } from "../api.js";
+import type { SiblingView } from "../http/envelope.js";
+import { CliError, reasonOf } from "../exit.js";
+import { query, segment } from "../http/paths.js";
+import { ifFiltered, type LeftOut } from "../waiting-list.js";
+
+export interface Name {
+  readonly bucket: string;
+  readonly key: string;
+  readonly sort?: string | undefined;
+  /** Of an item in a table. Requests need the stored names, in which numbers and bytes are not readable. */
+  readonly table?: TableName | undefined;
+}
+
+export interface Version extends SiblingView {
+  /** This version deletes the key. */
+  readonly deleted: boolean;
+  readonly bytes: number;
+}
+
+export interface Conflict extends Name {
+  /** The context that covers all shown versions. */
+  readonly context: string | null;
+  /** The oldest first. */
+  readonly siblings: readonly Version[];
+  readonly kind: ContentKind;
+  readonly state?: string;
+  readonly carried?: boolean;
+  /** Only where a delete has raced several values. */
+  readonly reading?: { readonly value?: string; readonly isDocument: boolean };
+  /** Null if only whole versions can be chosen. Release 0.1 leaves it out. */
+  readonly merge?: MergeView | null;
+  readonly reason: { readonly summary: string; readonly detail: string };
+  readonly assigned: { readonly to: string; readonly note: string } | null;
+  /** The decisions about this key, the newest first. */
+  readonly history: readonly PastDecision[];
+}
+
+export interface PastDecision {
+  readonly id: string;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  readonly by: string | null;
+  readonly how: string;
+  readonly undone: object | null;
+}
+
+export interface ConflictList extends LeftOut {
+  readonly conflicts: readonly Name[];
+  readonly cursor: string | null;
+  readonly total: number;
+}
+
+export interface Decision {
+  /** The key has changed since `context` was read, so `shown` may lack versions that the person saw. */
+  readonly isLate?: boolean;
+  /** The versions among which the person chose, and the context that covers them. */
+  readonly shown: readonly ShownVersion[];
+  readonly context: string;
+  readonly state?: string | undefined;
+  readonly choice: Choice;
+  /** Instead of the type that follows from the choice. */
+  readonly contentType?: string | undefined;
+  /** For the history: `took version B`. */
+  readonly how: string;
+}
+
+export interface Decided {
+  /** The id by which the decision can be undone. */
+  readonly id: string;
+  /** The number of versions that were written in the meantime, and remain. */
+  readonly newer: number;
+  /** 0 if the key's versions merge now. */
+  readonly questions?: number;
+  /** The context of the write, and the number of versions now. */
+  readonly context: string;
+  readonly siblings: number;
+}
+
+export interface Unmerged {
+  readonly why: string;
+  readonly open: readonly { readonly path: string; readonly kind: string }[];
+}
+
+/** An undo takes a write for each version, and the node limits the time of each. */
+const UNDO_MS = 300_000;
+
+export class InboxApi {
+  constructor(readonly api: KvorumApi) {}
+
+  /** Conflicts that are not postponed, newest first, as in the console. */
+  async list(bucket: string | undefined, cursor: string | null, all: boolean): Promise<ConflictList> {
+    const asked = { bucket, state: "open", order: "newest", deletes: true, cursor: cursor ?? undefined };
+    const page = (merges?: false): Promise<ConflictList> =>
+      this.api.json(`/v1/conflicts${query({ ...asked, merges })}`);
+    return (all ? undefined : await ifFiltered(page(false))) ?? (await page());
+  }
+
+  show(name: Name): Promise<Conflict> {
+    return this.api.json(pathOf(name));
+  }
+
+  async decide(name: Name, { shown, context, state, choice, contentType, how, isLate }: Decision): Promise<Decided> {
+    const result = writeBack(shown, choice);
+    // Release 0.1 refuses an empty type.
+    const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
+    // Only the node knows the versions that have expired since.
+    const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
+    return await this.#resolve(name, { context, state, ...result, ...typed, ...expiry, how });
+  }
+
+  /** Merges the versions that were shown. Returns why, if that leaves questions. */
+  async merge(
+    name: Name,
+    shown: readonly SiblingView[],
+    { context, state }: Pick<Conflict, "context" | "state">,
+    prefer?: "newest",
+  ): Promise<Decided | Unmerged> {
+    const how = prefer === undefined ? "merged the changes" : "merged, and preferred the newest changes";
+    try {
+      return await this.#resolve(name, {
+        context,
+        state,
+        merge: prefer === undefined ? "exact" : "prefer-newest",
+        how,
+      });
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      const { type, detail, paths } = error.problem;
+      if (type === "urn:kvorum:siblings") return { why: detail, open: paths as Unmerged["open"] };
+      // Release 0.1 refuses the field.
+      if (reasonOf(error) !== "no-merge") throw error;
+    }
+    const { decideHere } = await import("./earlier-node.js");
+    const result = decideHere(prefer === undefined ? "merge" : "prefer-newest", shown);
+    return "why" in result ? result : await this.#resolve(name, { context, ...result, how });
+  }
+
+  async #resolve(name: Name, order: object): Promise<Decided> {
+    const { resolution, ...written } = await this.api.submit<
+      Omit<Decided, "id"> & { readonly resolution: { readonly id: string } }
+    >("POST", pathOf(name, "/resolve"), order);
+    return { id: resolution.id, ...written };
+  }
+
+  /** Returns the number of values that are back. */
+  async undo(name: Name, id: string): Promise<number> {
+    const path = pathOf(name, "/undo");
+    const undone = await this.api.submit<{ readonly siblings: number }>("POST", path, { resolution: id }, 200, UNDO_MS);
+    return undone.siblings;
+  }
+
+  async postpone(conflict: Conflict, untilMs: number): Promise<void> {
+    await this.api.submit("PUT", pathOf(conflict, "/note"), { postponed: untilMs, assigned: conflict.assigned });
+  }
+}
+
+function pathOf({ bucket, key, sort }: Name, below = ""): string {
+  return `/v1/conflicts/${segment(bucket)}/${segment(key)}${below}${query({ sort })}`;
+}

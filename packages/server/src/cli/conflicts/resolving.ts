@@ -1,0 +1,112 @@
+/** The ways in which a person comes from a merge to a result: by answering its questions, and in an editor. */
+import {
+  assembled,
+  draftOf,
+  resultOfDraft,
+  choiceOfPicks,
+  valueOfPart,
+  type Choice,
+  type PartPick,
+  type Row,
+} from "@kvorum/core/checks";
+import { attributesProblem } from "../../conflicts/table-items.js";
+import { printable } from "../output.js";
+import type { Answers } from "./answers.js";
+import { edited } from "./editor.js";
+import type { MergeDisplay } from "./merge-display.js";
+import { askPick } from "./picking.js";
+
+export interface Chosen {
+  readonly choice: Choice;
+  /** For the history. */
+  readonly how: string;
+}
+
+/** Each method returns undefined if the person turns back. */
+export class Deciding {
+  readonly #picks = new Map<string, PartPick>();
+
+  constructor(
+    readonly display: MergeDisplay,
+    readonly answers: Answers,
+    /** Whether the value is an item of a table. */
+    readonly isItem: boolean,
+  ) {}
+
+  /** The change that an answer such as `3` names. */
+  changeNamed(answer: string): Row | undefined {
+    return /^\d+$/.test(answer) ? this.display.changes[Number(answer) - 1] : undefined;
+  }
+
+  /** Asks about `first` and about each question, and shows the result. Without either, the result was shown already. */
+  async pick(first?: Row): Promise<Chosen | undefined> {
+    const { display, answers } = this;
+    if (first === undefined && display.merge.questions === 0) return this.#chosen();
+    if (first !== undefined && !(await this.#ask(first, ""))) return undefined;
+    const open = display.changes.filter(({ part }) => valueOfPart(part, this.#picks) === undefined);
+    for (const [at, row] of open.entries()) {
+      if (!(await this.#ask(row, open.length === 1 ? "" : `${at + 1} of ${open.length}: `))) return undefined;
+    }
+    for (;;) {
+      answers.io.stderr.write(`\n${display.result(this.#picks)}\n\n`);
+      const again = `${numbersOf(display)} change a choice`;
+      const answer = await answers.choose(["Enter saves this", again, "e edit", "q back"]);
+      if (answer === undefined || answer === "q") return undefined;
+      if (answer === "" || answer === "y") return this.#chosen();
+      const written = answer === "e" ? await this.edit() : undefined;
+      if (written !== undefined) return written;
+      const row = this.changeNamed(answer);
+      if (row !== undefined) await this.#ask(row, "");
+    }
+  }
+
+  async edit(): Promise<Chosen | undefined> {
+    const { display, answers } = this;
+    const { merge, versions } = display;
+    const draft = draftOf(merge, this.#picks, versions);
+    for (let text = draft; ;) {
+      text = await answers.aside(() => edited(text, merge.kind === "json" ? ".json" : ".txt", answers.io.env));
+      const result = resultOfDraft(text, merge, versions);
+      const why = result.ok ? this.#itemProblem("text" in result.choice ? result.choice.text : undefined) : result.why;
+      // Leaving the editor without saving must not count as a decision.
+      if (why === undefined && text === draft) {
+        const answer = await answers.ask("The file is unchanged.\nEnter saves the result as it is · q back > ");
+        if (answer !== "") return undefined;
+      }
+      if (result.ok && why === undefined) return { choice: result.choice, how: "edited the result" };
+      if ((await answers.ask(`${why}.\nEnter opens it again · q back > `)) !== "") return undefined;
+    }
+  }
+
+  async #ask(row: Row, place: string): Promise<boolean> {
+    const { display, answers } = this;
+    answers.io.stderr.write(`\n${display.change(row)}\n`);
+    const problemOf = (json: string): string | undefined => this.#itemProblem(this.#withOnly(row, json));
+    const pick = await askPick(answers, row.part, { kind: display.merge.kind, place, problemOf });
+    if (pick !== undefined) this.#picks.set(row.part.id, pick);
+    return pick !== undefined;
+  }
+
+  /** The result without the other changes, which may not be decided yet. */
+  #withOnly(row: Row, value: string): string {
+    const { changes, merge } = this.display;
+    const picks = new Map(changes.map((each) => [each.part.id, { value: each === row ? value : null }]));
+    return assembled(merge.root, picks) ?? "";
+  }
+
+  /** Without `json`, a stored version was taken as it is. */
+  #itemProblem(json: string | undefined): string | undefined {
+    const why = this.isItem && json !== undefined ? attributesProblem(json) : undefined;
+    return why && `An item can't have that: ${printable(why)}`;
+  }
+
+  #chosen(): Chosen | undefined {
+    const choice = choiceOfPicks(this.display.merge, this.#picks, this.display.versions);
+    return choice && { choice, how: this.#picks.size === 0 ? "merged the changes" : "merged, and picked changes" };
+  }
+}
+
+/** `1`, or `1-4`. */
+export function numbersOf({ changes: { length } }: MergeDisplay): string {
+  return length === 1 ? "1" : `1-${length}`;
+}

@@ -1,0 +1,244 @@
+/**
+ * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
+ * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
+ */
+import { answersOf, choiceOfDocument, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
+import { CliError, problemLine } from "../exit.js";
+import { ConnectionError } from "../http/connection-error.js";
+import type { KvorumApi } from "../api.js";
+import type { Cli } from "../cli.js";
+import { widthOf } from "../io.js";
+import { coloursFor, formatTime, plural, printable, type Colours } from "../output.js";
+import { readableName } from "../table-names.js";
+import { tellLeftOut } from "../waiting-list.js";
+import { Answers } from "./answers.js";
+import { dialogView, wholeVersions, writersOf } from "./compare.js";
+import { Deciding, numbersOf, type Chosen } from "./resolving.js";
+import { viewHere } from "./earlier-node.js";
+import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
+import { versionNamed } from "./letters.js";
+import { MergeDisplay } from "./merge-display.js";
+
+const DAY_MS = 24 * 3_600_000;
+
+/** `what`: a bucket, undefined for all, or a key. Only that key is shown then, unless the person wants to go on. */
+export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | undefined, all = false): Promise<void> {
+  const answers = new Answers(cli.io);
+  try {
+    const walk = new Walk(cli, new InboxApi(api), answers);
+    await (typeof what === "object" ? walk.from(what) : walk.through(what, all));
+  } finally {
+    answers.close();
+  }
+}
+
+/** What follows an answer: the next key, the same one again, or the end. */
+type Step = "next" | "again" | "quit";
+
+class Walk {
+  readonly #colours: Colours;
+  /** Decisions that can be undone, the last one at the end. */
+  readonly #decided: { readonly name: Name; readonly id: string }[] = [];
+  /** Keys to show before the rest of the list, because their decision was undone. */
+  readonly #first: Name[] = [];
+
+  constructor(
+    readonly cli: Cli,
+    readonly inbox: InboxApi,
+    readonly answers: Answers,
+  ) {
+    this.#colours = coloursFor(cli.io.stderr, cli.io.env);
+  }
+
+  async from(name: Name): Promise<void> {
+    let step = await this.#visit(name);
+    while (step !== "quit" && this.#decided.length > 0) {
+      const answer = await this.answers.ask("Enter quits, u undoes this, n shows the next conflict > ");
+      if (answer === "n") return await this.through(undefined);
+      if (answer !== "u") return;
+      await this.#undo(undefined);
+      const again = this.#first.pop();
+      if (again !== undefined) step = await this.#visit(again);
+    }
+  }
+
+  /** `all`: also the keys that merge by themselves. */
+  async through(bucket: string | undefined, all = false): Promise<void> {
+    let page = await this.inbox.list(bucket, null, all);
+    tellLeftOut(this.cli, page, "--all shows such keys too");
+    if (page.conflicts.length === 0)
+      return this.cli.say(`no ${page.unchecked ? "other " : ""}key waits for conflict resolution`);
+    const wait = `${page.total === 1 ? "waits" : "wait"} for conflict resolution`;
+    this.cli.say(`${plural(page.total, "key")} ${all ? "with several versions" : wait}.`);
+    let step: Step = "next";
+    const listed = [...page.conflicts];
+    while (step !== "quit") {
+      if (listed.length === 0 && page.cursor !== null) {
+        page = await this.inbox.list(bucket, page.cursor, all);
+        listed.push(...page.conflicts);
+        continue;
+      }
+      const name = this.#first.pop() ?? listed.shift();
+      step = name === undefined ? await this.#end() : await this.#visitOrSkip(name);
+    }
+    this.cli.say(`${plural(this.#decided.length, "key")} resolved`);
+  }
+
+  /** After the last key, the last decision can still be undone. */
+  async #end(): Promise<Step> {
+    if (this.#decided.length === 0) return "quit";
+    const answer = await this.answers.ask("\nThat was the last one. Enter quits, u undoes the last resolution > ");
+    return answer === "u" ? await this.#undo(undefined) : "quit";
+  }
+
+  /** The list also has keys of which too few owners answer. The others can still be decided. */
+  async #visitOrSkip(name: Name): Promise<Step> {
+    try {
+      return await this.#visit(name);
+    } catch (error) {
+      if (!(error instanceof CliError) || error.problem.type !== "urn:kvorum:quorum-not-met") throw error;
+      this.cli.say(`${titleOf(name)} is skipped: ${problemLine(error.problem)}`);
+      return "next";
+    }
+  }
+
+  async #visit(name: Name): Promise<Step> {
+    let step: Step = "again";
+    while (step === "again") {
+      const conflict = await this.inbox.show(name);
+      if (conflict.siblings.length < 2) {
+        this.cli.say(`${titleOf(name)} has only one version now.`);
+        return "next";
+      }
+      const display = this.#show(conflict);
+      try {
+        step = await this.#ask(conflict, display);
+      } catch (error) {
+        if (!(error instanceof CliError) || error instanceof ConnectionError) throw error;
+        this.cli.say(problemLine(error.problem));
+      }
+    }
+    return step;
+  }
+
+  /** Returns what shows the merge; undefined if only whole versions can be chosen. */
+  #show(conflict: Conflict): MergeDisplay | undefined {
+    const { reason, assigned, siblings } = conflict;
+    const [last] = conflict.history;
+    const { bold } = this.#colours;
+    const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
+    this.cli.say(`\n${bold(titleOf(conflict))}\n${view.plain(`${reason.summary} ${reason.detail}`, "")}`);
+    if (last !== undefined) this.cli.say(this.#colours.dim(decidedBefore(last)));
+    if (assigned !== null) this.cli.say(`For ${printable(assigned.to)}: ${printable(assigned.note)}`);
+    this.cli.say(conflict.carried === true && conflict.merge ? "" : `\n${writersOf(conflict, view)}\n`);
+    const merge = conflict.merge === undefined ? viewHere(siblings) : (conflict.merge ?? undefined);
+    const display = merge && new MergeDisplay(merge, namedVersions(conflict), view);
+    this.cli.say(`${display?.overview() ?? wholeVersions(conflict, view)}\n`);
+    if (merge?.questions === 0) this.cli.say(`${display?.result(new Map())}\n`);
+    return display;
+  }
+
+  async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<Step> {
+    const { siblings } = conflict;
+    const deciding = display && new Deciding(display, this.answers, conflict.table !== undefined);
+    const carried = conflict.carried === true || display?.merge.woven === true ? display?.merge : undefined;
+    const kept = choiceOfDocument(conflict.reading);
+    const ways = [
+      ...(display === undefined ? [] : waysToMerge(display)),
+      ...(kept === undefined ? [] : ["m keep the merge that applications read"]),
+      `${siblings.map((_, at) => letterOf(at)).join(", ")} ${carried ? "take all its values" : "take it whole"}`,
+      ...["s skip", "p postpone until tomorrow"],
+      ...(this.#decided.length === 0 ? [] : ["u undo the last"]),
+      "q quit",
+    ];
+    for (;;) {
+      const answer = await this.answers.choose(ways);
+      if (answer === undefined || answer === "q") return "quit";
+      const from = versionNamed(answer, siblings.length);
+      if (from !== undefined) {
+        const choice = (carried && choiceOfPicks(carried, answersOf(carried, from), siblings)) ?? {
+          kind: "take",
+          from,
+        };
+        return await this.#decide(conflict, { choice, how: `took the values of version ${letterOf(from)}` });
+      }
+      if (answer === "m" && kept)
+        return await this.#decide(conflict, { choice: kept, how: "kept the merged document" });
+      if (answer === "s") return "next";
+      if (answer === "p") return await this.#postpone(conflict);
+      if (answer === "u" && this.#decided.length > 0) return await this.#undo(conflict);
+      const change = deciding?.changeNamed(answer);
+      if (deciding === undefined || (change === undefined && answer !== "m" && answer !== "e")) continue;
+      const chosen = await (answer === "e" ? deciding.edit() : deciding.pick(change));
+      return chosen === undefined ? "again" : await this.#decide(conflict, chosen);
+    }
+  }
+
+  async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<Step> {
+    const { bucket, key, sort, table, siblings: shown, context, state } = conflict;
+    const name = { bucket, key, sort, table };
+    const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
+    const { id, newer, questions } = await this.inbox.decide(name, {
+      shown,
+      context: context ?? "",
+      state,
+      choice,
+      how,
+    });
+    this.#decided.push({ name, id });
+    if (newer === 0 || questions === 0) {
+      this.cli.say(`Saved ${titleOf(name)}.`);
+      return "next";
+    }
+    this.cli.say(
+      `Saved. ${plural(newer, "version")} arrived meanwhile and ${newer === 1 ? "stays" : "stay"} as concurrent.`,
+    );
+    return "again";
+  }
+
+  async #postpone(conflict: Conflict): Promise<Step> {
+    await this.inbox.postpone(conflict, Date.now() + DAY_MS);
+    this.cli.say(`${titleOf(conflict)} is postponed until tomorrow.`);
+    return "next";
+  }
+
+  /** Undoes the last decision, and shows its key again before `current`. */
+  async #undo(current: Name | undefined): Promise<Step> {
+    const last = this.#decided.pop();
+    if (last === undefined) return "again";
+    try {
+      await this.inbox.undo(last.name, last.id);
+    } catch (error) {
+      if (!(error instanceof CliError) || error instanceof ConnectionError) throw error;
+      // After a refusal, earlier decisions may still be undone. After a failure, `u` must go on with this one.
+      if ((error.problem.status ?? 0) >= 500) this.#decided.push(last);
+      this.cli.say(`${titleOf(last.name)}: ${problemLine(error.problem)}`);
+      return current === undefined ? "next" : "again";
+    }
+    this.cli.say(`The versions of ${titleOf(last.name)} are back.`);
+    if (current !== undefined) this.#first.push(current);
+    this.#first.push(last.name);
+    return "next";
+  }
+}
+
+function waysToMerge(display: MergeDisplay): readonly string[] {
+  const { questions } = display.merge;
+  return [
+    questions === 0 ? "m save this result" : `m resolve the ${questions === 1 ? "conflict" : "conflicts"}`,
+    ...(display.changes.length > questions ? [`${numbersOf(display)} overrule a change`] : []),
+    "e edit",
+  ];
+}
+
+function decidedBefore({ at, by, how, undone }: PastDecision): string {
+  const taken = undone === null ? "" : ", and this was undone";
+  return (
+    `Resolved before: ${printable(by ?? "no name given")} ${printable(how || "wrote a new value")}, ` +
+    `${formatTime(at)}${taken}.`
+  );
+}
+
+function titleOf(name: Name): string {
+  return printable(shownNames(readableName(name)));
+}

@@ -1,0 +1,235 @@
+/**
+ * Applies a rule to many conflicts, one page of keys at a time, and undoes that. Each key is resolved in the same way
+ * as by a person.
+ */
+import { createHash, randomUUID } from "node:crypto";
+import { compareAge, formatDot, limits, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
+import type { WriteBack } from "@kvorum/core/checks";
+import { z } from "zod";
+import { eachOf } from "./at-once.js";
+import { afterChanges } from "./decision-writes.js";
+import { KEPT_SECONDS, remember, readHistory, storedRule, type Resolution, type Rule } from "./history.js";
+import { nameIn, type Name, type NodeKeys } from "./node-keys.js";
+import { NodeFailure } from "../base/node-failure.js";
+import { readNotes } from "./notes.js";
+import { decideByRule, resolve } from "./resolve.js";
+import { ITEM_WRITE } from "./computations.js";
+import { ChangedSince, undo, UnknownResolution } from "./undo.js";
+import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
+import { postponedKeys } from "./inbox.js";
+
+/** A key as a dry run has shown it. */
+export interface Previewed extends Name {
+  readonly seen: string;
+}
+
+export interface BulkOrder {
+  readonly rule: Rule;
+  /** Exactly these keys, in the place of a page of the list. */
+  readonly previewed: readonly Previewed[] | undefined;
+  readonly bucket: string | undefined;
+  readonly ageMs: number;
+  readonly merges?: boolean | undefined;
+  readonly limit: number;
+  readonly cursor: string | undefined;
+  readonly dryRun: boolean;
+  /** The id that the first page gave; undefined for the first page. */
+  readonly batch: string | undefined;
+  readonly by: string | undefined;
+}
+
+export interface BulkResult extends Name {
+  readonly versions: number;
+  readonly outcome: "resolved" | "skipped" | "failed";
+  /** Set if the key was skipped or failed. */
+  readonly why?: string;
+  readonly decided?: WriteBack;
+  /** In the place of `decided`, when the page has too many bytes of values. */
+  readonly omitted?: true;
+  /** In a dry run: stands for the versions and for `decided`. */
+  readonly seen?: string;
+}
+
+export interface BulkPage {
+  /** Null for a dry run. */
+  readonly batch: string | null;
+  readonly results: readonly BulkResult[];
+  readonly cursor: string | null;
+}
+
+/** A key that a rule resolved or may have resolved, the id of that decision, and an item's sort key. */
+type Done = readonly [bucket: string, key: string, resolution: string, ...sort: string[]];
+
+const doneKind: DocumentKind<readonly Done[]> = {
+  empty: [],
+  schema: z.array(z.tuple([z.string(), z.string(), z.string()], z.string())),
+  merge: (a, b) => [...new Map([...a, ...b].map((done) => [done[2], done])).values()],
+};
+
+export async function applyRule(keys: NodeKeys, order: BulkOrder): Promise<BulkPage> {
+  const { bucket, dryRun, rule, by, previewed } = order;
+  const page = previewed === undefined ? await pageOf(keys, order) : { conflicts: previewed, cursor: null };
+  const batch = { id: order.batch ?? randomUUID(), rule };
+  const done: Done[] = [];
+  let room = limits.batchBytesMax;
+  const results = await eachOf<Wanted, BulkResult>(page.conflicts, async (conflict) => {
+    const result = await one(keys.renewed(), conflict, { ...order, batch, done });
+    const { decided, ...rest } = result;
+    return decided !== undefined && "value" in decided && (room -= decided.value.length) < 0
+      ? { ...rest, omitted: true }
+      : result;
+  });
+  if (!dryRun && done.length > 0) {
+    const state = `the rule has resolved ${done.length} of these keys, which may have to be undone one by one`;
+    await afterChanges(state, recordPage(keys.renewed(), { ...batch, bucket: bucket ?? null, by: by ?? null }, done));
+  }
+  return { batch: dryRun ? null : batch.id, results, cursor: page.cursor };
+}
+
+async function pageOf(keys: NodeKeys, { bucket, ageMs, merges, limit, cursor }: BulkOrder): Promise<ConflictViews> {
+  const except = postponedKeys(keys, await readNotes(keys));
+  const scope = { ...(bucket !== undefined && { bucket }), ...(cursor !== undefined && { cursor }) };
+  return await keys.conflicts({ limit, ageMs, except, ...scope, ...(merges !== undefined && { merges }) });
+}
+
+type Wanted = Name & Partial<Previewed>;
+
+async function one(
+  keys: NodeKeys,
+  wanted: Wanted,
+  { rule, dryRun, by, batch, done }: Omit<BulkOrder, "batch"> & { batch: { id: string; rule: Rule }; done: Done[] },
+): Promise<BulkResult> {
+  const { bucket, key, sort, seen: previewed } = wanted;
+  const name = nameIn(wanted);
+  try {
+    const { state, body, context } = await keys.read(name);
+    const versions = live(state, keys.nowMs()).toSorted(compareAge);
+    const result = { ...name, versions: versions.length };
+    if (versions.length < 2) return { ...result, outcome: "skipped", why: "it has been resolved meanwhile" };
+    const decided = await decideByRule(keys, name, rule, state, versions);
+    if ("why" in decided) return { ...result, outcome: "skipped", why: decided.why };
+    const seen = fingerprint(versionsOf(state), decided);
+    if (previewed !== undefined && previewed !== seen) {
+      return { ...result, outcome: "skipped", why: "it has changed since the preview" };
+    }
+    if (dryRun) {
+      // A merge may be too large for an item. The preview must fail where the run would.
+      const table = keys.tableOf(bucket);
+      if (table !== undefined && "value" in decided)
+        await keys.compute(ITEM_WRITE, {
+          table,
+          name,
+          write: { value: Buffer.from(decided.value, decided.encoding), context },
+          versions,
+        });
+      return { ...result, outcome: "resolved", decided, seen };
+    }
+    const id = randomUUID();
+    const entry: Done = [bucket, key, id, ...(sort === undefined ? [] : [sort])];
+    await resolve(keys.renewed(), name, {
+      id,
+      context,
+      state: body,
+      result: decided,
+      how: `rule "${rule}"`,
+      by,
+      batch,
+    }).catch((error: unknown) => {
+      // The write may stand, so the rule's undo must look at this key. It leaves the key alone if the write is not there.
+      if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);
+      throw error;
+    });
+    done.push(entry);
+    return { ...result, outcome: "resolved", decided };
+  } catch (error) {
+    if (!(error instanceof NodeFailure)) throw error;
+    return { ...name, versions: 0, outcome: "failed", why: error.message };
+  }
+}
+
+/** Includes the result, because the bucket's rules may change between a preview and its run (SPEC, I296). */
+function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
+  const dots = versions.map(({ dot }) => formatDot(dot));
+  return createHash("sha256")
+    .update(JSON.stringify([dots, decided]))
+    .digest("base64url")
+    .slice(0, 22);
+}
+
+/** So many keys or items fit into one value, even if JSON takes six bytes for each of their bytes. */
+const DONE_PER_DOCUMENT = { keys: 128, items: 24 };
+
+/** The keys that each page has resolved are stored in documents of their own, so that no document becomes large. */
+async function recordPage(
+  keys: NodeKeys,
+  { id, rule, bucket, by }: { id: string; rule: Rule; bucket: string | null; by: string | null },
+  done: readonly Done[],
+): Promise<void> {
+  const known = (await readHistory(keys)).find((each) => each.id === id);
+  let pages = known?.pages ?? 0;
+  // Later decisions may have pushed the rule out of the history.
+  while ((await readPage(keys, id, pages)).length > 0) pages++;
+  const size = DONE_PER_DOCUMENT[done.some((each) => each.length > 3) ? "items" : "keys"];
+  for (let from = 0; from < done.length; from += size) {
+    const to = (): readonly Done[] => done.slice(from, from + size);
+    await changeDocument(keys, pageName(id, pages++), doneKind, { ttlSeconds: KEPT_SECONDS, to });
+  }
+  const entry: Resolution = {
+    ...storedRule(rule),
+    ...{ id, bucket, by, key: null, how: `rule "${rule}"`, batch: id, undone: null },
+    at: known?.at ?? keys.nowMs(),
+    versions: 0,
+    count: (known?.count ?? 0) + done.length,
+    pages,
+  };
+  await remember(keys, entry);
+}
+
+export interface UndonePage {
+  readonly undone: number;
+  /** The number of keys that were written since, and so were not changed back. */
+  readonly changed: number;
+  readonly cursor: string | null;
+}
+
+export async function undoRule(
+  keys: NodeKeys,
+  id: string,
+  { page, by }: { readonly page: number; readonly by: string | undefined },
+): Promise<UndonePage> {
+  const [done, next] = await Promise.all([readPage(keys, id, page), readPage(keys, id, page + 1)]);
+  if (done.length === 0) throw new UnknownResolution();
+  const state = "the undo is not finished; send it again to continue";
+  return await afterChanges(state, undoPage(keys, id, done, next.length === 0 ? null : String(page + 1), by));
+}
+
+/** `cursor`: null for the last page, after which the history shows the rule as undone. */
+async function undoPage(
+  keys: NodeKeys,
+  id: string,
+  done: readonly Done[],
+  cursor: string | null,
+  by: string | undefined,
+): Promise<UndonePage> {
+  const results = await eachOf(done, async ([bucket, key, resolution, sort]) => {
+    try {
+      await undo(keys.renewed(), nameIn({ bucket, key, sort }), resolution, by);
+      return true;
+    } catch (error) {
+      if (error instanceof ChangedSince || error instanceof UnknownResolution) return false;
+      throw error;
+    }
+  });
+  const entry = cursor === null ? (await readHistory(keys.renewed())).find((each) => each.id === id) : undefined;
+  if (entry !== undefined) await remember(keys.renewed(), { ...entry, undone: { at: keys.nowMs(), by: by ?? null } });
+  const undone = results.filter(Boolean).length;
+  return { undone, changed: results.length - undone, cursor };
+}
+
+async function readPage(keys: NodeKeys, id: string, page: number): Promise<readonly Done[]> {
+  return (await readDocument(keys, pageName(id, page), doneKind)).value;
+}
+
+function pageName(id: string, page: number): string {
+  return `batch/${id}/${page}`;
+}

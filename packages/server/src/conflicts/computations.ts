@@ -1,0 +1,108 @@
+/** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
+import {
+  areCarried,
+  historiesOf,
+  limits,
+  ok,
+  RECORD_CHANGES,
+  RESTORE_DISCARD,
+  WAITING_SINCE,
+  weightOfVersions,
+} from "@kvorum/core";
+import type { Computation, MergeRules, Sibling } from "@kvorum/core";
+import type { WriteBack } from "@kvorum/core/checks";
+import type { Table } from "../dynamodb/model/table.js";
+import { jsonBytes } from "../values/json-pieces.js";
+import { NodeFailure } from "../base/node-failure.js";
+import { mergeView } from "./merge-view.js";
+import { mergerWith } from "./merging.js";
+import type { KeyWrite, Name } from "./node-keys.js";
+import { readingOf, type Reading, type ReadVersions } from "./reading.js";
+import { decide, type Undecided, type Way } from "./rules.js";
+import { asItemWrite } from "./table-items.js";
+
+interface Versions {
+  /** The oldest first. */
+  readonly versions: readonly Sibling[];
+}
+
+interface Conflict extends Versions {
+  readonly rules: MergeRules;
+}
+
+const weightOf = ({ versions }: Versions): number => weightOfVersions(versions);
+
+/** A view names each part by its whole path, so it can be far larger than the versions. */
+export const weightOfView = (conflict: Versions): number => 3 * weightOf(conflict);
+
+/** A `MergeView` as JSON; undefined if there is none, or if it is too large. */
+export const VIEW: Computation<Conflict, Uint8Array | undefined> = {
+  name: "view",
+  weightOf: weightOfView,
+  run({ versions, rules }, primitives) {
+    const view = mergeView(mergerWith(rules, primitives), versions);
+    return ok(view && jsonBytes(view, limits.mergeViewBytesMax));
+  },
+};
+
+export const QUESTIONS: Computation<Conflict, number | null> = {
+  name: "count of questions",
+  weightOf: weightOfView,
+  run: ({ versions, rules }, primitives) => ok(mergeView(mergerWith(rules, primitives), versions)?.questions ?? null),
+};
+
+export const READING: Computation<ReadVersions, Reading> = {
+  name: "reading",
+  weightOf: (input) => 2 * weightOf(input),
+  run: (input, primitives) => ok(readingOf(input, primitives)),
+};
+
+export const CARRIED: Computation<Versions, boolean> = {
+  name: "search for carried candidates",
+  weightOf: ({ versions }) => versions.reduce((bytes, { changes }) => bytes + (changes?.length ?? 0), 0),
+  run: ({ versions }, { text }) => ok(areCarried(versions, text)),
+};
+
+export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | Undecided> = {
+  name: "decision",
+  weightOf: weightOfView,
+  run: ({ versions, rules, way }, primitives) => ok(decide(mergerWith(rules, primitives), way, versions)),
+};
+
+/** Under another name, so that it does not run in the worker for which patches wait. */
+export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
+
+export const ITEM_WRITE: Computation<
+  Versions & { readonly table: Table; readonly name: Name; readonly write: KeyWrite },
+  KeyWrite
+> = {
+  name: "check of the item",
+  weightOf: (input) => weightOf(input) + (input.write.value?.length ?? 0),
+  run({ table, name, write, versions }) {
+    try {
+      return ok(asItemWrite(table, name, write, versions));
+    } catch (error) {
+      if (error instanceof NodeFailure) return { ok: false, failure: error.problem };
+      throw error;
+    }
+  },
+};
+
+export const HISTORIES: Computation<Versions, readonly Uint8Array[]> = {
+  name: "history of the versions",
+  weightOf: (input) => input.versions.reduce((bytes, { changes }) => bytes + (changes?.length ?? 0), weightOf(input)),
+  run: ({ versions }, primitives) => ok(historiesOf(versions, primitives)),
+};
+
+export const inboxComputations: readonly Computation<never, unknown>[] = [
+  VIEW,
+  QUESTIONS,
+  WAITING_SINCE,
+  READING,
+  CARRIED,
+  DECIDE,
+  RECORD,
+  ITEM_WRITE,
+  HISTORIES,
+  RESTORE_DISCARD,
+];

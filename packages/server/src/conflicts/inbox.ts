@@ -1,0 +1,174 @@
+/**
+ * The conflict inbox: the keys with several versions, and the information that a person needs to resolve one of them.
+ */
+import { EMPTY_STATE, contentKindOf, conflictStory, live, withWriters } from "@kvorum/core";
+import type {
+  ConflictQuery,
+  ConflictStory,
+  ConflictView,
+  ConflictViews,
+  ContentKind,
+  KeyId,
+  Sibling,
+} from "@kvorum/core";
+import { eachOf } from "./at-once.js";
+import { linesOf, type HistoryLine } from "./history.js";
+import { readRecord } from "./key-record.js";
+import { CARRIED, QUESTIONS, READING, VIEW } from "./computations.js";
+import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
+import { NodeFailure } from "../base/node-failure.js";
+import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
+import type { Reading } from "./reading.js";
+import { returnable } from "./shown-state.js";
+import { restoredFrom } from "./undo.js";
+
+/** `open`: without conflicts that were postponed. */
+export const inboxStates = ["all", "open", "postponed"] as const;
+export type InboxState = (typeof inboxStates)[number];
+
+export interface InboxEntry extends ConflictView {
+  readonly note: Note | undefined;
+  /** Null if the versions cannot be merged, are too large, or were not read. */
+  readonly questions?: number | null;
+}
+
+export interface InboxPage extends ConflictViews {
+  readonly conflicts: readonly InboxEntry[];
+  /** The number of postponed conflicts that match the query. */
+  readonly postponed: number;
+}
+
+export async function listInbox(keys: NodeKeys, query: ConflictQuery, state: InboxState): Promise<InboxPage> {
+  const notes = await readNotes(keys);
+  const putOff = postponedKeys(keys, notes);
+  const scope = state === "open" ? { except: putOff } : state === "postponed" ? { only: putOff } : {};
+  const page = await keys.conflicts({ ...query, ...scope });
+  // Counts the conflicts themselves, because a program may have resolved some that still have a note.
+  const { cursor: _, ...first } = query;
+  const postponed = putOff.length === 0 ? 0 : (await keys.conflicts({ ...first, limit: 1, only: putOff })).total;
+  const conflicts = page.conflicts.map((conflict) => ({ ...conflict, note: notes[nameOf(conflict)] }));
+  return { ...page, conflicts, postponed };
+}
+
+/** A list merges a whole page at each request, so it leaves out conflicts with a larger version. */
+const LISTED_BYTES_MAX = 64 * 1024;
+
+/** Adds to each conflict the number of questions that its merge leaves. */
+export async function withQuestions(
+  keys: NodeKeys,
+  page: InboxPage,
+  mayRead: (bucket: string) => boolean,
+): Promise<InboxPage> {
+  const count = async (name: Name): Promise<number | null> => {
+    const { versions } = conflictStory(name.bucket, (await keys.read(name)).state, keys.nowMs());
+    if (versions.some(({ value }) => value.length > LISTED_BYTES_MAX)) return null;
+    return keys.compute(QUESTIONS, {
+      versions,
+      rules: keys.rulesOf(name.bucket),
+    });
+  };
+  const conflicts = await eachOf(page.conflicts, async (entry) => {
+    const { bucket, deleted, kind } = entry;
+    const isMerged = !deleted && (kind === "json" || kind === "text" || kind === "mixed") && mayRead(bucket);
+    return { ...entry, questions: isMerged ? await unless(count(nameIn(entry)), null) : null };
+  });
+  return { ...page, conflicts };
+}
+
+export interface OpenCounts {
+  /** Keys with several versions. */
+  readonly conflicts: number;
+  /** Those that are known to wait for a decision, and those that no owner has merged yet. */
+  readonly undecided: number;
+  readonly unchecked: number;
+  readonly partial: true | undefined;
+}
+
+/** Counts the conflicts that are not postponed, in the whole cluster (SPEC, I295). */
+export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
+  const except = postponedKeys(keys, await unless(readNotes(keys), {}));
+  const page = await keys.renewed().conflicts({ limit: 1, deletes: true, merges: false, except });
+  const { total, others = 0, unchecked = 0, partial } = page;
+  return { conflicts: total + others + unchecked, undecided: total, unchecked, partial };
+}
+
+/** `versions`: those of a `ConflictStory`. Undefined unless there are several, and if they are too large for a merge. */
+export async function readAsPrograms(
+  keys: NodeKeys,
+  bucket: string,
+  versions: readonly Sibling[],
+): Promise<Reading | undefined> {
+  if (versions.length < 2) return undefined;
+  const isItem = keys.tableOf(bucket) !== undefined;
+  return await keys.computeIfPossible(READING, { versions, rules: keys.rulesOf(bucket), isItem });
+}
+
+export function postponedKeys(keys: NodeKeys, notes: Notes): readonly KeyId[] {
+  const nowMs = keys.nowMs();
+  const names = Object.entries(notes).filter(([, { postponed }]) => postponed !== null && postponed > nowMs);
+  return names.map(([name]) => keys.keyOf(namedBy(name) as Name));
+}
+
+export interface ShownConflict {
+  readonly context: Uint8Array;
+  /** An undo has restored the versions. `story` has them as they were first written. */
+  readonly restored: boolean;
+  readonly story: ConflictStory;
+  /** For a decision to send back (shown-state.ts). */
+  readonly state: Uint8Array | undefined;
+  /** Later writes have carried the candidates into these versions. */
+  readonly carried: boolean;
+  readonly reading: Reading | undefined;
+  readonly kind: ContentKind;
+  readonly note: Note | undefined;
+  /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
+  readonly merge: Uint8Array | undefined;
+  readonly resolutions: readonly HistoryLine[];
+}
+
+export async function showConflict(keys: NodeKeys, name: Name, withReading = false): Promise<ShownConflict> {
+  const [{ state, body, context, hasExpired, merging }, record, notes] = await Promise.all([
+    keys.read(name),
+    unless(readRecord(keys, name), undefined),
+    unless(readNotes(keys), {} as Notes),
+  ]);
+  const story = conflictStory(name.bucket, state, keys.nowMs());
+  const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
+  // If an undo has restored all versions, they are shown with their original writers, times and reason.
+  const shown = originals === undefined ? story : storyOf(name.bucket, withWriters(originals, merging), keys.nowMs());
+  const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
+  // Beside a delete only whole versions are offered, and none of these has the changes of all.
+  const offersMerge = story.reason === "delete" && story.versions.filter(({ deleted }) => !deleted).length > 1;
+  return {
+    // A value for a key that had expired already is a first value, and no decision for an expired one.
+    context: hasExpired && story.versions.length === 0 ? new Uint8Array() : context,
+    restored: originals !== undefined,
+    story: shown,
+    state: story.versions.length > (withReading ? 0 : 1) ? returnable(body) : undefined,
+    carried: story.versions.length > 1 && (await unless(keys.compute(CARRIED, { versions: shown.versions }), false)),
+    reading: withReading || offersMerge ? await readAsPrograms(keys, name.bucket, story.versions) : undefined,
+    kind,
+    merge:
+      kind === "image" || shown.versions.length < 2
+        ? undefined
+        : await keys.computeIfPossible(VIEW, { versions: story.versions, rules: keys.rulesOf(name.bucket) }),
+    note: notes[nameOf(name)],
+    resolutions: linesOf(record?.resolutions ?? [], keys.nowMs()),
+  };
+}
+
+function storyOf(bucket: string, siblings: readonly Sibling[], nowMs: number): ConflictStory {
+  const [first = EMPTY_STATE, ...others] = siblings.map((sibling) => ({ siblings: [sibling], vector: sibling.clock }));
+  const vector = others.reduce((seen, each) => seen.union(each.vector), first.vector);
+  return conflictStory(bucket, { siblings, vector }, nowMs);
+}
+
+/** If the notes and the history can't be read, the versions are still shown and can be resolved. */
+async function unless<T>(answer: Promise<T>, otherwise: T): Promise<T> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof NodeFailure) return otherwise;
+    throw error;
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * Reads and writes keys as promises, for HTTP requests that take several steps. All steps share the client's timeout.
+ */
+import {
+  EMPTY_STATE,
+  Reader,
+  WRITE_SIBLINGS,
+  decodeState,
+  limits,
+  withWriters,
+  type Clock,
+  type Computation,
+  type MergeRules,
+  type KeyId,
+  type KeyState,
+  type Log,
+  type NodeApi,
+  type Primitives,
+} from "@kvorum/core";
+import type { ConflictQuery, ConflictViews, Got, PutCommand, PutDone, Reply, Sibling, Siblings } from "@kvorum/core";
+import type { Table } from "../dynamodb/model/table.js";
+import { asked, NodeFailure } from "../base/node-failure.js";
+import { computed } from "../base/pacing.js";
+import type { Catalogue } from "../dynamodb/catalog/catalog.js";
+
+/** `sort` is there exactly in an ordered bucket. */
+export interface Name {
+  readonly bucket: string;
+  readonly key: string;
+  readonly sort?: string | undefined;
+}
+
+/** Only the names of something that has more fields. */
+export function nameIn({ bucket, key, sort }: Name): Name {
+  return sort === undefined ? { bucket, key } : { bucket, key, sort };
+}
+
+/** A text that no other key or item has. It is stored. No bucket's name contains a space. */
+export function nameOf({ bucket, key, sort }: Name): string {
+  return sort === undefined ? `${bucket}/${key}` : `${bucket} ${JSON.stringify([key, sort])}`;
+}
+
+export interface ReadKey extends Pick<Got, "merging"> {
+  /** Whether the key also has expired versions, which `state` lacks and `context` covers. */
+  readonly hasExpired: boolean;
+  /** The versions, without expired ones but with deletes. */
+  readonly state: KeyState;
+  readonly body: Uint8Array;
+  /** Covers everything in `state`; empty for a key that was never written. */
+  readonly context: Uint8Array;
+}
+
+export interface KeyWrite {
+  /** Undefined deletes the key. */
+  readonly value: Uint8Array | undefined;
+  readonly contentType?: string;
+  readonly context: Uint8Array;
+  /** In seconds; 0: the value never expires. Without this and `expiresAtMs`, the TTL of the bucket applies. */
+  readonly ttlSeconds?: number | undefined;
+  /** In milliseconds since the epoch. */
+  readonly expiresAtMs?: number | undefined;
+  readonly writer?: string | undefined;
+  /** Identifies the write, so that a repeated one has no further effect. */
+  readonly operation?: string;
+  /** This is the first attempt, so the owners need not search for an earlier one. */
+  readonly isFirst?: boolean;
+  /** The value is known to be an item of the table to which the bucket belongs. Other writes are refused there. */
+  readonly isOfTable?: boolean;
+  /** The change record. Without one the coordinator makes it, if it can. */
+  readonly changes?: Uint8Array | undefined;
+  readonly document?: PutCommand["document"];
+}
+
+export interface SiblingsCall extends Pick<KeyWrite, "isOfTable"> {
+  /** Identifies the write, so that a repeated one has no further effect. */
+  readonly operation: string;
+  /** A hash of the write, unless `operation` determines it. */
+  readonly check?: number;
+  readonly isRetry: boolean;
+}
+
+export interface KeysOptions {
+  readonly node: NodeApi;
+  readonly primitives: Primitives;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly timeoutMs: number;
+  readonly tables?: Pick<Catalogue, "ofBucket"> | undefined;
+}
+
+export class NodeKeys {
+  readonly #options: KeysOptions;
+  readonly #deadlineAtMs: number;
+
+  constructor(options: KeysOptions) {
+    this.#options = options;
+    this.#deadlineAtMs = options.clock.monotonicMs() + options.timeoutMs;
+  }
+
+  /**
+   * The same keys with the whole timeout again. Work that grows with the size of a conflict takes one for each step,
+   * and so does work that must not stop half done.
+   */
+  renewed(): NodeKeys {
+    return new NodeKeys(this.#options);
+  }
+
+  /** Whether a write replaces all versions of a key in this bucket, also those that its context does not cover. */
+  keepsLastWrite(bucket: string): boolean {
+    return this.#options.node.bucketConfig(bucket).conflicts === "lww";
+  }
+
+  rulesOf(bucket: string): MergeRules {
+    return this.#options.node.bucketConfig(bucket).merge ?? {};
+  }
+
+  /** @throws NodeFailure */
+  compute<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result> {
+    return computed(this.primitives, computation, input);
+  }
+
+  /** For what a decision can do without: undefined if the values are too large for it. */
+  computeIfPossible<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result | undefined> {
+    return this.compute(computation, input).catch((error: unknown) => {
+      if (error instanceof NodeFailure && error.problem.code === "too-large") return undefined;
+      throw error;
+    });
+  }
+
+  tableOf(bucket: string): Table | undefined {
+    return this.#options.tables?.ofBucket(bucket);
+  }
+
+  get node(): NodeApi {
+    return this.#options.node;
+  }
+
+  get primitives(): Primitives {
+    return this.#options.primitives;
+  }
+
+  nowMs(): number {
+    return this.#options.clock.wallMs();
+  }
+
+  leftMs(): number {
+    return Math.max(1, this.#deadlineAtMs - this.#options.clock.monotonicMs());
+  }
+
+  keyOf({ bucket, key, sort }: Name): KeyId {
+    return this.node.keyOf(bucket, key, undefined, sort);
+  }
+
+  async read(name: Name): Promise<ReadKey> {
+    const { node } = this.#options;
+    const { id } = this.keyOf(name);
+    const { body, context, expiredStamp, merging } = await this.ask<Got>((reply) => {
+      const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
+      node.get(request, { kind: "get", id, r: undefined, sloppy: true, local: false, hops: 0 }, reply);
+    });
+    const { siblings, vector } = this.stateOf(body);
+    const state = { siblings: withWriters(siblings, merging), vector };
+    return { state, body, context, merging, hasExpired: expiredStamp !== undefined };
+  }
+
+  readExpired(name: Name): Promise<readonly Sibling[]> {
+    const request = this.node.request(this.keyOf(name).id, { door: "http", timeoutMs: this.leftMs() });
+    return this.ask((reply) => this.node.getExpired(request, reply));
+  }
+
+  conflicts(query: ConflictQuery): Promise<ConflictViews> {
+    return this.ask((reply) => this.node.listConflicts(query, this.leftMs(), reply));
+  }
+
+  stateOf(body: Uint8Array): KeyState {
+    return body.length === 0 ? EMPTY_STATE : decodeState(new Reader(this.#options.primitives.text, body));
+  }
+
+  /** The context to use for the next write of the key. */
+  async write(name: Name, write: KeyWrite): Promise<Uint8Array> {
+    const { node } = this.#options;
+    const { id } = this.keyOf(name);
+    const { value, contentType = "", context, ttlSeconds, expiresAtMs, writer, operation, isFirst = false } = write;
+    const expiry = { ttlSeconds, expiresAtMs };
+    const put = {
+      id,
+      value,
+      contentType,
+      context,
+      ...expiry,
+      writer,
+      document: write.document,
+      w: undefined,
+      sloppy: true,
+      ifAbsent: false,
+      hops: 0,
+    };
+    const tag = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
+    const done = await this.ask<PutDone>((reply) => {
+      const request = node.request(id, {
+        door: write.isOfTable === true ? "dynamodb" : "http",
+        timeoutMs: this.leftMs(),
+      });
+      node.put(request, { kind: "put", ...put, operation: tag, changes: write.changes }, reply);
+    });
+    return done.context;
+  }
+
+  /** Writes all versions or none. */
+  async writeSiblings(name: Name, argument: Siblings, call: SiblingsCall): Promise<void> {
+    const { node, primitives } = this.#options;
+    const door = call.isOfTable === true ? "dynamodb" : "http";
+    const request = node.request(this.keyOf(name).id, { door, timeoutMs: this.leftMs() });
+    const once = { id: primitives.hash64(Buffer.from(call.operation)), check: call.check ?? 0 };
+    const ageMs = call.isRetry ? limits.operationMemoryMs : undefined;
+    await this.ask((reply) =>
+      node.functions.run(request, { function: WRITE_SIBLINGS, argument, name: once }, ageMs, reply),
+    );
+  }
+
+  /** Runs what follows a write that has succeeded, and must not make its request fail. Undefined if it failed. */
+  async afterwards<T>(lack: string, work: (keys: NodeKeys) => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work(this.renewed());
+    } catch (error) {
+      if (!(error instanceof NodeFailure)) throw error;
+      this.#options.log("warn", lack, { why: error.message });
+      return undefined;
+    }
+  }
+
+  /** @throws NodeFailure */
+  ask<T>(question: (reply: Reply<T>) => void): Promise<T> {
+    return asked(question);
+  }
+}

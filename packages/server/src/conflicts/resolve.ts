@@ -1,0 +1,286 @@
+/**
+ * Writes a decision about a key back: a rule's, or a person's in the console or at a terminal. The replaced versions
+ * are stored first, so that every decision can be undone (undo.ts). Versions that were written after those that were
+ * shown remain (Dynamo §4.4), unless the bucket keeps only the last write.
+ */
+import { randomUUID } from "node:crypto";
+import {
+  EMPTY_STATE,
+  conflictStory,
+  isEmptied,
+  isHiddenByDelete,
+  live,
+  isTokenOfNothing,
+  peekContext,
+  versionsOf,
+  type KeyState,
+  type Sibling,
+} from "@kvorum/core";
+import { expiresProblem, writeBack, type EncodedValue, type WriteBack } from "@kvorum/core/checks";
+import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed } from "./decision-writes.js";
+import { remember, storedRule, type Resolution, type Rule } from "./history.js";
+import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
+import { DECIDE, ITEM_WRITE, RECORD } from "./computations.js";
+import { type KeyWrite, type Name, type NodeKeys, type ReadKey } from "./node-keys.js";
+import { NodeFailure } from "../base/node-failure.js";
+import { readAsPrograms } from "./inbox.js";
+import { returnable, returnedState } from "./shown-state.js";
+import { setNote } from "./notes.js";
+import type { Undecided, Way } from "./rules.js";
+
+export interface Decision {
+  /** By default a new one. A caller that gives it can undo the decision also after a failure. */
+  readonly id?: string;
+  /** The context of the versions that were shown; empty for a key that was never written. */
+  readonly context: Uint8Array;
+  /** The state that came with the context. It stands in for versions that have been replaced since. */
+  readonly state?: Uint8Array | undefined;
+  /** The value is an edit of the document: the questions whose paths it leaves alone stay open. */
+  readonly isDocument?: boolean | undefined;
+  /** What `writeBack` gave. If the type or the expiry is left out, it follows from the versions that `context` covers. */
+  readonly result:
+    | { readonly delete: true }
+    | { readonly merge: Way }
+    | (EncodedValue & { readonly contentType?: string | undefined; readonly expires?: number | null | undefined });
+  readonly how: string;
+  readonly by: string | undefined;
+  /** Set if a rule resolved many keys. */
+  readonly batch?: { readonly id: string; readonly rule: Rule };
+}
+
+export interface Resolved {
+  readonly resolution: Resolution;
+  readonly context: Uint8Array;
+  /** The number of versions now: 1, unless the key was written in the meantime. */
+  readonly siblings: number;
+  /** The number of versions that were not shown, and remain. */
+  readonly newer: number;
+  /** The number of versions that were not shown, and that the write has replaced in a last-write-wins bucket. */
+  readonly overwritten: number;
+  /** What the key still asks, as a `Reading` counts it. Undefined if that is not known. */
+  readonly questions: number | undefined;
+}
+
+/** The merge that a decision asked for leaves questions. */
+export class Unmerged extends Error {
+  override readonly name = "Unmerged";
+
+  constructor(readonly undecided: Undecided) {
+    super(undecided.why);
+  }
+}
+
+export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
+  const { how, by, batch } = decision;
+  const table = keys.tableOf(name.bucket);
+  // Without a context, the write of a document would replace a value that was created since (I1130).
+  const isNew = decision.context.length === 0 && table === undefined;
+  const seen = isNew ? keys.node.contextOfNothing(keys.keyOf(name).id) : decision.context;
+  if (keys.node.bucketConfig(name.bucket).consistency === "consistent")
+    throw refusal(
+      `the bucket ${name.bucket} is consistent, so its keys have no conflicts to resolve: write the value instead`,
+    );
+  const found = await keys.read(name);
+  const shown = shownIn(keys, name.bucket, found.state, seen);
+  const { result, state, isDocument = false } = decision;
+  const read = state === undefined ? found.state : returnedState(keys, state, seen);
+  const basis = state === undefined ? shown : shownIn(keys, name.bucket, read, seen);
+  const chosen = "merge" in result ? await merged(keys, name, result.merge, { ...read, siblings: basis }) : result;
+  const needsExpiry = "value" in chosen && chosen.expires === undefined;
+  const sources = needsExpiry && state === undefined ? await withExpired(keys, name, found, seen, shown) : basis;
+  const asked = { ...writeOf(keys, chosen, seen, sources), context: seen };
+  if (isDocument && (table !== undefined || !("value" in result)))
+    throw refusal('"document" needs a "value", and is not for the items of tables');
+  const write =
+    table === undefined ? asked : await keys.compute(ITEM_WRITE, { table, name, write: asked, versions: basis });
+  const changes = isDocument ? undefined : await changesOf(keys, name.bucket, read, write);
+  const document = isDocument ? ({ action: "put", read: returnable(state ?? found.body) } as const) : undefined;
+  const replacedAll = keys.keepsLastWrite(name.bucket);
+  const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;
+  const overwritten = replacedAll ? unseen : 0;
+  const entry: Resolution = {
+    id: decision.id ?? randomUUID(),
+    at: keys.nowMs(),
+    by: by ?? null,
+    ...name,
+    how,
+    ...storedRule(batch?.rule),
+    batch: batch?.id ?? null,
+    versions: basis.length + overwritten,
+    count: 1,
+    pages: 0,
+    undone: null,
+  };
+  const decided: KeyRecord = {
+    ...name,
+    resolutions: [],
+    shown: Buffer.from(seen).toString("base64url"),
+    undoneWith: null,
+    wrote: write.value === undefined ? "delete" : "value",
+    replacedAll,
+    ...(await unharmed(storeState(keys, name, entry.id, found.body))),
+  };
+  const { resolution, earlier } = await unharmed(record(keys.renewed(), name, decided, entry));
+  const operation = decisionWrite(resolution.id);
+  const context = await keys
+    .renewed()
+    .write(name, { ...write, changes, document, writer: by, operation, isFirst: true })
+    .catch(async (error: unknown) => {
+      if (error instanceof NodeFailure && error.problem.effect === "none") {
+        await keys.afterwards("a refused decision is in its key's history", async (later) => {
+          await changeRecord(later, name, () => earlier ?? decided);
+          await dropState(later, decided);
+        });
+      }
+      throw error;
+    });
+
+  await dropState(keys, earlier);
+  const now = await keys.afterwards("a key was not read after a decision", (later) => later.read(name));
+  const leftWith = isDocument ? Buffer.from(context).toString("base64url") : undefined;
+  if (isDocument) {
+    await keys.afterwards("an edit of a document cannot be undone", (later) =>
+      changeRecord(later, name, (known = decided) =>
+        known.resolutions[0]?.id === entry.id ? { ...known, leftWith } : known,
+      ),
+    );
+  }
+  const isOwn = isWrittenBy(keys, name, [operation], leftWith);
+  const questions =
+    now &&
+    (await keys.afterwards("a key was not merged after a decision", (later) => questionsIn(later, name, now.state)));
+  const standing = now && live(now.state, keys.nowMs());
+  const newer = standing?.filter((version) => !isOwn(version)).length ?? unseen - overwritten;
+  if (batch === undefined) {
+    await keys.afterwards("a decision is not in the history", async (later) => {
+      await remember(later, resolution);
+      if (questions === 0 || (newer === 0 && !isDocument))
+        await setNote(later, name, { postponed: null, assigned: null, by: entry.by, at: entry.at });
+    });
+  }
+  const siblings = standing?.length ?? newer + (write.value === undefined ? 0 : 1);
+  return { resolution, context, siblings, newer, overwritten, questions };
+}
+
+async function questionsIn(keys: NodeKeys, { bucket }: Name, state: KeyState): Promise<number | undefined> {
+  const { versions } = conflictStory(bucket, state, keys.nowMs());
+  return versions.length < 2 ? 0 : (await readAsPrograms(keys, bucket, versions))?.questions;
+}
+
+type Chosen = Exclude<Decision["result"], { merge: Way }>;
+
+/** @throws Unmerged */
+/** What a rule makes of `values`, the oldest first. It chooses among values, so it would bring back an item that a delete in `state` hides. */
+export async function decideByRule(
+  keys: NodeKeys,
+  name: Name,
+  way: Way,
+  state: KeyState,
+  values: readonly Sibling[],
+): Promise<WriteBack | Undecided> {
+  if (isHiddenByDelete(name.bucket, state)) return { why: "its newest version is a delete", open: [] };
+  return keys.compute(DECIDE, {
+    versions: values,
+    rules: keys.rulesOf(name.bucket),
+    way,
+  });
+}
+
+async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Promise<Chosen> {
+  const values = shown.siblings.filter(({ deleted }) => !deleted);
+  if (values.length === 0) throw refusal("the context covers no value that could be merged; read the key again");
+  const decided = await decideByRule(keys, name, way, shown, values);
+  if ("why" in decided) throw new Unmerged(decided);
+  return decided;
+}
+
+/**
+ * Adds the versions that the context covers and that have expired, from which a value may have been taken (SPEC, I551).
+ * @throws NodeFailure if they have been removed
+ */
+async function withExpired(
+  keys: NodeKeys,
+  name: Name,
+  { state, hasExpired }: ReadKey,
+  context: Uint8Array,
+  shown: readonly Sibling[],
+): Promise<readonly Sibling[]> {
+  const seen = context.length === 0 ? undefined : peekContext(keys.primitives.text, context)?.vector;
+  if (seen === undefined) return shown;
+  const expired = hasExpired ? await keys.readExpired(name) : [];
+  const wasEmptied = expired.some(
+    (each) => isEmptied(each) && !seen.covers(each.dot) && seen.dominates(each.clock.before(each.dot)),
+  );
+  if (wasEmptied || (shown.length === 0 && !state.vector.dominates(seen)))
+    throw refusal(
+      "the versions that were shown have expired or were deleted; nothing was changed, so read the key again",
+    );
+  return [...expired.filter((each) => seen.covers(each.dot) && !isEmptied(each)), ...shown];
+}
+
+function refusal(detail: string): NodeFailure {
+  return new NodeFailure({ code: "bad-parameter", detail, effect: "none" });
+}
+
+/** @throws NodeFailure if the write would remove more than the decision says */
+function writeOf(
+  keys: NodeKeys,
+  result: Chosen,
+  context: Uint8Array,
+  shown: readonly Sibling[],
+): Omit<KeyWrite, "context"> {
+  if ("delete" in result) {
+    if (context.length === 0 || isTokenOfNothing(context))
+      throw refusal("a delete needs the context of the versions that were shown");
+    return { value: undefined };
+  }
+  const { value, encoding } = result;
+  const kept = writeBack(shown.map(shownVersion), { kind: "value", value, encoding });
+  const { contentType = kept.contentType, expires = kept.expires } = result;
+  const problem = typeof expires === "number" ? expiresProblem(expires) : undefined;
+  if (problem !== undefined) throw refusal(problem);
+  if (typeof expires === "number" && expires <= keys.nowMs()) {
+    const when = new Date(expires).toISOString();
+    throw refusal(`this value expired at ${when}, so writing it would delete the key; nothing was changed`);
+  }
+  return { value: Buffer.from(value, encoding), contentType, ...expiring(expires) };
+}
+
+/** Makes `decided` the key's record, with `entry` before the decisions of the earlier one. */
+async function record(
+  keys: NodeKeys,
+  name: Name,
+  decided: KeyRecord,
+  entry: Resolution,
+): Promise<{ readonly resolution: Resolution; readonly earlier: KeyRecord | undefined }> {
+  let resolution = entry;
+  let earlier: KeyRecord | undefined;
+  await changeRecord(keys, name, (known) => {
+    earlier = known;
+    const before = known?.resolutions ?? [];
+    // Decisions are sorted by time, and the one before may come from a member whose clock is ahead.
+    resolution = { ...entry, at: Math.max(entry.at, (before[0]?.at ?? 0) + 1) };
+    return { ...decided, resolutions: [resolution, ...before] };
+  });
+  return { resolution, earlier };
+}
+
+/**
+ * The change record of a decision: every answer to a question is a new change (SPEC, I297). Undefined if a version that
+ * the context covers has been replaced since, because a record without its changes would be wrong.
+ */
+async function changesOf(
+  keys: NodeKeys,
+  bucket: string,
+  state: KeyState,
+  { value, contentType = "", context }: KeyWrite,
+): Promise<Uint8Array | undefined> {
+  const { text } = keys.primitives;
+  // The coordinator records a creation itself.
+  const seen = context.length === 0 || isTokenOfNothing(context) ? undefined : peekContext(text, context)?.vector;
+  if (value === undefined || seen === undefined || keys.keepsLastWrite(bucket)) return undefined;
+  const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));
+  if (!read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector).dominates(seen)) return undefined;
+  const { merge: rules = {}, changes } = keys.node.bucketConfig(bucket);
+  return keys.computeIfPossible(RECORD, { versions: read, written: { value, contentType }, rules, changes });
+}

@@ -1,0 +1,24 @@
+/**
+ * A person takes minutes to decide, and each write of a document replaces all its versions. So the page gets the state that
+ * it shows, and sends it back. The decision's record then tells exactly what the person has changed (I641).
+ */
+import { MalformedError, limits, peekContext, type KeyState } from "@kvorum/core";
+import { NodeFailure } from "../base/node-failure.js";
+import type { NodeKeys } from "./node-keys.js";
+
+export function returnable(body: Uint8Array): Uint8Array | undefined {
+  return body.length <= limits.shownStateBytesMax ? body : undefined;
+}
+
+/** @throws NodeFailure unless `body` is a state that `context` covers */
+export function returnedState(keys: NodeKeys, body: Uint8Array, context: Uint8Array): KeyState {
+  try {
+    const state = keys.stateOf(body);
+    const seen = peekContext(keys.primitives.text, context)?.vector;
+    if (state.siblings.length > 0 && state.siblings.every(({ dot }) => seen?.covers(dot))) return state;
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+  }
+  const detail = '"state" is not the one that came with this context; read the conflict again';
+  throw new NodeFailure({ code: "bad-parameter", detail, effect: "none" });
+}

@@ -1,0 +1,82 @@
+/** What the inbox must know of the items of DynamoDB's tables: how people name them, and which values they can have. */
+import type { Sibling } from "@kvorum/core";
+import { DynamoError } from "../dynamodb/model/errors.js";
+import { checkIndexKeys } from "../dynamodb/model/items/entries.js";
+import { attributesOf, checkKeyIn, keyOfNames, namesOfKey } from "../dynamodb/model/items/keys.js";
+import { canonicalItemBytes } from "../dynamodb/model/items/merging.js";
+import { decodeItem, ITEM_TYPE } from "../dynamodb/model/items/stored.js";
+import { ITEM_BYTES_MAX } from "../dynamodb/model/limits.js";
+import type { Table } from "../dynamodb/model/table.js";
+import { equalValues } from "../dynamodb/model/values/compare.js";
+import { itemSize } from "../dynamodb/model/values/size.js";
+import { attributeOf, type Item } from "../dynamodb/model/values/value.js";
+import { type KeyWrite, type Name } from "./node-keys.js";
+import { NodeFailure } from "../base/node-failure.js";
+
+export interface TableName {
+  readonly name: string;
+  /** The values of the key attributes, as an SDK writes them. The stored names of numbers and bytes are not readable. */
+  readonly key: string;
+  readonly sort?: string | undefined;
+}
+
+/** Undefined outside of tables, and for a name in a request that no item of the table can have. */
+export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<Name, "bucket">): TableName | undefined {
+  if (table === undefined) return undefined;
+  try {
+    const values = keyOfNames(table.key, { key, sort });
+    const [hash = "", range] = attributesOf(table.key).map(({ name, type }) => values[name]?.[type]);
+    return { name: table.name, key: hash, sort: range };
+  } catch (error) {
+    if (error instanceof DynamoError) return undefined;
+    throw error;
+  }
+}
+
+/** The write as the table stores it (I407). @throws NodeFailure if SDKs could not read the result */
+export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {
+  if (write.value === undefined) return { ...write, isOfTable: true };
+  const refusal = (why: string): NodeFailure =>
+    new NodeFailure({
+      code: "bad-parameter",
+      detail: `this is not an item of the table ${table.name}: ${why}`,
+      effect: "none",
+    });
+  let value: Uint8Array;
+  try {
+    value = canonicalItemBytes(write.value);
+    checkKeyIn(table.key, decodeItem(value));
+    checkIndexKeys([...table.localIndexes, ...table.globalIndexes], newIn(decodeItem(value), shown), "put");
+  } catch (error) {
+    throw refusal(reasonOf(error));
+  }
+  const item = decodeItem(value);
+  const { key, sort } = namesOfKey(table.key, item);
+  if (key !== name.key || sort !== name.sort) throw refusal("its key attributes can't be changed");
+  if (itemSize(item) > ITEM_BYTES_MAX) throw refusal(`an item has at most ${ITEM_BYTES_MAX} bytes`);
+  // An item expires by its table's attribute only.
+  return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
+}
+
+/** Why no table can have these attributes; undefined if one can. */
+export function attributesProblem(json: string): string | undefined {
+  try {
+    canonicalItemBytes(Buffer.from(json));
+    return undefined;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
+
+function reasonOf(error: unknown): string {
+  // Amazon's texts about the form name the tokens of its parser.
+  const isOfContent = error instanceof DynamoError && error.type !== "SerializationException";
+  return isOfContent ? error.message : 'items are JSON such as {"name":{"S":"Ada"},"age":{"N":"36"}}';
+}
+
+/** The attributes whose values no version has. The others may be older than an index that they do not fit. */
+function newIn(item: Item, versions: readonly Sibling[]): Item {
+  const known = versions.filter(({ deleted }) => !deleted).map(({ value }) => decodeItem(value));
+  const isNew = (name: string): boolean => !known.some((each) => equalValues(attributeOf(each, name), item[name]));
+  return Object.fromEntries(Object.entries(item).filter(([name]) => isNew(name)));
+}

@@ -1,0 +1,185 @@
+/**
+ * Takes a decision back, and nothing else (SPEC, I238). That no other version stands is not enough for this: a later
+ * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
+ * last write.
+ */
+import {
+  asRestoring,
+  compareAge,
+  conflictStory,
+  countEvents,
+  equalBytes,
+  versionsOf,
+  withSharedExpiry,
+} from "@kvorum/core";
+import type { GivenVersion, KeyState, Sibling } from "@kvorum/core";
+import { NodeFailure } from "../base/node-failure.js";
+import { HISTORIES } from "./computations.js";
+import { decisionWrite, expiring, isWrittenBy, shownIn, undoWrite, unharmed, writeAmong } from "./decision-writes.js";
+import { remember } from "./history.js";
+import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
+import type { Name, NodeKeys } from "./node-keys.js";
+
+/** The key has changed since the decision, or another decision followed. */
+export class ChangedSince extends Error {
+  override readonly name = "ChangedSince";
+}
+
+export class UnknownResolution extends Error {
+  override readonly name = "UnknownResolution";
+}
+
+const RESOLVED_AGAIN = "it was resolved again since";
+const TRIES_MAX = 3;
+
+/**
+ * Restores the versions that a decision replaced in one write, each with its type, expiry and history, and returns the number
+ * of values. Repeating it has no further effect.
+ */
+export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await undoAsRead(keys.renewed(), name, id, by);
+    } catch (error) {
+      // The owner has found the key in another state. The next read tells whether that forbids the undo.
+      if (!(error instanceof NodeFailure) || error.problem.code !== "condition-failed") throw error;
+      const detail = "the key's replicas do not agree yet; try again";
+      if (tries === TRIES_MAX) throw new NodeFailure({ ...error.problem, code: "overloaded", detail });
+    }
+  }
+}
+
+async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
+  const known = await readRecord(keys, name);
+  const resolution = known?.resolutions.find((each) => each.id === id);
+  if (known === undefined || resolution === undefined) throw new UnknownResolution();
+  if (known.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
+  const before = await stateBefore(keys, known);
+  if (before === undefined) throw new UnknownResolution();
+  const writes = await writesThatRestore(keys, replacedVersions(keys, name, known, before));
+  const names = namesOfUndo(id, writes.length);
+  const { state, context } = await keys.renewed().read(name);
+  refuseChanged(known, before, state, isWrittenBy(keys, name, [decisionWrite(id), ...names], known.leftWith));
+  const due = writes.filter(({ expiresAtMs = Infinity }) => expiresAtMs > keys.nowMs());
+  const values = due.filter(({ value }) => value !== undefined).length;
+  if (values === 0 && due.length < writes.length) throw new ChangedSince("what it replaced has expired since");
+  if (due.length > 1 && keys.keepsLastWrite(name.bucket)) {
+    throw new ChangedSince(`the bucket keeps only the last write now, and cannot hold ${due.length} versions`);
+  }
+  // Release 0.1 marked a decision as undone before it restored the versions, so its undo may be unfinished.
+  if (resolution.undone !== null && known.wrote !== undefined) return values;
+
+  // The context is stored first: it tells that the undo has begun, and all attempts name their versions by it.
+  const undoneWith = known.undoneWith ?? (Buffer.from(context).toString("base64url") || known.shown);
+  if (known.undoneWith === null) {
+    const begin = (now = known): KeyRecord => {
+      if (now.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
+      return { ...now, undoneWith };
+    };
+    await unharmed(changeRecord(keys.renewed(), name, begin));
+  }
+  const placeOf = writeAmong(keys, name, names);
+  const standing = new Set(versionsOf(state).flatMap((version) => placeOf(version) ?? []));
+  const isRestored = due.every(({ place }) => standing.has(place) || standing.has(writes.length + place));
+  const first = standing.size === 0 ? 0 : writes.length;
+  const versions = (isRestored ? [] : due).map(({ place, ...version }) =>
+    named(keys, name, version, undoWrite(id, first + place), Buffer.from(undoneWith, "base64url")),
+  );
+  await keys.renewed().writeSiblings(
+    name,
+    { versions, keepsOthers: false, expected: state.vector },
+    {
+      operation: `undo ${id}`,
+      isRetry: known.undoneWith !== null,
+      isOfTable: keys.tableOf(name.bucket) !== undefined,
+    },
+  );
+
+  const entry = { ...resolution, undone: resolution.undone ?? { at: keys.nowMs(), by: by ?? null } };
+  await keys.afterwards("an undo is not in the history", async (later) => {
+    await changeRecord(later, name, (now = known) => ({ ...now, resolutions: [entry, ...now.resolutions] }));
+    if (resolution.batch === null) await remember(later, entry);
+  });
+  return values;
+}
+
+/** An earlier release may have restored some of the versions. Then all are written again, under the second half of these names. */
+function namesOfUndo(id: string, versions: number): string[] {
+  return Array.from({ length: 2 * versions }, (_, at) => undoWrite(id, at));
+}
+
+type Restoring = Omit<GivenVersion, "operation" | "contentType"> & { readonly contentType?: string };
+
+function named(keys: NodeKeys, name: Name, version: Restoring, operation: string, context: Uint8Array): GivenVersion {
+  const put = { contentType: "", context, w: undefined, sloppy: true, ifAbsent: false, hops: 0, ...version };
+  return { ...version, operation: asRestoring(keys.node.operationOf(operation, { ...put, id: keys.keyOf(name).id })) };
+}
+
+/** If the decision gave the key its first value, a delete takes it back. */
+async function writesThatRestore(
+  keys: NodeKeys,
+  versions: readonly Sibling[],
+): Promise<(Restoring & { readonly place: number })[]> {
+  if (versions.length === 0) return [{ value: undefined, place: 0 }];
+  const values = versions.filter(({ deleted }) => !deleted);
+  const histories =
+    values.length < 2 ? [] : [...((await keys.computeIfPossible(HISTORIES, { versions: values })) ?? [])];
+  return withSharedExpiry(versions).map(({ deleted, value, contentType, expiresAtMs, origin: { writer } }, place) => ({
+    ...(deleted
+      ? { value: undefined }
+      : { value, contentType, history: histories.shift(), ...expiring(expiresAtMs ?? null) }),
+    writer,
+    place,
+  }));
+}
+
+/** @throws ChangedSince unless `now` follows from `before` by the decision, and by its undo if that has begun */
+function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn: (version: Sibling) => boolean): void {
+  const versions = versionsOf(now);
+  const other = versions.toSorted(compareAge).findLast((version) => !isOwn(version));
+  if (other !== undefined) {
+    throw new ChangedSince(`${other.origin.writer ?? "an unnamed client"} has changed this key since`);
+  }
+  const isOnlyWrite = writesBetween(before, now) === 1;
+  if (versions.length > 0) {
+    // With last-write-wins, the decision has also replaced a write that came after its record was stored.
+    if (known.replacedAll !== true || known.undoneWith !== null || isOnlyWrite) return;
+    throw new ChangedSince("another client wrote this key at the same time");
+  }
+  // The decision's value has expired, and the key's clock is still there.
+  if (isOnlyWrite && known.undoneWith === null && now.vector.compare(before.vector) === "after") return;
+  // The decision's own tombstone is gone. No later write can have seen the versions that it deleted.
+  if (known.wrote === "delete" && now.vector.isEmpty && known.resolutions[0]?.undone === null) return;
+  throw new ChangedSince("this key was deleted or has expired since");
+}
+
+/** The number of writes that `now` has seen, and `before` has not. */
+function writesBetween(before: KeyState, now: KeyState): number {
+  return countEvents(now.vector) - countEvents(now.vector.intersection(before.vector));
+}
+
+/** The versions that the last decision replaced, the oldest first. */
+function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, before: KeyState): readonly Sibling[] {
+  if (known.replacedAll === true) return conflictStory(bucket, before, 0).versions;
+  return shownIn(keys, bucket, before, Buffer.from(known.shown, "base64url"));
+}
+
+/** If an undo has written all of `versions`, returns them as they were first written. */
+export async function restoredFrom(
+  keys: NodeKeys,
+  name: Name,
+  known: KeyRecord | undefined,
+  versions: readonly Sibling[],
+): Promise<readonly Sibling[] | undefined> {
+  const last = known?.resolutions[0];
+  if (known === undefined || last === undefined || known.undoneWith === null) return undefined;
+  const before = await stateBefore(keys, known);
+  const replaced = before === undefined ? [] : replacedVersions(keys, name, known, before);
+  const placeOf = writeAmong(keys, name, namesOfUndo(last.id, replaced.length));
+  const originals = versions.flatMap((version) => {
+    const place = placeOf(version);
+    const original = place === undefined ? undefined : replaced[place % replaced.length];
+    return original !== undefined && equalBytes(original.value, version.value) ? [original] : [];
+  });
+  return originals.length > 0 && originals.length === versions.length ? originals : undefined;
+}

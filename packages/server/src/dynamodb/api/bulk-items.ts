@@ -1,0 +1,72 @@
+/** Scan and PutItem for `import` and `export`. Their requests come through the REST door, which has checked the token. */
+import type { Caller } from "@kvorum/core";
+import { parsingBody } from "../model/body.js";
+import { DynamoError } from "../model/errors.js";
+import { checkKeyIn, keyOf, namesOfKey } from "../model/items/keys.js";
+import type { Table } from "../model/table.js";
+import { readItem } from "../model/values/read.js";
+import type { Item } from "../model/values/value.js";
+import type { HttpExchange } from "../../network/http/exchange.js";
+import { NodeFailure } from "../../base/node-failure.js";
+import { withPauses } from "../../base/pacing.js";
+import { contextOf } from "./call.js";
+import { type Context, perform, type Served } from "./operation.js";
+import { putItem } from "./operations/items.js";
+import { scan } from "./operations/pages.js";
+
+interface ScanPage {
+  readonly Items: readonly unknown[];
+  readonly LastEvaluatedKey?: object;
+}
+
+const NO_BODY = new Uint8Array();
+const RIGHTS = { Scan: ["read", "list"], PutItem: ["write"] } as const;
+
+export class BulkItems {
+  readonly #table: Table;
+
+  /** @throws DynamoError if there is no such table, or the caller lacks the operation's rights on it */
+  constructor(
+    readonly served: Served,
+    readonly exchange: HttpExchange & { readonly caller: Caller },
+    name: string,
+    operation: keyof typeof RIGHTS,
+  ) {
+    this.#table = this.#contextOf(operation).table(name, RIGHTS[operation]);
+  }
+
+  async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
+    const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
+    // One owner may lack acknowledged items, and the export would look complete all the same.
+    const page = await perform(scan, request, Object.assign(this.#contextOf("Scan"), { needsQuorum: true }));
+    return (await withPauses(parsingBody(page as Uint8Array))) as ScanPage;
+  }
+
+  put(Item: unknown): Promise<unknown> {
+    const context = this.#contextOf("PutItem");
+    // A client that has hung up may have sent newer items since, which this one must not replace.
+    const obstacle = context.obstacle?.();
+    if (obstacle !== undefined) return Promise.reject(new NodeFailure(obstacle));
+    return perform(putItem, { TableName: this.#table.name, Item }, context);
+  }
+
+  identityOf(item: unknown): string | undefined {
+    if (typeof item !== "object" || item === null) return undefined;
+    const schema = this.#table.key;
+    try {
+      // Only the key is read here, because `put` reads the whole item.
+      const key = readItem(keyOf(schema, item as Item));
+      checkKeyIn(schema, key);
+      return JSON.stringify(namesOfKey(schema, key));
+    } catch (error) {
+      if (error instanceof DynamoError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Each write needs a context of its own, which names it. */
+  #contextOf(operation: string): Context {
+    const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };
+    return contextOf(this.served, this.exchange, sender, { operation, body: NO_BODY });
+  }
+}

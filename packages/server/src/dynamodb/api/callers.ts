@@ -1,0 +1,58 @@
+/** Finds out who has sent a request: by its signature if the cluster asks for tokens. */
+import type { IncomingMessage } from "node:http";
+import { everyone, type AccessControl, type Caller } from "@kvorum/core";
+import { accessKeyOf, tokenIdOfKey } from "../model/access-keys.js";
+import { DynamoError, Denial } from "../model/errors.js";
+import { checkScope, checkSignature, readSignature, signerOf } from "./signature.js";
+
+export interface Sender {
+  readonly caller: Caller;
+  readonly accessKeyId: string;
+  readonly region: string;
+}
+
+/**
+ * Checks the headers, so that a stranger's body is not read. Returns the step that checks the body, and only that
+ * gives the sender. Both throw DynamoError.
+ */
+export function authenticate(
+  access: AccessControl,
+  request: IncomingMessage,
+  isConfirmed: boolean,
+): (body: Uint8Array) => Sender {
+  const { authorization } = request.headers;
+  if (!access.isRequired) {
+    const { accessKeyId, region } = signerOf(authorization);
+    return () => ({ caller: everyone, accessKeyId, region });
+  }
+  const { memberKey } = access;
+  const audited = <T>(check: () => T): T => {
+    try {
+      return check();
+    } catch (error) {
+      if (error instanceof DynamoError && !(error instanceof Denial))
+        access.denied({ door: "dynamodb", from: request.socket.remoteAddress, why: error.type });
+      throw error;
+    }
+  };
+  return audited(() => {
+    const signature = readSignature(authorization);
+    const { accessKeyId, region } = signature;
+    const id = tokenIdOfKey(accessKeyId);
+    const holder = access.holderOf(id ?? "");
+    if (holder === undefined && id !== undefined && !isConfirmed) throw new Denial(unrecognized());
+    if (holder === undefined || memberKey === undefined) throw unrecognized();
+    const time = checkScope(signature, request, access.nowMs());
+    return (body) =>
+      audited(() => {
+        const secret = accessKeyOf(memberKey, holder.record).secretAccessKey;
+        checkSignature(signature, request, { time, body, secret });
+        if (!holder.caller.isValid) throw unrecognized();
+        return { caller: holder.caller, accessKeyId, region };
+      });
+  });
+}
+
+function unrecognized(): DynamoError {
+  return new DynamoError("UnrecognizedClientException", "The security token included in the request is invalid.");
+}

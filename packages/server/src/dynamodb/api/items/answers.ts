@@ -1,0 +1,54 @@
+/** The parts of answers that single calls, batches and transactions share. */
+import type { Right } from "@kvorum/core";
+import { project } from "../../model/expressions/project.js";
+import type { Projection } from "../../model/expressions/tree.js";
+import { keyOf } from "../../model/items/keys.js";
+import { attributesIn } from "../../model/items/outline.js";
+import { encodeItem } from "../../model/items/stored.js";
+import type { PlannedWrite, WriteRules } from "../../model/items/write.js";
+import { rowOf } from "../../model/partiql/plan.js";
+import type { Select } from "../../model/partiql/statement.js";
+import type { Item } from "../../model/values/value.js";
+import { jsonBytes, RawJson } from "../../../values/json-pieces.js";
+
+/** The JSON of an answer. Its items are {@link RawJson}: parsed, those of one batch could fill the heap. */
+export const printed = (answer: object): Uint8Array => jsonBytes(answer, Infinity) as Uint8Array;
+
+const partOf = (stored: Uint8Array, paths: Projection): Item =>
+  attributesIn(
+    stored,
+    paths.map(([name]) => name),
+  );
+
+export function shownItem(stored: Uint8Array | undefined, projection?: Projection): RawJson | undefined {
+  return stored && new RawJson(projection ? encodeItem(project(projection, partOf(stored, projection))) : stored);
+}
+
+export function shownRow(select: Select, stored: Uint8Array): Uint8Array {
+  return select.paths ? encodeItem(rowOf(select, partOf(stored, select.paths))) : stored;
+}
+
+/** A write whose answer may show the item is a read too. */
+export function rightsToWrite({
+  returns = "NONE",
+  showsFailed = false,
+}: Pick<WriteRules, "returns" | "showsFailed">): Right | readonly Right[] {
+  return returns === "NONE" && !showsFailed ? "write" : ["write", "read"];
+}
+
+/** Only tables with a local index have them. Collections are not measured, since nothing limits them to 10 GB here. */
+export function collectionMetrics({ table, key }: PlannedWrite): object | undefined {
+  if (table.localIndexes.length === 0) return undefined;
+  return { ItemCollectionKey: keyOf({ hash: table.key.hash, range: [] }, key), SizeEstimateRangeGB: [0, 1] };
+}
+
+/** The same for several writes: each collection once, under the name or ARN that the request has for its table. */
+export function collectionMetricsByTable(writes: readonly { name: string; write: PlannedWrite }[]): object {
+  const tables = new Map<string, Map<string, object>>();
+  for (const { name, write } of writes) {
+    const metrics = collectionMetrics(write);
+    if (metrics === undefined || write.rules.action === "check") continue;
+    tables.set(name, (tables.get(name) ?? new Map<string, object>()).set(JSON.stringify(metrics), metrics));
+  }
+  return Object.fromEntries([...tables].map(([name, all]) => [name, [...all.values()]]));
+}

@@ -1,0 +1,67 @@
+/**
+ * Knows which tables may have expired items on this node, so that the other tables cost no work (I981). It reads a
+ * table's earliest expiry from the node's own index, and reads it again only when that time has come, or when the index
+ * has gained an entry. Repair and transfers add entries as any write does, so they need no code here.
+ */
+import { expiredAt, expiryIndexId, expiryMsOf } from "../../model/items/expiry.js";
+import type { Context } from "../operation.js";
+
+const UNKNOWN = Number.NEGATIVE_INFINITY;
+/** The cluster's time is corrected by small steps all the time. */
+const STEP_BACK_MS = 60_000;
+
+export class DueTables {
+  readonly #context: Pick<Context, "node" | "catalogue">;
+  /** By bucket: no item of its table expires earlier. A table without items that will expire is missing. */
+  readonly #earliestMs = new Map<string, number>();
+  readonly #watches: readonly (() => void)[];
+  #setbacks: number | undefined;
+  #latestMs = 0;
+
+  constructor(context: Pick<Context, "node" | "catalogue">) {
+    this.#context = context;
+    this.#watches = [
+      context.node.indexes.own.watch((bucket) => this.#doubt(bucket)),
+      context.catalogue.watch((table) => table && this.#doubt(table.bucket)),
+    ];
+  }
+
+  stop(): void {
+    for (const end of this.#watches) end();
+  }
+
+  /** The buckets for which {@link isDue} may be true. */
+  candidates(): string[] {
+    const { node, catalogue } = this.#context;
+    const [nowMs, { setbacks }] = [node.functions.earliestMs(), node.indexes.own];
+    // A clock that was years ahead has passed over items as too old to count.
+    if (setbacks !== this.#setbacks || nowMs < this.#latestMs - STEP_BACK_MS)
+      for (const { bucket } of catalogue.all()) this.#doubt(bucket);
+    [this.#setbacks, this.#latestMs] = [setbacks, nowMs];
+    const buckets: string[] = [];
+    for (const [bucket, atMs] of this.#earliestMs) if (atMs <= nowMs) buckets.push(bucket);
+    return buckets;
+  }
+
+  /** Whether the node's own index has an entry that has expired. */
+  async isDue(bucket: string): Promise<boolean> {
+    const { node, catalogue } = this.#context;
+    this.#earliestMs.delete(bucket);
+    const attribute = catalogue.ofBucket(bucket)?.ttlAttribute;
+    if (attribute === undefined) return false;
+    const nowMs = node.functions.earliestMs();
+    const { equal, start } = expiredAt(attribute, nowMs).range;
+    const lowest = await new Promise<readonly string[] | null | undefined>((done) =>
+      node.indexes.own.lowest({ bucket, index: expiryIndexId(attribute), equal, start }, done),
+    );
+    if (lowest === null) return false;
+    const atMs = lowest === undefined ? UNKNOWN : expiryMsOf(lowest);
+    // The read may have missed a write during it, which has made the time unknown again.
+    if (!this.#earliestMs.has(bucket)) this.#earliestMs.set(bucket, atMs);
+    return lowest !== undefined && atMs <= nowMs;
+  }
+
+  #doubt(bucket: string): void {
+    if (this.#context.catalogue.ofBucket(bucket)?.ttlAttribute !== undefined) this.#earliestMs.set(bucket, UNKNOWN);
+  }
+}

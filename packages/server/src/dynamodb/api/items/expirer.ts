@@ -1,0 +1,137 @@
+/**
+ * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the door, and
+ * searches only its own index, and only in tables that have something due (I577, I981). An item's first live owner
+ * deletes it; the others step in when it is overdue. Two nodes that both delete it do no harm.
+ */
+import type { IndexQuery, ItemPage, RequestOptions } from "@kvorum/core";
+import { DynamoError } from "../../model/errors.js";
+import { expiredAt, expiryIndexId } from "../../model/items/expiry.js";
+import { keyOfNames } from "../../model/items/keys.js";
+import { planWrite } from "../../model/items/write.js";
+import type { Table } from "../../model/table.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import type { Context } from "../operation.js";
+import { DueTables } from "./due-tables.js";
+import { type Calling, held } from "./holding.js";
+import { writeItem } from "./single.js";
+
+export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "clock" | "catalogue" | "log"> {
+  readonly timeoutMs: number;
+}
+
+const LOOK_MS = 1_000;
+/** So many are deleted at once. Then it is the next table's turn. */
+const PAGE_ITEMS = 64;
+/** The pause between pages of which nothing could be deleted, so that full disks don't keep the members busy. */
+const STUCK_MS = 100;
+/** The first owner may lack the item, or be building its index. */
+const OVERDUE_MS = 3_000;
+const NO_BODY = new Uint8Array();
+
+export class Expirer {
+  readonly #options: ExpirerOptions;
+  readonly #due: DueTables;
+  /** Where the searches go on whose last page was not the last. */
+  #cursors = new Map<string, string>();
+  #cancel: (() => void) | undefined;
+  /** Whether the last look has deleted an item, or found it renewed. */
+  #hasAdvanced = false;
+  #isStopped = false;
+
+  constructor(options: ExpirerOptions) {
+    this.#options = options;
+    this.#due = new DueTables(options);
+  }
+
+  start(): void {
+    const pauseMs = this.#cursors.size === 0 ? LOOK_MS : this.#hasAdvanced ? 0 : STUCK_MS;
+    if (!this.#isStopped) this.#cancel = this.#options.clock.after(pauseMs, () => void this.#look());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#due.stop();
+    this.#cancel?.();
+  }
+
+  async #look(): Promise<void> {
+    const { node, catalogue } = this.#options;
+    this.#hasAdvanced = false;
+    const cursors = new Map<string, string>();
+    for (const bucket of this.#due.candidates()) {
+      if (this.#isStopped || !node.canCoordinate() || !(await this.#due.isDue(bucket))) continue;
+      const table = catalogue.ofBucket(bucket);
+      if (table?.ttlAttribute === undefined) continue;
+      for (const own of ["first", "others"] as const) {
+        const search = `${own} ${bucket}`;
+        try {
+          const cursor = await this.#deletePage(table, table.ttlAttribute, own, this.#cursors.get(search));
+          if (cursor !== null) cursors.set(search, cursor);
+        } catch (error) {
+          this.#report(table, error);
+        }
+        // Its own backlog comes first.
+        if (own === "first" && this.#hasAdvanced && cursors.has(search)) break;
+      }
+    }
+    this.#cursors = cursors;
+    this.start();
+  }
+
+  #report({ bucket, name }: Table, error: unknown): void {
+    const { catalogue, log } = this.#options;
+    const level = error instanceof NodeFailure || catalogue.ofBucket(bucket) === undefined ? "debug" : "error";
+    log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
+  }
+
+  async #deletePage(
+    table: Table,
+    attribute: string,
+    own: IndexQuery["own"],
+    cursor: string | undefined,
+  ): Promise<string | null> {
+    const { node, catalogue } = this.#options;
+    const { range, condition } = expiredAt(attribute, node.functions.earliestMs() - (own === "first" ? 0 : OVERDUE_MS));
+    const index = expiryIndexId(attribute);
+    // From the other end, so that they don't race a first owner that works through a backlog.
+    const reverse = own === "others";
+    const query = {
+      bucket: table.bucket,
+      index,
+      ...range,
+      own,
+      reverse,
+      limit: PAGE_ITEMS,
+      cursor,
+      skipsUnreached: true,
+    };
+    const search = this.#calling();
+    const page = await held<ItemPage>(search, (reply) => node.indexes.query(query, search.options(), reply));
+    if (catalogue.ofBucket(table.bucket)?.ttlAttribute !== attribute) return null;
+    const calling = this.#calling();
+    const outcomes = await Promise.allSettled(
+      page.items.map((names) => {
+        const write = planWrite(table, { action: "expire", key: keyOfNames(table.key, names), condition });
+        return writeItem(calling, write).catch(unlessRenewed);
+      }),
+    );
+    // The search goes on behind the items that stay. Otherwise a page of them would hide all later ones.
+    const failed = outcomes.find((outcome) => outcome.status === "rejected");
+    if (failed !== undefined) this.#report(table, failed.reason);
+    const written = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
+    // Of two members that step in, the one that finds items gone slows down.
+    this.#hasAdvanced ||= written.length > 0 && !(reverse && written.includes(undefined));
+    return page.cursor;
+  }
+
+  #calling(): Calling {
+    const { node, primitives, clock, catalogue, timeoutMs } = this.#options;
+    const options = (): RequestOptions => ({ door: "node", timeoutMs });
+    const sender = { accessKeyId: "", invocationId: undefined, attempt: undefined, operation: "", body: NO_BODY };
+    return { node, primitives, clock, catalogue, deadlineAtMs: clock.monotonicMs() + timeoutMs, options, ...sender };
+  }
+}
+
+function unlessRenewed(error: unknown): void {
+  if (!(error instanceof DynamoError && error.type === "ConditionalCheckFailedException")) throw error;
+}

@@ -1,0 +1,23 @@
+/** The record of an item. */
+import { idOf } from "@kvorum/core";
+import { invalid } from "../../model/errors.js";
+import { namesOfKey } from "../../model/items/keys.js";
+import type { Table } from "../../model/table.js";
+import type { Item } from "../../model/values/value.js";
+import type { Context } from "../operation.js";
+
+/** `item` must have been checked against the table's key. */
+export function itemId({ primitives }: Pick<Context, "primitives">, table: Table, item: Item): Uint8Array {
+  const { key, sort } = namesOfKey(table.key, item);
+  return idOf(primitives, table.bucket, key, table.isAvailable ? "ordered" : "ordered-consistent", sort);
+}
+
+export function areDistinct(ids: readonly Uint8Array[]): boolean {
+  return new Set(ids.map((id) => Buffer.from(id).toString("latin1"))).size === ids.length;
+}
+
+/** For a batch. */
+export function checkDistinct(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): void {
+  if (!areDistinct(items.map(({ table, key }) => itemId(context, table, key))))
+    throw invalid("Provided list of item keys contains duplicates");
+}

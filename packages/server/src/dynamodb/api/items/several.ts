@@ -1,0 +1,49 @@
+/** Reads items one by one for a request that names several, within the node's memory for large reads. */
+import { ITEM_BYTES_MAX } from "../../model/limits.js";
+import type { Table } from "../../model/table.js";
+import type { Item } from "../../model/values/value.js";
+import { NO_ROOM_TO_READ, type Reading } from "../../../network/http/reading.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import type { Context } from "../operation.js";
+import { inStep } from "../steps.js";
+import { fetchItem } from "./single.js";
+
+/** What a request keeps of an item: its memory, and the size that counts towards the answer's limit. */
+interface Kept {
+  readonly bytes: number;
+  readonly size: number;
+}
+
+export const noRoom = (): NodeFailure => new NodeFailure(NO_ROOM_TO_READ);
+
+export const sourceOf = (tables: readonly Table[]): string => [...new Set(tables.map(({ bucket }) => bucket))].join();
+
+/** `tables`: that of each item. */
+export function readingOf(context: Context, tables: readonly Table[], answerBytesMax: number): Reading {
+  const { deadlineAtMs } = context;
+  const source = sourceOf(tables);
+  return context.reading({ source, count: tables.length, eachBytesMax: ITEM_BYTES_MAX, answerBytesMax, deadlineAtMs });
+}
+
+/** Undefined if the earlier items have filled the answer. @throws NodeFailure, also if there is no room */
+export async function fetchInTurn<T extends Kept>(
+  context: Context,
+  reading: Reading,
+  { table, key }: { readonly table: Table; readonly key: Item },
+  keep: (stored: Uint8Array | undefined) => T,
+): Promise<T | undefined> {
+  const turn = await reading.turn();
+  if (turn === "full") return undefined;
+  if (turn === "no-room") throw noRoom();
+  let stored: Uint8Array | undefined;
+  let kept: T;
+  try {
+    stored = await fetchItem(context, table, key);
+    kept = await inStep(context, () => keep(stored));
+  } catch (error) {
+    reading.failed();
+    throw error;
+  }
+  if (!reading.got(stored?.length ?? 0, kept.bytes, kept.size)) throw noRoom();
+  return kept;
+}

@@ -1,0 +1,68 @@
+/** Reads or writes one item, in a table of either kind. */
+import { versionsOf, type Content, type Ran, type VersionsRead } from "@kvorum/core";
+import { SHOW_ITEM } from "../../model/items/computations.js";
+import { hasOnlyValues, MERGE_ITEM, mergingOf, STORE_MERGE } from "../../model/items/merge-function.js";
+import { hasIncrement } from "../../model/items/update-meaning.js";
+import { errorIn, WRITE_ITEM, writtenIn } from "../../model/items/write-function.js";
+import type { PlannedWrite, Written } from "../../model/items/write.js";
+import type { Table } from "../../model/table.js";
+import type { Item } from "../../model/values/value.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import { computed } from "../../../base/pacing.js";
+import { type Calling, held, heldFor } from "./holding.js";
+import { itemId } from "./ids.js";
+import { answerForgotten, earlierAttemptsMs, operationName } from "./invocations.js";
+
+/** The item as it is stored. In a consistent table the read is linearizable. `key` must have been checked. */
+export async function fetchItem(context: Calling, table: Table, key: Item): Promise<Uint8Array | undefined> {
+  const { node } = context;
+  const id = itemId(context, table, key);
+  context.hotKeys?.saw(id, false);
+  if (table.isAvailable) return fetchMerged(context, table, id);
+  const { content } = await held<{ readonly content: Content }>(context, (reply) =>
+    node.functions.read(node.request(id, context.options("read")), reply),
+  );
+  return content.value?.bytes;
+}
+
+async function fetchMerged(context: Calling, table: Table, id: Uint8Array): Promise<Uint8Array | undefined> {
+  const { node, primitives } = context;
+  const { state, isFromQuorum } = await heldFor<VersionsRead>(context, table, undefined, (reply) =>
+    node.functions.readVersions(node.request(id, context.options("read")), reply),
+  );
+  const { bytes, isOpen } = await computed(primitives, SHOW_ITEM, { versions: versionsOf(state) });
+  if (state.siblings.length > 1 && !isOpen && isFromQuorum && hasOnlyValues(table.bucket, state)) {
+    const operation = { function: STORE_MERGE, argument: table.bucket };
+    // If it fails, the next read tries again.
+    node.functions.run(node.request(id, context.options("write")), operation, undefined, () => {});
+  }
+  return bytes;
+}
+
+/** In a consistent table, a retry gets the answer of its first attempt. `step` counts the writes of a request that may name an item twice. */
+export async function writeItem(context: Calling, write: PlannedWrite, step = 0): Promise<Written> {
+  const { node, clock } = context;
+  const { table, key, rules } = write;
+  const id = itemId(context, table, key);
+  context.hotKeys?.saw(id, true);
+  const name = operationName(context, step);
+  const earlierMs = earlierAttemptsMs(context);
+  // A request that is sent twice then meets itself at one owner. So do calls with a fixed id, which would otherwise count as one (I611).
+  const prefersFirstOwner = table.isAvailable && earlierMs === undefined && hasIncrement(rules.update ?? []);
+  const operation = table.isAvailable
+    ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }
+    : { function: WRITE_ITEM, argument: write, name };
+  const startedAtMs = clock.monotonicMs();
+  try {
+    const { result } = await heldFor<Ran>(context, table, undefined, (reply, mayHaveRun) => {
+      const isRetry = mayHaveRun || earlierMs !== undefined;
+      const ageMs = isRetry ? (earlierMs ?? 0) + clock.monotonicMs() - startedAtMs : undefined;
+      node.functions.run<unknown>(node.request(id, context.options("write")), operation, ageMs, reply);
+    });
+    if (result.length > 0) return writtenIn(result);
+    if ((rules.returns ?? "NONE") === "NONE") return {};
+    throw answerForgotten();
+  } catch (error) {
+    throw (error instanceof NodeFailure ? errorIn(error.problem) : undefined) ?? error;
+  }
+}

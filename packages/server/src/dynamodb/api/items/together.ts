@@ -1,0 +1,248 @@
+/** Writes or reads several items as one transaction. */
+import { canonicalJson, type Json, type Outcome, JSON_PIECE_BYTES, OVERTAKEN } from "@kvorum/core";
+import { parsingBody } from "../../model/body.js";
+import { DynamoError, invalid, SchemaMismatch } from "../../model/errors.js";
+import { operandsOf } from "../../model/expressions/tree.js";
+import { broughtBytes } from "../../model/expressions/update.js";
+import { readUnits, unitsOf, type Usage } from "../../model/items/capacity.js";
+import { storedSize } from "../../model/items/outline.js";
+import { decodeItem, textOf } from "../../model/items/stored.js";
+import { errorIn, WRITE_ITEM, writtenIn, itemShownIn } from "../../model/items/write-function.js";
+import { needsConsistency, type PlannedWrite, conditionFailed } from "../../model/items/write.js";
+import { ITEM_BYTES_MAX, TRANSACTION_BYTES_MAX } from "../../model/limits.js";
+import type { Table } from "../../model/table.js";
+import { valueSize } from "../../model/values/size.js";
+import type { Item } from "../../model/values/value.js";
+import { RawJson } from "../../../values/json-pieces.js";
+import { NodeFailure } from "../../../base/node-failure.js";
+import { withPauses } from "../../../base/pacing.js";
+import type { Context } from "../operation.js";
+import { mapInSteps } from "../steps.js";
+import { printed } from "./answers.js";
+import { held } from "./holding.js";
+import { areDistinct, itemId } from "./ids.js";
+import { earlierAttemptsMs, operationName } from "./invocations.js";
+import { noRoom, sourceOf } from "./several.js";
+
+export interface Reason {
+  readonly Code: string;
+  readonly Message?: string | undefined;
+  readonly Item?: unknown;
+}
+
+export interface Committed {
+  /** By step, for those that are metered. */
+  readonly usages: readonly (Usage | undefined)[];
+  /** Whether another call with the same token has committed it. Then the units are those of reads. */
+  readonly isReplayed: boolean;
+}
+
+/** What a transaction's record keeps for later attempts, as JSON. */
+interface Kept {
+  /** The call that has run it. */
+  readonly invocation: string;
+  /** The request that has run it, if that was a first attempt. */
+  readonly first?: string | undefined;
+  readonly reasons?: readonly Reason[];
+  readonly usages?: readonly (Usage | null)[];
+}
+
+/** The start of a {@link Kept} with reasons, which may have megabytes of items. */
+const CANCELLED_BY = /^\{"invocation":"(\w+)","reasons"/;
+const INNOCENT: Reason = { Code: "None" };
+const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
+/** An item's JSON is larger than the size that Amazon counts, usually by a third at most. */
+const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
+/** The JSON of the items in a cancellation. The transaction's record holds them all, as one value. */
+const SHOWN_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
+
+const TOO_LARGE = "Transaction payload size cannot exceed 4MB.";
+const ANSWER_TOO_LARGE = "Payload in response is too large.";
+
+export function cancelled(reasons: readonly Reason[]): DynamoError {
+  const codes = reasons.map(({ Code }) => Code).join(", ");
+  const message = `Transaction cancelled, please refer cancellation reasons for specific reasons [${codes}]`;
+  return new DynamoError("TransactionCanceledException", message, { CancellationReasons: reasons });
+}
+
+/**
+ * Plans each step. One that does not fit its table cancels the transaction; other errors are plain ones.
+ * @param blamed Which of those steps get a reason. Amazon names all such statements, but only the first such action.
+ */
+export async function planEach<Step, Planned>(
+  context: Context,
+  steps: readonly Step[],
+  blamed: "first" | "all",
+  plan: (step: Step) => Planned,
+): Promise<Planned[]> {
+  const planned: Planned[] = [];
+  const reasons = await mapInSteps(context, steps, (step, at) => {
+    try {
+      planned.push(plan(step));
+      return INNOCENT;
+    } catch (error) {
+      if (!(error instanceof SchemaMismatch)) throw error;
+      return blamed === "all" || planned.length === at ? reasonOf(error) : INNOCENT;
+    }
+  });
+  if (planned.length < steps.length) throw cancelled(reasons);
+  return planned;
+}
+
+function reasonOf({ type, message, members }: DynamoError): Reason {
+  return {
+    Code: type === "ValidationException" ? "ValidationError" : "ConditionalCheckFailed",
+    Message: message,
+    ...members,
+  };
+}
+
+/** All writes or none. `clientToken`: the request's `ClientRequestToken`. */
+export async function writeTogether(
+  context: Context,
+  writes: readonly PlannedWrite[],
+  clientToken: string | undefined,
+  name = operationName(context, 0),
+): Promise<Committed> {
+  // An SDK draws both, so they are equal only if a test has fixed its generator. Then the token names nothing.
+  const token = clientToken === context.invocationId ? undefined : clientToken;
+  const { node, primitives, accessKeyId } = context;
+  const ids = idsOf(context, writes);
+  const items = writes.map(({ given }) => given);
+  const bytes = await oversizeOf(context, items, await mapInSteps(context, writes, expressionBytes));
+  if (bytes !== undefined) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
+  const [invocation, first] = [name.id.toString(16), name.spareId?.toString(16)];
+  const meanings = await mapInSteps(context, writes, (write) => Buffer.from(canonicalJson(meaningOf(write) as Json)));
+  const transaction = {
+    token:
+      token === undefined ? (context.invocationId === undefined ? undefined : invocation) : `${accessKeyId} ${token}`,
+    request: primitives.hash64(printed(meanings.map((json) => new RawJson(json)))),
+    function: WRITE_ITEM,
+    steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
+    answerOf: (outcomes: Outcomes) => printed({ ...keptOf(invocation, outcomes), first }),
+    // A token stands for a transaction that took effect. One that was cancelled is tried again by the next call.
+    isOutdated(answer: Uint8Array): boolean {
+      const [, by = invocation] = CANCELLED_BY.exec(textOf(answer.subarray(0, 64))) ?? [];
+      return by !== invocation;
+    },
+  };
+  const answer = await held<Uint8Array>(context, (reply) =>
+    node.functions.transact(transaction, context.options("write"), reply),
+  ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
+  const { reasons, usages = [], ...kept } = await keptIn(answer);
+  // As with a single write, a first attempt never passes for another request with its invocation id (I611).
+  if (name.spareId !== undefined && kept.invocation === invocation && kept.first !== first) {
+    if (kept.first !== undefined)
+      return writeTogether(context, writes, token, node.functions.nameOfCall(name.spareId, false));
+    if (token === undefined && reasons === undefined) throw new NodeFailure(OVERTAKEN.failure);
+  }
+  if (reasons !== undefined) throw cancelled(reasons);
+  const isReplayed = kept.invocation !== invocation;
+  // The step's write units tell the item's size in KB.
+  const charged = ({ table, indexes }: Usage): Usage =>
+    isReplayed ? unitsOf(2 * readUnits(table * 1024, true)) : { table: 2 * table, indexes };
+  return { usages: usages.map((usage) => (usage === null ? undefined : charged(usage))), isReplayed };
+}
+
+type Outcomes = readonly (Outcome<Uint8Array> | undefined)[];
+
+function keptOf(invocation: string, outcomes: Outcomes): Kept {
+  const results = outcomes.flatMap((outcome) => (outcome?.ok === true ? [outcome.value] : []));
+  if (results.length === outcomes.length)
+    return { invocation, usages: results.map((result) => writtenIn(result).usage ?? null) };
+  let shownBytes = 0;
+  const reasons = outcomes.map((outcome) => {
+    if (outcome === undefined) return shownBytes > SHOWN_BYTES_MAX ? reasonOf(invalid(ANSWER_TOO_LARGE)) : CONFLICT;
+    if (outcome.ok) return INNOCENT;
+    const json = itemShownIn(outcome.failure);
+    if (json === undefined) return reasonOf(errorIn(outcome.failure) as DynamoError);
+    shownBytes += Buffer.byteLength(outcome.failure.detail);
+    // If the reason only left its item out, the client would conclude that the item does not exist.
+    if (shownBytes > SHOWN_BYTES_MAX) return reasonOf(invalid(ANSWER_TOO_LARGE));
+    return { ...reasonOf(conditionFailed(undefined)), Item: new RawJson(Buffer.from(json)) };
+  });
+  return { invocation, reasons };
+}
+
+const keptIn = async (answer: Uint8Array): Promise<Kept> =>
+  (answer.length > JSON_PIECE_BYTES ? await withPauses(parsingBody(answer)) : JSON.parse(textOf(answer))) as Kept;
+
+/** What two requests with one token must share. Between them, the table may be changed or created again, and a map may get another order. */
+function meaningOf({ table, given, rules: { action, condition, update, isMetered } }: PlannedWrite): unknown {
+  return [table.name, action, decodeItem(given), condition ?? null, update ?? null, isMetered === true];
+}
+
+/** The items at one moment, as they are stored. The keys must have been checked. */
+export async function fetchTogether(
+  context: Context,
+  reads: readonly { readonly table: Table; readonly key: Item }[],
+): Promise<readonly (Uint8Array | undefined)[]> {
+  const ids = idsOf(context, reads);
+  const reading = context.reading({
+    source: `${ids.length} of ${sourceOf(reads.map(({ table }) => table))}`,
+    count: 1,
+    eachBytesMax: Math.min(ids.length * ITEM_BYTES_MAX, STORED_BYTES_MAX),
+    answerBytesMax: Infinity,
+    deadlineAtMs: context.deadlineAtMs,
+  });
+  const fetch = (): Promise<readonly (Uint8Array | undefined)[]> =>
+    held(context, (reply) =>
+      context.node.functions.readTogether(ids, STORED_BYTES_MAX, context.options("read"), reply),
+    );
+  const items = await reading
+    .once(fetch, (all) => all.reduce((sum, item) => sum + (item?.length ?? 0), 0))
+    .catch((error: unknown) => {
+      if (error instanceof NodeFailure && error.problem.code === "too-large") throw invalid(ANSWER_TOO_LARGE);
+      return rethrow(error, reads.length, false);
+    });
+  if (items === undefined) throw noRoom();
+  if (
+    (await oversizeOf(
+      context,
+      items.filter((item) => item !== undefined),
+    )) !== undefined
+  )
+    throw invalid(ANSWER_TOO_LARGE);
+  return items;
+}
+
+function idsOf(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): Uint8Array[] {
+  const available = items.find(({ table }) => table.isAvailable);
+  if (available !== undefined) throw needsConsistency(available.table, "A transaction");
+  const ids = items.map(({ table, key }) => itemId(context, table, key));
+  if (!areDistinct(ids)) throw invalid("Transaction request cannot include multiple operations on one item");
+  return ids;
+}
+
+/** What a write brings beside its item or key. */
+function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): number {
+  const operands = condition === undefined ? [] : operandsOf(condition);
+  return operands.reduce((sum, each) => sum + ("value" in each ? valueSize(each.value) : 0), broughtBytes(update));
+}
+
+/** The size, if it is too much for a transaction. No item is larger than its JSON, so most need not be measured. */
+async function oversizeOf(
+  context: Context,
+  items: readonly Uint8Array[],
+  more: readonly number[] = [],
+): Promise<number | undefined> {
+  const total = (sizes: readonly number[]): number => [...sizes, ...more].reduce((sum, size) => sum + size, 0);
+  if (total(items.map(({ length }) => length)) <= TRANSACTION_BYTES_MAX) return undefined;
+  const bytes = total(await mapInSteps(context, items, storedSize));
+  return bytes > TRANSACTION_BYTES_MAX ? bytes : undefined;
+}
+
+function rethrow(error: unknown, steps: number, isRetry: boolean): never {
+  const { code, effect } = error instanceof NodeFailure ? error.problem : { code: undefined, effect: undefined };
+  if (code === "too-large") throw invalid(TOO_LARGE);
+  if (code === "idempotency-mismatch") {
+    const message =
+      "Specified idempotent token was used with different request parameters within the idempotency window";
+    throw new DynamoError("IdempotentParameterMismatchException", message);
+  }
+  if (code !== "transaction-conflict") throw error;
+  // An SDK repeats the first of these, and never the second: so only a transaction that cannot commit is cancelled.
+  throw isRetry || effect === "unknown"
+    ? new DynamoError("TransactionInProgressException", "The transaction with the given request token is in progress")
+    : cancelled(Array.from({ length: steps }, () => CONFLICT));
+}

@@ -1,0 +1,114 @@
+/** Where the items of a Query or a Scan come from. Each source gives stored items in order, a batch at a time. */
+import type { IndexQuery, ItemPage, PageQuery, Reply } from "@kvorum/core";
+import type { KeyRange } from "../../model/expressions/key-condition.js";
+import { indexIdOf } from "../../model/items/index-keys.js";
+import { namesOfKey } from "../../model/items/keys.js";
+import { PAGE_BYTES_MAX } from "../../model/limits.js";
+import { boundsOf, only } from "../../model/pages/bounds.js";
+import { FirstInIndex } from "../../model/pages/first-in-index.js";
+import type { Selection } from "../../model/pages/selection.js";
+import { isGlobal, type Index } from "../../model/table.js";
+import { keyText } from "../../model/values/keys.js";
+import { storedIn } from "../../catalog/page-items.js";
+import { heldFor, advancing } from "../items/holding.js";
+import type { Context } from "../operation.js";
+import { inStep } from "../steps.js";
+import { fillFromCandidates, placeOf } from "./local-index.js";
+
+type Batches = AsyncIterable<readonly Uint8Array[]>;
+/** How many more items the reader can use. */
+type Room = () => number;
+
+const BATCH_ITEMS_MAX = 1_000;
+
+export function storedItems(context: Context, selection: Selection, room: Room): Batches {
+  const { index, range, isConsistent } = selection;
+  if (index === undefined)
+    return range === undefined ? scanned(context, selection, room) : ranged(context, selection, range, room);
+  if (isGlobal(index)) return indexed(context, selection, index, room);
+  // A consistent scan of a local index reads the table, and the other scans must have the same order. An index may leave
+  // most items out, so each batch is larger than the one before.
+  let batchCount = 0;
+  if (range === undefined) return scanned(context, selection, () => room() * 4 ** batchCount++);
+  return isConsistent ? sortedNow(context, selection, index, range) : indexed(context, selection, index, room);
+}
+
+function ranged(context: Context, selection: Selection, { hash, equal, last }: KeyRange, room: Room): Batches {
+  const { table, startKey, isReverse } = selection;
+  const [key = "", sort] = [...hash, ...equal].map(keyText);
+  const bounds = sort === undefined ? boundsOf(last) : only(sort);
+  const after = startKey && namesOfKey(table.key, startKey).sort;
+  return batches(context, selection, room, (query, reply) =>
+    context.node.ranges.range(
+      { ...query, ...bounds, key, reverse: isReverse, after: query.cursor === undefined ? after : undefined },
+      context.options("read"),
+      reply,
+    ),
+  );
+}
+
+function scanned(context: Context, selection: Selection, room: Room): Batches {
+  const { table, startKey, segment } = selection;
+  const after = startKey && namesOfKey(table.key, startKey);
+  return batches(context, selection, room, (query, reply) =>
+    context.node.ranges.scan(
+      { ...query, segment, after: query.cursor === undefined ? after : undefined },
+      context.options("read"),
+      reply,
+    ),
+  );
+}
+
+function queryOf(
+  { table, range, startKey, segment, isReverse }: Selection,
+  index: Index,
+): Omit<IndexQuery, "bucket" | "limit"> {
+  const equal = range === undefined ? [] : [...range.hash, ...range.equal].map(keyText);
+  const key = isGlobal(index) ? undefined : equal[0];
+  const after = startKey && placeOf(table, index, startKey);
+  return { index: indexIdOf(index), equal, key, ...boundsOf(range?.last), reverse: isReverse, segment, after };
+}
+
+function indexed(context: Context, selection: Selection, index: Index, room: Room): Batches {
+  const { after, ...asked } = queryOf(selection, index);
+  return batches(context, selection, room, (query, reply) =>
+    context.node.indexes.query(
+      { ...query, ...asked, after: query.cursor === undefined ? after : undefined },
+      context.options("read"),
+      reply,
+    ),
+  );
+}
+
+/** Reads the owners' candidates, or all items of the partition key if they can't vouch for those. */
+async function* sortedNow(context: Context, selection: Selection, index: Index, range: KeyRange): Batches {
+  const { key = "", ...query } = queryOf(selection, index);
+  let first = new FirstInIndex(selection, index, range);
+  if (await fillFromCandidates(context, selection, first, { ...query, key })) return yield first.items;
+  first = new FirstInIndex(selection, index, range);
+  const whole = { ...selection, startKey: undefined, isReverse: false };
+  for await (const batch of ranged(context, whole, { hash: range.hash, equal: [] }, () => Infinity))
+    await inStep(context, () => first.offer(batch));
+  yield first.items;
+}
+
+async function* batches(
+  context: Context,
+  { table, index }: Selection,
+  room: Room,
+  ask: (query: PageQuery, reply: Reply<ItemPage>) => void,
+): Batches {
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const limit = Math.min(room(), BATCH_ITEMS_MAX);
+    const query: PageQuery = {
+      bucket: table.bucket,
+      limit,
+      bytesMax: PAGE_BYTES_MAX,
+      cursor,
+      orFewer: table.isAvailable && context.needsQuorum !== true,
+    };
+    const page = await advancing(context, () => heldFor<ItemPage>(context, table, index, (reply) => ask(query, reply)));
+    cursor = page.cursor;
+    yield await advancing(context, () => storedIn(context.primitives, page.items));
+  }
+}

@@ -1,0 +1,53 @@
+/** Lets a request that is about several items pause between them, so that other requests go on (I524). */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { JSON_PIECE_BYTES, type Primitives } from "@kvorum/core";
+import { paced } from "../../base/pacing.js";
+
+interface Stepping {
+  readonly primitives: Primitives;
+}
+
+/** Small items share a step, so that they don't each wait for the steps of a large request. */
+const SHARED_MS = 2;
+
+export async function inStep<T>({ primitives }: Stepping, step: () => T | Promise<T>): Promise<T> {
+  // A node without workers runs in virtual time, which the real clock must not influence.
+  return primitives.offload === undefined ? step() : paced(step);
+}
+
+/** As `parts.some(test)`. */
+export async function someInSteps<T>(
+  context: Stepping,
+  parts: readonly T[],
+  test: (part: T, at: number) => boolean,
+): Promise<boolean> {
+  let at = 0;
+  const step = (): boolean => {
+    const untilMs = context.primitives.offload === undefined ? Infinity : performance.now() + SHARED_MS;
+    do if (test(parts[at] as T, at++)) return true;
+    while (at < parts.length && performance.now() < untilMs);
+    return false;
+  };
+  for (;;) {
+    if (at === parts.length) return false;
+    if (await inStep(context, step)) return true;
+  }
+}
+
+/** As `parts.map(make)`. */
+export async function mapInSteps<T, Made>(
+  context: Stepping,
+  parts: readonly T[],
+  make: (part: T, at: number) => Made,
+): Promise<Made[]> {
+  const made: Made[] = [];
+  await someInSteps(context, parts, (part, at) => made.push(make(part, at)) === parts.length);
+  return made;
+}
+
+export const isLarge = ({ body }: { readonly body: Uint8Array }): boolean => body.length > JSON_PIECE_BYTES;
+
+/** Between the stages of a large request about one item. */
+export async function pause({ primitives }: Stepping): Promise<void> {
+  if (primitives.offload !== undefined) await nextTurn();
+}

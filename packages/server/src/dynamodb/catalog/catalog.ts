@@ -1,0 +1,85 @@
+/**
+ * The tables that this node knows, in memory. Each definition is a setting of its table's bucket, so it reaches every
+ * member as a fact, and is there again after a restart without a quorum (I445).
+ */
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+import type { Log, TableBuckets } from "@kvorum/core";
+import type { Table } from "../model/table.js";
+
+/** `before` is undefined for a new table, and `now` for one that was deleted. */
+export type TableWatcher = (now: Table | undefined, before: Table | undefined) => void;
+
+/** Far more than a fact of 4 KiB holds of real names. */
+const DEFINITION_BYTES_MAX = 256 * 1024;
+
+export class Catalogue {
+  readonly #byBucket = new Map<string, Table>();
+  /** The newest first. There are several only until this node has heard of a deletion. */
+  readonly #byName = new Map<string, readonly Table[]>();
+  readonly #watchers = new Set<TableWatcher>();
+
+  /** Call this as soon as the node is composed. */
+  follow(buckets: Pick<TableBuckets, "follow">, log: Log): void {
+    buckets.follow((bucket, definition) => {
+      const table = definition === undefined ? undefined : decodeTable(definition);
+      if (definition !== undefined && table?.bucket !== bucket)
+        return log("error", "the definition of a table can't be read", { bucket });
+      this.#replace(bucket, table);
+    });
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  find(name: string): Table | undefined {
+    return this.#byName.get(name)?.[0];
+  }
+
+  /** {@link find}, with earlier tables of that name whose deletion this node has not heard of. */
+  allNamed(name: string): readonly Table[] {
+    return this.#byName.get(name) ?? [];
+  }
+
+  ofBucket(bucket: string): Table | undefined {
+    return this.#byBucket.get(bucket);
+  }
+
+  /** Sorted by name. */
+  all(): Table[] {
+    return [...this.#byName.keys()].sort().map((name) => this.find(name) as Table);
+  }
+
+  /** Tells of each change from now on, before the member that made it is answered. Returns the function that ends this. */
+  watch(watcher: TableWatcher): () => void {
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  #replace(bucket: string, now: Table | undefined): void {
+    const before = this.#byBucket.get(bucket);
+    const name = (now ?? before)?.name;
+    if (name === undefined) return;
+    if (now === undefined) this.#byBucket.delete(bucket);
+    else this.#byBucket.set(bucket, now);
+    const named = [...this.allNamed(name).filter((each) => each !== before), ...(now === undefined ? [] : [now])];
+    named.sort((a, b) => b.revision - a.revision);
+    if (named.length === 0) this.#byName.delete(name);
+    else this.#byName.set(name, named);
+    for (const watcher of this.#watchers) watcher(now, before);
+  }
+}
+
+/** Compressed, because a fact has room for 4 KiB, and the JSON of twenty indexes is longer. */
+export function encodeTable(table: Table): string {
+  return deflateRawSync(JSON.stringify(table), { level: 9 }).toString("base64");
+}
+
+export function decodeTable(definition: string): Table | undefined {
+  try {
+    const json = inflateRawSync(Buffer.from(definition, "base64"), { maxOutputLength: DEFINITION_BYTES_MAX });
+    return JSON.parse(json.toString()) as Table;
+  } catch {
+    return undefined;
+  }
+}

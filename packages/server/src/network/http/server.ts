@@ -1,0 +1,135 @@
+/**
+ * The HTTP server of a node. Each door listens on a port of its own, and all share one budget of connections and
+ * memory, the certificate, and the way in which the node stops.
+ */
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { AddressInfo, Socket } from "node:net";
+import { Faults, type Clock, type Log } from "@kvorum/core";
+import { LISTEN_BACKLOG, requestQueue } from "../../base/request-queue.js";
+import { answerBrokenRequest } from "./broken-request.js";
+import { Connections } from "./connections.js";
+import type { HttpContext, HttpLimits } from "./context.js";
+import { httpLimits } from "./limits.js";
+import { Origins, type OriginOptions } from "./origins.js";
+import { ReadRoom } from "./reading.js";
+import type { Answer, HttpProblem } from "./refusal.js";
+import { RequestGroups } from "./request-groups.js";
+import { Room } from "./room.js";
+import { responseToUpgrade, UpgradableRequest } from "./upgrades.js";
+
+export interface HttpServerOptions {
+  readonly clock: Clock;
+  readonly metrics: HttpContext["metrics"];
+  /** Limits that differ from those of the core. */
+  readonly limits?: Partial<HttpLimits>;
+  readonly log?: Log;
+  readonly faults?: Faults;
+  /** Writes a line to the log for each request. */
+  readonly logsRequests?: boolean;
+  /** While this says so, large bodies keep their turns. */
+  readonly isWorking?: () => boolean;
+  /** Puts TLS before a listener; undefined for HTTP without it. */
+  readonly secure?: ((server: Server) => void) | undefined;
+  /**
+   * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
+   * by an IP address or a name without a dot.
+   */
+  readonly origins?: OriginOptions;
+}
+
+/** A protocol on top of HTTP. */
+export interface HttpDoor {
+  /** Answers through an `HttpExchange`, which waits for the request's turn on its connection. */
+  serve(request: IncomingMessage, response: ServerResponse): void;
+  /** The answer to bytes that did not become a request. */
+  answerTo(problem: HttpProblem): Answer;
+}
+
+/** How long the errors of the requests that a stopping node has given up may take to leave. */
+const LAST_ANSWERS_MS = 100;
+
+export class HttpServer {
+  readonly context: HttpContext;
+  readonly #secure: HttpServerOptions["secure"];
+  readonly #listeners: Server[] = [];
+
+  constructor(options: HttpServerOptions) {
+    const { clock, metrics, log = () => {}, faults = new Faults(log, clock, "http"), logsRequests = false } = options;
+    const limits = { ...httpLimits(), ...options.limits };
+    const connections = new Connections(limits, clock);
+    const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
+    const groups = new RequestGroups();
+    const reads = new ReadRoom(limits.httpReadsBytesMax, clock);
+    const bodies = new Room(limits.httpBodiesBytesMax, clock, options.isWorking);
+    this.context = { clock, metrics, limits, connections, reads, bodies, groups, origins, log, faults, logsRequests };
+    this.#secure = options.secure;
+  }
+
+  /** The bytes that it holds of each share of memory. Bodies count with their connections. */
+  memoryUse(): Record<"connections" | "reads", number> {
+    return { connections: this.context.connections.bytes, reads: this.context.reads.bytes };
+  }
+
+  /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */
+  async listen(door: HttpDoor, host: string, port: number): Promise<AddressInfo> {
+    const { limits, connections, groups } = this.context;
+    const server: Server = createServer<typeof IncomingMessage>({
+      maxHeaderSize: limits.httpHeaderBytesMax,
+      IncomingMessage: UpgradableRequest,
+    });
+    server.headersTimeout = limits.httpHeadTimeoutMs;
+    server.requestTimeout = limits.httpReceiveTimeoutMs;
+    server.keepAliveTimeout = limits.httpIdleTimeoutMs;
+    // Some clients ask before they send a body (`Expect: 100-continue`). Node would agree immediately. This way the
+    // request is checked first, and body.ts agrees.
+    for (const event of ["request", "checkContinue", "checkExpectation"])
+      server.on(event, (request: IncomingMessage, response: ServerResponse) => door.serve(request, response));
+    server.on("upgrade", (request, socket, head) => {
+      const response = responseToUpgrade(request, socket as Socket, head);
+      if (response !== undefined) door.serve(request, response);
+    });
+    server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, door, limits));
+    connections.watch(server);
+    // A client may close its side right after its request. Node discards the request then, so it must begin first.
+    server.on("connection", (socket) =>
+      socket.prependListener("end", () => {
+        groups.beginAll();
+        connections.of(socket)?.running?.waitNoLonger();
+        groups.answerAll();
+      }),
+    );
+    this.#secure?.(server);
+    server.on("connection", requestQueue.accepted);
+    server.listen({ host, port, backlog: LISTEN_BACKLOG });
+    await once(server, "listening");
+    this.#listeners.push(server);
+    return server.address() as AddressInfo;
+  }
+
+  /**
+   * Announces that the node will stop soon: it is not ready any more, but still answers. Resolves when no client has sent
+   * a request for `quietMs`, or after a multiple of that time. `takenBack` undoes the announcement.
+   */
+  leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
+    return this.context.connections.leave(quietMs, takenBack);
+  }
+
+  /** Refuses new requests, waits for running ones, then closes all connections. `last` closes those that outlive the server. */
+  async close(last?: () => Promise<void>): Promise<void> {
+    const { limits, connections, groups } = this.context;
+    groups.beginAll();
+    await connections.drain(limits.httpStopGraceMs);
+    connections.giveUp();
+    await connections.drain(LAST_ANSWERS_MS);
+    const closing = this.#listeners.splice(0).map((server) => {
+      const closed = new Promise((resolve) => server.close(resolve));
+      // Answers that have not left by now are cut off: a client could keep one open forever.
+      server.closeAllConnections();
+      return closed;
+    });
+    connections.closeAll();
+    await last?.();
+    await Promise.all(closing);
+  }
+}

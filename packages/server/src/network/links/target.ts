@@ -1,0 +1,75 @@
+/** Where a link may call: checks its addresses and certificates, and demands TLS beyond loopback (I652). */
+import { X509Certificate } from "node:crypto";
+import { fail, ok, quote, type LinkTarget, type Outcome } from "@kvorum/core";
+import { isLoopback } from "../../config/address.js";
+
+export const LINK_PATH = "/v1/link";
+
+/**
+ * Gives each address as `http[s]://HOST[:PORT][/PREFIX]`, and only the certificates of `ca`. `isNodeInsecure` does not
+ * become a part of the result, so the permission ends when the node runs without `--insecure`.
+ */
+export function checkLinkTarget({ to, token, ca, insecure }: LinkTarget, isNodeInsecure = false): Outcome<LinkTarget> {
+  // Before the text is split or quoted, since these parts may be secret.
+  if (/[@?#]/.test(to)) return fail("bad-parameter", "a link's address has no user, password, query or fragment");
+  const addresses = new Set<string>();
+  for (const given of to.split(",")) {
+    const url = urlOf(given.trim(), Boolean(ca));
+    if (url === undefined)
+      return fail("bad-parameter", `a link's address is a URL such as https://hq.example, not ${quote(given)}`);
+    if (url.protocol === "http:" && !isOnLoopback(url) && insecure !== true && !isNodeInsecure)
+      return fail(
+        "link-refused",
+        `beyond loopback a link needs TLS, or others could read its token and data: use https:// instead of ${url.origin}, or allow it with --insecure`,
+      );
+    const path = url.pathname.replace(/(?<!\/)\/+$/, "");
+    addresses.add(url.origin + (path.endsWith(LINK_PATH) ? path.slice(0, -LINK_PATH.length) : path));
+  }
+  const certificates = ca ? certificatesOf(ca) : ok(undefined);
+  if (!certificates.ok) return certificates;
+  return ok({ to: [...addresses].join(), token, ca: certificates.value, insecure: insecure === true });
+}
+
+export function isOnLoopback(url: URL): boolean {
+  return isLoopback({ host: hostOf(url), port: 0 });
+}
+
+/** Without the brackets of an IPv6 address. */
+export function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, "");
+}
+
+function urlOf(text: string, hasCa: boolean): URL | undefined {
+  // The parser of URLs would guess what these mean, and call a host named "https" or "0.0.28.232".
+  if (/[\s\\]|^\/|^\d+$|^(?:http|ws)s?(?![\w.-]|:\/\/[^/])/i.test(text)) return undefined;
+  if (!text.includes("://")) {
+    const plain = urlOf(`http://${text}`, hasCa);
+    return plain !== undefined && isOnLoopback(plain) && !hasCa ? plain : urlOf(`https://${text}`, hasCa);
+  }
+  const url = URL.parse(text.replace(/^ws/i, "http"));
+  return url !== null && /^https?:$/.test(url.protocol) && url.port !== "0" ? url : undefined;
+}
+
+/** Leaves out what surrounds them, such as a byte order mark and comments. */
+function certificatesOf(pem: string): Outcome<string> {
+  if (pem.includes("PRIVATE KEY"))
+    return fail("bad-parameter", "a link's ca contains a private key; give only the other site's CA certificate");
+  const found = pem.split("-----BEGIN CERTIFICATE-----").slice(1).map(certificateOf);
+  if (found.length === 0)
+    return fail(
+      "bad-parameter",
+      "a link's ca must be certificates in PEM, which begin with -----BEGIN CERTIFICATE-----",
+    );
+  if (found.includes(undefined))
+    return fail("bad-parameter", `certificate ${found.indexOf(undefined) + 1} of the link's ca is damaged or cut off`);
+  return ok([...new Set(found)].join(""));
+}
+
+function certificateOf(text: string): string | undefined {
+  const [, base64 = ""] = /^([\s\w+/=]*)-----END CERTIFICATE-----/.exec(text) ?? [];
+  try {
+    return new X509Certificate(Buffer.from(base64, "base64")).toString();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,34 @@
+/** A connection to the peer port, or from it. Unlike that of a client, it can hold frames back until the other side has proven to be a member. */
+import type { Socket } from "node:net";
+import { distrustOf, FrameConnection, type FrameConnectionOptions } from "@kvorum/client/internal";
+import { HeldFrames, type Pipe, type PipeHandler } from "@kvorum/core";
+import { requestQueue } from "../../base/request-queue.js";
+
+export class PeerConnection extends FrameConnection implements Pipe {
+  /** Why TLS has refused the other side's certificate, if it has. */
+  get distrust(): string | undefined {
+    return distrustOf(this.socket);
+  }
+
+  /** Further frames wait in the system's buffers. */
+  pauseWhileAccepting(): void {
+    this.socket.pause?.();
+    requestQueue.afterAccepting(() => {
+      if (!this.isPaused) this.socket.resume?.();
+    });
+  }
+
+  hold(): HeldFrames {
+    return new HeldFrames(this.options.slabs.text, this.options);
+  }
+}
+
+export type OpenPipe = (
+  options: FrameConnectionOptions,
+  handler: PipeHandler,
+  stats: FrameConnection["stats"],
+) => PeerConnection;
+
+export function pipeOver(socket: Socket): OpenPipe {
+  return (options, handler, stats) => new PeerConnection(socket, options, handler, stats);
+}

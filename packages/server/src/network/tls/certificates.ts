@@ -1,0 +1,185 @@
+/**
+ * A node's own certificate, its key, and the certificate of the authority that all members trust. They are the files
+ * `tls.crt`, `tls.key` and `ca.crt` of one folder, as `kvorum certs node` and cert-manager write it. When they are
+ * replaced, the node uses the new ones for all further connections.
+ */
+import type { X509Certificate } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import { checkTls, namedIn, type CheckedTls, type Link, type PemFile } from "@kvorum/client/tls";
+import { CERTIFICATE_WARNING_MS, type CertificateReport, type Clock, type Log } from "@kvorum/core";
+import { operands } from "@kvorum/core/checks";
+import { ConfigError } from "../../config/config-error.js";
+import { trialHandshake } from "./trial-handshake.js";
+
+/** A member accepts connections and opens them. */
+const USAGES = ["serverAuth", "clientAuth"] as const;
+const LOOK_MS = 2_000;
+const DAY_MS = 86_400_000;
+
+type Files = Readonly<Record<"ca" | "cert" | "key", PemFile & { readonly content: Buffer }>>;
+
+/** Files that have passed all checks. */
+interface Loaded {
+  readonly files: Files;
+  readonly pem: CheckedTls["pem"];
+  readonly context: SecureContext;
+  readonly own: X509Certificate;
+  /** The certificate of the chain that ends first. */
+  readonly firstToEnd: Link;
+}
+
+export interface CertificatesOptions {
+  readonly folder: string;
+  /** The member that the certificate must name. */
+  readonly name: string;
+  /** Also accept and open connections without TLS, while a cluster turns it on. */
+  readonly isOptional: boolean;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export class Certificates {
+  readonly #options: CertificatesOptions;
+  #loaded: Loaded;
+  #warned: { readonly state: string; readonly atMs: number } | undefined;
+  /** Why the folder's files failed at the last look. It counts at the second one: files are replaced one after the other. */
+  #failure: { readonly why: string; readonly isConfirmed: boolean } | undefined;
+  readonly #listeners: ((options: SecureContextOptions) => void)[] = [];
+  #cancelLook: () => void = () => {};
+
+  private constructor(options: CertificatesOptions, loaded: Loaded) {
+    this.#options = options;
+    this.#loaded = loaded;
+    this.#warn();
+  }
+
+  /** @throws ConfigError if a file is missing or wrong */
+  static async load(options: CertificatesOptions): Promise<Certificates> {
+    try {
+      return new Certificates(options, await checked(await read(options.folder), options));
+    } catch (error) {
+      throw new ConfigError(`tls ${options.folder}: ${(error as Error).message}`, { cause: error });
+    }
+  }
+
+  get isOptional(): boolean {
+    return this.#options.isOptional;
+  }
+
+  /** For connections that this node opens. */
+  get context(): SecureContext {
+    return this.#loaded.context;
+  }
+
+  get report(): CertificateReport {
+    const { endsAtMs, what } = this.#loaded.firstToEnd;
+    return { endsAt: endsAtMs, what, refused: this.#failure?.isConfirmed === true ? this.#failure.why : null };
+  }
+
+  /** Whether the certificate lists this host name. */
+  isFor(host: string): boolean {
+    return /^[\w-][\w.-]*$/.test(host) && this.#loaded.own.checkHost(host, { subject: "never" }) !== undefined;
+  }
+
+  /** Calls `use` now, and again when the files have changed. */
+  follow(use: (options: SecureContextOptions) => void): void {
+    if (this.#listeners.length === 0) this.#lookLater();
+    this.#listeners.push(use);
+    use(this.#loaded.pem);
+  }
+
+  /** Stops looking for new files. */
+  close(): void {
+    this.#cancelLook();
+  }
+
+  #lookLater(): void {
+    this.#cancelLook = this.#options.clock.after(LOOK_MS, () => {
+      this.#lookLater();
+      void this.#look();
+    });
+  }
+
+  async #look(): Promise<void> {
+    const { folder, log } = this.#options;
+    this.#warn();
+    try {
+      const files = await read(folder);
+      if (!isSame(files, this.#loaded.files)) this.#use(await checked(files, this.#options));
+      this.#failure = undefined;
+    } catch (error) {
+      const why = (error as Error).message;
+      const before = this.#failure;
+      this.#failure = { why, isConfirmed: before?.why === why };
+      if (before?.why !== why || before.isConfirmed) return;
+      log("warn", "new certificate refused; the old one stays in use", { folder, why });
+    }
+  }
+
+  #use(loaded: Loaded): void {
+    const { folder, log, clock } = this.#options;
+    const before = this.#loaded;
+    this.#loaded = loaded;
+    for (const use of this.#listeners) use(loaded.pem);
+    log("info", "new certificate", { folder, until: new Date(loaded.firstToEnd.endsAtMs).toISOString() });
+    try {
+      checkTls({ ...loaded.files, ca: before.files.ca }, USAGES, clock.wallMs());
+    } catch {
+      // Only the other members know whether they have the new ca.crt too.
+      log(
+        "warn",
+        "the new certificate is from another certificate authority; members and clients need the new ca.crt",
+        { folder },
+      );
+    }
+  }
+
+  #warn(): void {
+    const { folder, log, clock } = this.#options;
+    const nowMs = clock.wallMs();
+    const { endsAtMs, what } = this.#loaded.firstToEnd;
+    const begin = new Date(this.#loaded.own.validFrom);
+    // The certificate was valid when it was loaded, so the clock has been set back since.
+    const isEarly = nowMs < begin.getTime();
+    const state = isEarly
+      ? "is not yet valid by this machine's clock"
+      : endsAtMs < nowMs
+        ? "has expired"
+        : "expires soon";
+    if (!isEarly && endsAtMs - nowMs >= CERTIFICATE_WARNING_MS) return;
+    if (state === this.#warned?.state && Math.abs(nowMs - this.#warned.atMs) < DAY_MS) return;
+    this.#warned = { state, atMs: nowMs };
+    const dates = isEarly
+      ? { from: begin.toISOString(), what: "tls.crt" }
+      : { until: new Date(endsAtMs).toISOString(), what };
+    log("warn", `this node's certificate ${state}`, { ...dates, clock: new Date(nowMs).toISOString(), folder });
+  }
+}
+
+/** Reads one file after another, so that the error always names the first one that is missing. */
+async function read(folder: string): Promise<Files> {
+  const file = async (name: string): Promise<Files["ca"]> => ({ name, content: await readFile(join(folder, name)) });
+  return { ca: await file("ca.crt"), cert: await file("tls.crt"), key: await file("tls.key") };
+}
+
+function isSame(a: Files, b: Files): boolean {
+  return (["ca", "cert", "key"] as const).every((file) => a[file].content.equals(b[file].content));
+}
+
+/** @throws Error if other members would not accept these files as this member's */
+async function checked(files: Files, { name, clock }: CertificatesOptions): Promise<Loaded> {
+  const { pem, chain } = checkTls(files, USAGES, clock.wallMs());
+  const own = (chain[0] as Link).certificate;
+  const named = namedIn(own.subjectAltName);
+  if (named?.role !== "member" || !named.names.includes(name)) {
+    const whom = named === undefined ? "no member" : `the ${named.role} ${named.names.join(", ")}`;
+    throw new Error(
+      `tls.crt names ${whom}, not the member ${name}; \`kvorum certs node ${operands(name)}\` creates one`,
+    );
+  }
+  await trialHandshake(pem);
+  const firstToEnd = chain.reduce((first, link) => (link.endsAtMs < first.endsAtMs ? link : first));
+  return { files, pem, context: createSecureContext(pem), own, firstToEnd };
+}

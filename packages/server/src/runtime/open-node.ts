@@ -1,0 +1,81 @@
+/** The work of `open`: runs a node inside the program's own process, alone or as a member of a cluster. */
+import type { ClientDefaults } from "@kvorum/client";
+import { checkOptions, keptAlive, warn, warnOfUnknown } from "@kvorum/client/internal";
+import type { Log } from "@kvorum/core";
+import { linkOrdersOf, type LinkOptions } from "../api/embedded/link-options.js";
+import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "../config/open-options.js";
+import { declareLinks } from "../api/embedded/declare-links.js";
+import { EmbeddedKvorum } from "../api/embedded/embedded.js";
+import { guardedApi } from "../api/embedded/guarded-api.js";
+import { wordedApi } from "../api/embedded/link-access.js";
+import { runNode } from "./run-node.js";
+import type { NodeInProcess } from "./running-node.js";
+
+/** The settings of the node and the defaults of its buckets. */
+export interface OpenOptions extends NodeOptions, ClientDefaults {
+  /** Limits the program to the rights of this token. Without it, the program may do everything with its own node. */
+  readonly token?: string | undefined;
+  /**
+   * Gets what `kvorum start` writes to its log, such as members that are down, slow requests and a wrong clock. Without it the node
+   * logs nothing.
+   */
+  readonly log?: Log | undefined;
+  /**
+   * The sites with which this node merges buckets, by name. `open` does not wait for them. The folder keeps its links:
+   * repeating one changes nothing, another token or address renews it, and omitting it does not remove it.
+   */
+  readonly links?: Readonly<Record<string, LinkOptions | undefined>> | undefined;
+}
+
+/** A node that joins a cluster tries until a seed takes it in. After this time the program is told what `open` waits for. */
+const PATIENCE_MS = 5_000;
+
+export async function openNode({
+  timeout,
+  hedge,
+  resolve,
+  token,
+  log,
+  links,
+  ...options
+}: OpenOptions): Promise<EmbeddedKvorum<boolean>> {
+  // Checked before the node starts: if this threw later, the caller would have no object with which to stop the node.
+  checkOptions({ timeout, hedge, resolve });
+  warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log", "links"]);
+  const config = openConfigOf(options);
+  const orders = linkOrdersOf(links, config.insecure);
+  let onLinkEvent = (): void => {};
+  const quiet: Log = (_level, _event, about) => about?.["link"] !== undefined && queueMicrotask(onLinkEvent);
+  const node = { ...(await keptAlive(runPatiently(config, log ?? quiet))), token: token?.trim() };
+  const api = wordedApi(guardedApi(node.api, node));
+  const kv = new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
+  const door = EmbeddedKvorum.linkDoorOf(kv);
+  try {
+    await declareLinks(door, orders, api.cluster().members.length === 1);
+  } catch (error) {
+    await kv.close();
+    throw error;
+  }
+  onLinkEvent = () => door.warnOfHalts();
+  if (log === undefined) onLinkEvent();
+  return kv;
+}
+
+async function runPatiently(config: OpenConfig, log: Log): Promise<NodeInProcess> {
+  let last = "";
+  const patience = setTimeout(() => {
+    if (last !== "") warn("KVORUM_OPEN_WAITS", `open() has not started its node yet, and is still trying: ${last}`);
+  }, PATIENCE_MS);
+  try {
+    const node = await runNode(config, (level, event, about) => {
+      last = `${event} ${JSON.stringify(about ?? {})}`;
+      log(level, event, about);
+    });
+    const failure = await Promise.race([node.built, node.failed]);
+    if (!(failure instanceof Error)) return node;
+    await node.stop();
+    throw failure;
+  } finally {
+    clearTimeout(patience);
+  }
+}

@@ -1,0 +1,28 @@
+/** All that a worker process can compute. */
+import { patchComputations, WRITE_SIBLINGS, type Computation } from "@kvorum/core";
+import { MERGE_READ } from "../../api/rest/keys/merge-document.js";
+import { SHOW_ITEM } from "../../dynamodb/model/items/computations.js";
+import { MERGE_ITEM, STORE_MERGE } from "../../dynamodb/model/items/merge-function.js";
+import { APPLY_WRITE } from "../../dynamodb/model/items/write-function.js";
+import { inboxComputations } from "../../conflicts/computations.js";
+import { rememberingRepeats } from "./repeats.js";
+
+/** A key takes no other write while one of these runs for it. */
+export const writeComputations: readonly Computation<unknown, unknown>[] = [
+  ...patchComputations,
+  MERGE_ITEM,
+  STORE_MERGE,
+  APPLY_WRITE,
+  WRITE_SIBLINGS,
+];
+
+export const computations: readonly Computation<unknown, unknown>[] = [
+  ...patchComputations,
+  rememberingRepeats(APPLY_WRITE),
+  WRITE_SIBLINGS,
+  ...inboxComputations,
+  MERGE_READ,
+  SHOW_ITEM,
+  MERGE_ITEM,
+  STORE_MERGE,
+];

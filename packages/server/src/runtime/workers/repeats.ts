@@ -1,0 +1,39 @@
+/**
+ * Lets a worker process answer a repeated write of an item from memory. An attempt of a transaction has five seconds, so
+ * one over many large items would otherwise begin its work again and again, and never end.
+ */
+import { createHash, randomInt } from "node:crypto";
+import { getHeapStatistics } from "node:v8";
+import type { APPLY_WRITE } from "../../dynamodb/model/items/write-function.js";
+
+type Applying = typeof APPLY_WRITE;
+
+/** Of the heap that the node has given this process. */
+const KEPT_SHARE = 1 / 4;
+/** A few transactions. */
+const KEPT_MAX = 256;
+
+export function rememberingRepeats(applying: Applying): Applying {
+  const kept: { readonly digest: string; readonly bytes: number; readonly outcome: ReturnType<Applying["run"]> }[] = [];
+  const run: Applying["run"] = (input, primitives) => {
+    // Each part is a JSON object, so they need no separator.
+    const digest = createHash("sha256")
+      .update(input.rules)
+      .update(input.given)
+      .update(input.before ?? "")
+      .digest("base64");
+    const known = kept.find((each) => each.digest === digest);
+    if (known !== undefined) return known.outcome;
+    const outcome = applying.run(input, primitives);
+    const bytes = outcome.ok
+      ? (outcome.value.bytes?.length ?? 0) + outcome.value.result.length
+      : 2 * outcome.failure.detail.length;
+    kept.push({ digest, bytes, outcome });
+    const bytesMax = getHeapStatistics().heap_size_limit * KEPT_SHARE;
+    // Attempts come in the same order, so dropping the oldest would always drop the one that is needed next.
+    while (kept.length > KEPT_MAX || kept.reduce((sum, each) => sum + each.bytes, 0) > bytesMax)
+      kept.splice(randomInt(kept.length), 1);
+    return outcome;
+  };
+  return { ...applying, run };
+}

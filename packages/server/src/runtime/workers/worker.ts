@@ -1,0 +1,214 @@
+/**
+ * Runs computations one after the other in a process of its own, which exists only while it is needed (decision 78).
+ * A thread would not do: one that runs out of memory may end its whole process.
+ */
+import { fork, type ChildProcess } from "node:child_process";
+import { existsSync } from "node:fs";
+import { setImmediate } from "node:timers";
+import { ampleMemory, computedHere, fail, limits, NOT_COMPUTED } from "@kvorum/core";
+import type { Clock, Computation, Log, MemoryLimits, Offload, Outcome, Primitives } from "@kvorum/core";
+import { paced } from "../../base/pacing.js";
+import { version } from "../../base/version.js";
+import { writeComputations } from "./computations.js";
+import { WORKER_ARGUMENT, type Order, type Report } from "./messages.js";
+
+export interface WorkerOptions {
+  readonly program: URL;
+  readonly primitives: Primitives;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly memory: Pick<MemoryLimits, "workerHeapBytes" | "workerQueueBytesMax">;
+}
+
+interface Task {
+  readonly computation: Computation<unknown, unknown>;
+  readonly input: unknown;
+  readonly weight: number;
+  /** Undefined once it was called. */
+  done: ((outcome: Outcome<unknown>) => void) | undefined;
+}
+
+/** Work that was given up may go on for so long, because a new process costs time too. */
+const GRACE_MS = 1_000;
+/** Many siblings weigh far more than their memory. */
+const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
+const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
+
+export interface Workers {
+  readonly offload: Offload;
+  /** The resident memory of the processes after their last work, and the values that wait. */
+  memoryBytes(): number;
+  close(): void;
+}
+
+/**
+ * Keys wait for their patches and updates, so these never wait for other work, such as a long view of a conflict. The
+ * second process starts only when both kinds of work meet.
+ */
+export function createWorkers(options: WorkerOptions): Workers {
+  const both = [new Worker(options), new Worker(options)] as const;
+  return {
+    offload: (computation, input, done) => {
+      const kind = kindOf(computation);
+      const worker = both.find((each) => each.busyWith === kind) ?? both[both[0].busyWith === undefined ? 0 : 1];
+      return worker.run(computation, input, done as Task["done"]);
+    },
+    memoryBytes: () => both[0].memoryBytes + both[1].memoryBytes,
+    close: () => both.forEach((each) => each.close()),
+  };
+}
+
+function kindOf(computation: Task["computation"]): "writes" | "others" {
+  return writeComputations.includes(computation) ? "writes" : "others";
+}
+
+class Worker {
+  #residentBytes = 0;
+  readonly #waiting = new Set<Task>();
+  #waitingWeight = 0;
+  #running: Task | undefined;
+  #child: ChildProcess | undefined;
+  #isReady = false;
+  #isClosed = false;
+  /** After a failed start, work runs on the main thread until then. */
+  #startsFromMs = -Infinity;
+  #cancelTimer = (): void => {};
+
+  constructor(private readonly options: WorkerOptions) {}
+
+  get busyWith(): ReturnType<typeof kindOf> | undefined {
+    const [task = this.#running] = this.#waiting;
+    return task && kindOf(task.computation);
+  }
+
+  get memoryBytes(): number {
+    return this.#residentBytes + this.#waitingWeight;
+  }
+
+  get #heapMiB(): number {
+    return Math.floor(this.options.memory.workerHeapBytes / 2 ** 20);
+  }
+
+  run(computation: Task["computation"], input: unknown, done: Task["done"]): () => void {
+    const task = { computation, input, done, weight: Math.min(computation.weightOf(input), TASK_WEIGHT_MAX) };
+    if (this.#isClosed || this.#waitingWeight > this.options.memory.workerQueueBytesMax) answer(task, GIVEN_UP);
+    else {
+      this.#waiting.add(task);
+      this.#waitingWeight += task.weight;
+      this.#next();
+    }
+    return () => {
+      this.#remove(task);
+      answer(task, GIVEN_UP);
+      if (this.#running === task && this.#child !== undefined) this.#after(GRACE_MS, () => this.#end(GIVEN_UP));
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const task of this.#waiting) answer(task, GIVEN_UP);
+    this.#waiting.clear();
+    this.#end(GIVEN_UP);
+  }
+
+  #remove(task: Task): void {
+    if (this.#waiting.delete(task)) this.#waitingWeight -= task.weight;
+  }
+
+  #next(): void {
+    const { clock, primitives } = this.options;
+    const [task] = this.#waiting;
+    const child = this.#child;
+    if (this.#running !== undefined || (child !== undefined && !this.#isReady)) return;
+    if (task === undefined) return child && this.#after(limits.workerIdleMs, () => this.#end(GIVEN_UP));
+    if (child === undefined && clock.monotonicMs() >= this.#startsFromMs) return this.#start();
+    this.#remove(task);
+    this.#running = task;
+    const { computation, input } = task;
+    if (child === undefined)
+      return void paced(() => computedHere(primitives, computation, input)).then((outcome) => this.#finish(outcome));
+    this.#after(limits.workerTimeoutMs, () => this.#end(this.#tooLarge(`${limits.workerTimeoutMs / 1000} seconds`)));
+    // If the process has gone, its exit tells.
+    child.send({ name: computation.name, input } satisfies Order, () => {});
+  }
+
+  #start(): void {
+    const { program } = this.options;
+    try {
+      if (!existsSync(program)) throw new Error(`${program.href} is missing`);
+      // Without the flags and the environment of the program, it neither loads the modules that these name nor gets tokens.
+      const child = fork(program, [WORKER_ARGUMENT], {
+        execArgv: [`--max-old-space-size=${this.#heapMiB}`],
+        env: { LD_LIBRARY_PATH: process.env["LD_LIBRARY_PATH"] },
+        serialization: "advanced",
+        stdio: ["ignore", "ignore", "ignore", "ipc"],
+      });
+      this.#child = child;
+      child.on("message", (report: Report) => this.#child === child && this.#take(report));
+      child.on("error", ({ message }) => this.#child === child && this.#lost(message));
+      child.on("exit", (code, signal) => this.#child === child && this.#lost(signal ?? `exit code ${code}`));
+      // A request keeps the node's process alive, and an idle worker must not.
+      child.unref();
+      child.channel?.unref();
+      this.#after(limits.workerTimeoutMs, () => this.#lost("it is not responding"));
+    } catch (error) {
+      this.#lost((error as Error).message);
+    }
+  }
+
+  #take(report: Report): void {
+    if ("outcome" in report) {
+      this.#residentBytes = report.residentBytes;
+      return this.#finish(report.outcome);
+    }
+    if ("mistake" in report) return this.options.primitives.onMistake?.(report.name, report.mistake);
+    if (report.version !== version) return this.#lost(`its file is of release ${report.version}`);
+    this.#isReady = true;
+    this.#next();
+  }
+
+  #lost(why: string): void {
+    const { clock, log } = this.options;
+    if (this.#isReady) log("warn", "a worker process has ended", { why, work: this.#running?.computation.name });
+    else {
+      log("warn", "no worker process starts, so large patches and merges delay other requests", { why });
+      this.#startsFromMs = clock.monotonicMs() + limits.workerIdleMs;
+    }
+    const isSmall = this.options.memory.workerHeapBytes < ampleMemory.workerHeapBytes;
+    const heap = isSmall ? `the ${this.#heapMiB} MB that this node's --memory allows` : `${this.#heapMiB} MB`;
+    // V8 ends a process with one of these when its heap is full.
+    this.#end(why === "SIGABRT" || why === "SIGTRAP" ? this.#tooLarge(heap) : GIVEN_UP);
+  }
+
+  #tooLarge(limit: string): Outcome<never> {
+    const advice = "write a whole value instead, with the context of a read";
+    return fail("too-large", `the ${this.#running?.computation.name} needs more than ${limit} for this key; ${advice}`);
+  }
+
+  /** Ends the process, and its task with this outcome. */
+  #end(outcome: Outcome<never>): void {
+    if (this.#child?.pid !== undefined) this.#child.kill("SIGKILL");
+    this.#child = undefined;
+    this.#isReady = false;
+    this.#residentBytes = 0;
+    this.#finish(outcome);
+  }
+
+  #finish(outcome: Outcome<unknown>): void {
+    this.#cancelTimer();
+    if (this.#running !== undefined) answer(this.#running, outcome);
+    this.#running = undefined;
+    this.#next();
+  }
+
+  #after(ms: number, then: () => void): void {
+    this.#cancelTimer();
+    this.#cancelTimer = this.options.clock.after(ms, then);
+  }
+}
+
+function answer(task: Task, outcome: Outcome<unknown>): void {
+  const { done } = task;
+  task.done = undefined;
+  if (done !== undefined) setImmediate(done, outcome);
+}

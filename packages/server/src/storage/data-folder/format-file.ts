@@ -1,0 +1,170 @@
+/** The file `FORMAT` of a data folder, which names the format of all other files. See docs/formats/data-folder.md. */
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { link, open, readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { z } from "zod";
+import { version } from "../../base/version.js";
+import { deniedBy } from "./denied.js";
+import { DataFolderError } from "./errors.js";
+import { keepOwner } from "./owner.js";
+import { PRIVATE_FILE } from "./private.js";
+import { syncFolder } from "./sync-folder.js";
+
+export const FORMAT_FILE = "FORMAT";
+const TEMPORARY = `${FORMAT_FILE}.tmp`;
+
+/** Whether this is a temporary file of a process that was killed while it created FORMAT. */
+export function isFormatLeftover(name: string): boolean {
+  return name.startsWith(TEMPORARY);
+}
+
+/** The format that this version reads and writes. */
+export const FORMAT = 7;
+export const FORMAT_OF_RELEASE_02 = 4;
+export const FORMAT_OF_RELEASE_03 = 5;
+/** The format of the first release. Folders from this one on are migrated. */
+const OLDEST = 2;
+
+/** Whether the records of a folder must be converted. Formats 4 to 7 only add to format 3. */
+export function needsConversion(format: number): boolean {
+  return format === OLDEST;
+}
+
+/** Added to the format of a folder while it is migrated, so that earlier releases refuse it and ask for a newer one. */
+const MIGRATING = 1_000;
+
+const formatNumber = z
+  .int()
+  .min(1)
+  .transform((format) => (format >= MIGRATING + OLDEST && format < MIGRATING + FORMAT ? format - MIGRATING : format));
+const anyFormat = z.object({ format: formatNumber, createdBy: z.string() });
+const thisFormat = anyFormat.extend({ engine: z.string() });
+
+export interface Format {
+  /** For a folder whose migration has begun, the format from which it is migrated. */
+  readonly format: number;
+  readonly engine: string;
+  /** Name and version of the program that created the folder. */
+  readonly createdBy: string;
+}
+
+/**
+ * Returns undefined if the file does not exist. Throws a {@link DataFolderError} if it is damaged, or if its format is
+ * older or newer than this version can read.
+ */
+export async function readFormat(folder: string): Promise<Format | undefined> {
+  let text: string;
+  try {
+    text = await readFile(join(folder, FORMAT_FILE), "utf8");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw deniedBy(error, folder) ?? error;
+  }
+  const json = parseJson(text);
+  // Only the version is checked first, because a newer format may have changed all other fields.
+  const any = anyFormat.safeParse(json);
+  if (any.success && any.data.format > FORMAT) {
+    const { format, createdBy } = any.data;
+    throw new DataFolderError(
+      `${folder} has format ${format}, made by ${oneLine(createdBy)}; this Kvorum reads up to ${FORMAT}: start a newer one on it`,
+    );
+  }
+  if (any.success && any.data.format < OLDEST) {
+    const { format, createdBy } = any.data;
+    throw new DataFolderError(
+      `${folder} has format ${format}, made by ${oneLine(createdBy)}; this Kvorum reads formats ${OLDEST} to ` +
+        `${FORMAT}: export its keys with the older one, and import them into a new directory`,
+    );
+  }
+  const read = thisFormat.safeParse(json);
+  if (!read.success) throw formatLost(folder, "damaged");
+  return read.data;
+}
+
+/** The storage engine whose files are in the folder. */
+function engineIn(folder: string): string | undefined {
+  if (existsSync(join(folder, "lmdb", "data.mdb"))) return "lmdb";
+  return ["MANIFEST", "LOCK"].some((name) => existsSync(join(folder, "log", name))) ? "log" : undefined;
+}
+
+/** For a folder without FORMAT: the error to give if it contains a store, whose data a new FORMAT makes usable again. */
+export function missingFormat(folder: string): DataFolderError | undefined {
+  return engineIn(folder) === undefined ? undefined : formatLost(folder, "missing");
+}
+
+/** The node does not write the file itself: only the operator knows which release has used the folder last. */
+function formatLost(folder: string, how: "damaged" | "missing"): DataFolderError {
+  const text = JSON.stringify({ format: FORMAT, engine: engineIn(folder) ?? "log", createdBy: `kvorum ${version}` });
+  return new DataFolderError(
+    `${join(folder, FORMAT_FILE)} is ${how}; keep the directory, since the file holds no data. If this release has ` +
+      `used the directory last, write ${text} into the file. Otherwise copy it from a directory or backup of the ` +
+      "release that has",
+  );
+}
+
+/**
+ * Creates the file in one step, so that it is never incomplete. An existing file is not replaced, because the folder's
+ * lock is on that file (lock.ts).
+ */
+export async function createFormat(folder: string, format: Omit<Format, "format">): Promise<void> {
+  const temporary = join(folder, `${TEMPORARY}-${randomBytes(8).toString("hex")}`);
+  const file = await open(temporary, "wx", PRIVATE_FILE.mode);
+  try {
+    keepOwner(temporary);
+    await file.writeFile(`${JSON.stringify({ format: FORMAT, ...format })}\n`);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  try {
+    await link(temporary, join(folder, FORMAT_FILE));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  } finally {
+    await rm(temporary, { force: true });
+  }
+  await syncFolder(folder);
+}
+
+export async function markMigrating(folder: string, from: number): Promise<void> {
+  await rewriteFormat(folder, MIGRATING + from, `kvorum ${version}, still migrating`);
+}
+
+export async function markMigrated(folder: string): Promise<void> {
+  await rewriteFormat(folder, FORMAT, `kvorum ${version}`);
+}
+
+/**
+ * Changes the file in place, because the lock is on it. Each step leaves valid JSON, also after a power cut: the length
+ * only changes by white space at the end, and the text is written at once, within one sector of the disk.
+ */
+async function rewriteFormat(folder: string, format: number, createdBy: string): Promise<void> {
+  const text = `${JSON.stringify({ format, engine: (await readFormat(folder))?.engine, createdBy })}\n`;
+  const file = await open(join(folder, FORMAT_FILE), "r+");
+  try {
+    const { size } = await file.stat();
+    if (size < text.length) {
+      await file.write(" ".repeat(text.length - size), size);
+      await file.sync();
+    }
+    await file.write(text.padEnd(size), 0);
+    await file.sync();
+    await file.truncate(text.length);
+  } finally {
+    await file.close();
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Makes text from a file, which may contain anything, short and printable. */
+function oneLine(text: string): string {
+  return text.replaceAll(/[^\x20-\x7e]/g, "?").slice(0, 40);
+}

@@ -1,0 +1,88 @@
+/**
+ * Replaces each record of format 2 by its converted form, through the storage port. The storage makes each batch atomic,
+ * and a converted record is recognised, so a run may end at any point and the next one does the rest.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  Format2Records,
+  HASH_MAX,
+  type Primitives,
+  type RecordWrite,
+  type Scanned,
+  type StorageError,
+  type StoredRecord,
+} from "@kvorum/core";
+import type { OpenedStorage } from "../open-storage.js";
+
+export interface Conversion {
+  /** The records that this run has converted. */
+  readonly records: number;
+  readonly unreadable: number;
+  /** Why the run ended early. */
+  readonly error: StorageError | undefined;
+}
+
+export interface ConvertOptions {
+  readonly onProgress: (records: number, share: number) => void;
+  readonly batchBytes?: number;
+}
+
+/** Large enough that flushes cost little, small enough for a disk that is nearly full. */
+const BATCH_BYTES = 512 * 1024;
+const FULL_PAUSE_MS = 100;
+/** A disk counts as full after this many attempts between which the log has not merged anything. */
+const FULL_ATTEMPTS = 20;
+
+export async function convertRecords(
+  opened: OpenedStorage,
+  primitives: Primitives,
+  { onProgress, batchBytes = BATCH_BYTES }: ConvertOptions,
+): Promise<Conversion> {
+  const { storage } = opened;
+  const old = await new Promise<Format2Records>((done) => Format2Records.load(primitives, storage, done));
+  let [records, unreadable] = [0, 0];
+  let batch: RecordWrite[] = [];
+  let bytes = 0;
+  let fromHash = 0n;
+  const visit = (record: StoredRecord): boolean => {
+    // A scan that is interrupted goes on at this hash, which another key may share.
+    fromHash = record.hash;
+    const write = old.convert(record);
+    if (write === undefined) return true;
+    batch.push(write);
+    bytes += record.key.length + record.value.length;
+    return bytes < batchBytes;
+  };
+  for (let partition = 0; partition < old.partitions;) {
+    const { damaged } = await new Promise<Scanned>((done) => storage.scan(partition, fromHash, HASH_MAX, visit, done));
+    unreadable += damaged;
+    const isFull = bytes >= batchBytes;
+    if (!isFull) [partition, fromHash] = [partition + 1, 0n];
+    if (batch.length > 0 && (isFull || partition === old.partitions)) {
+      const error = await written(opened, batch);
+      if (error !== undefined) return { records, unreadable, error };
+      records += batch.length;
+      [batch, bytes] = [[], 0];
+    }
+    onProgress(records, partition / old.partitions);
+  }
+  return { records, unreadable, error: undefined };
+}
+
+/** On a disk with little space, this waits for the log to merge away the records that were replaced. */
+async function written(
+  { storage, stats }: OpenedStorage,
+  records: readonly RecordWrite[],
+): Promise<StorageError | undefined> {
+  // These records replace others, so they may use the reserve as deletes do.
+  const batch = { records, reserve: "tombstone" } as const;
+  let diskBytes = stats?.().diskBytes;
+  for (let attempts = 1; ; attempts++) {
+    const error = await new Promise<StorageError | undefined>((done) => storage.apply(batch, done));
+    if (error !== "full" || stats === undefined || attempts === FULL_ATTEMPTS) return error;
+    await sleep(FULL_PAUSE_MS);
+    const now = stats().diskBytes;
+    // Only a new low counts as progress: a merge that fails for lack of space changes the size, too.
+    if (now < (diskBytes as number)) [diskBytes, attempts] = [now, 0];
+  }
+}

@@ -1,0 +1,87 @@
+/** Brings a data folder of an earlier release to today's format, in place (decision 60). */
+import { createPrimitives } from "@kvorum/client/internal";
+import { sharedExpiryMeta, type Log, type Primitives } from "@kvorum/core";
+import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
+import { DataFolderError } from "../data-folder/errors.js";
+import {
+  FORMAT,
+  FORMAT_OF_RELEASE_03,
+  markMigrated,
+  markMigrating,
+  needsConversion,
+} from "../data-folder/format-file.js";
+import { loadEngine, type OpenedStorage, type OpenStorage } from "../open-storage.js";
+import { convertRecords } from "./convert-records.js";
+import { refuseFormat2Holder, removeFormat2Locks } from "../data-folder/format-2-lock.js";
+
+const PROGRESS_MS = 2_000;
+
+const problems = {
+  full: "the disk has no space left. Nothing is lost: make some space and start again, and the migration continues",
+  failed: "the disk failed. See the system's log, then start again, and the migration continues",
+} as const;
+
+/** Opens the storage of a folder, and migrates it first if it has an earlier format. */
+export async function openMigrated(
+  folder: DataFolder,
+  openStorage: OpenStorage,
+  primitives: Primitives,
+  log: Log,
+): Promise<OpenedStorage> {
+  const { path, storagePath, format } = folder;
+  if (format === FORMAT) return await openStorage(storagePath, primitives, log);
+  const isConverted = needsConversion(format);
+  if (isConverted) log("info", "migrating the data directory", { folder: path, from: format, to: FORMAT });
+  // Before anything is written, because the earlier release would take states of a new format for damage.
+  await markMigrating(path, format);
+  // The first release takes its lock and then reads FORMAT. So it has the lock by now, or it will refuse the folder.
+  if (isConverted) await refuseFormat2Holder(path);
+  const opened = await openStorage(storagePath, primitives, log);
+  try {
+    const isNoted = await noteUpgrade(opened, format, primitives);
+    const isWhole = !isConverted || (await convert(folder, opened, primitives, log));
+    // Otherwise the next start tries again. A node must also start on a full disk.
+    if (isNoted && isWhole) await markMigrated(path);
+    return opened;
+  } catch (error) {
+    await new Promise<void>((done) => opened.storage.close(done));
+    throw error;
+  }
+}
+
+/** Migrates an existing folder of the log engine on which no node runs. */
+export async function migrateFolder(data: string, log: Log): Promise<void> {
+  const folder = await openDataFolder(data, { engine: "log", createdBy: "" });
+  try {
+    if (folder.format === FORMAT) return;
+    const { storage } = await openMigrated(folder, await loadEngine("log"), await createPrimitives(), log);
+    await new Promise<void>((done) => storage.close(done));
+  } finally {
+    await folder.release();
+  }
+}
+
+/** Up to release 0.3 each edit of a value expired by itself, and those that have ended by now must stay so (I1168). */
+function noteUpgrade({ storage }: OpenedStorage, format: number, primitives: Primitives): Promise<boolean> {
+  const meta = [sharedExpiryMeta(primitives, format <= FORMAT_OF_RELEASE_03 ? Date.now() : 0)];
+  return new Promise((done) => storage.apply({ meta }, (error) => done(error === undefined)));
+}
+
+/** Returns whether all records are converted. */
+async function convert(folder: DataFolder, opened: OpenedStorage, primitives: Primitives, log: Log): Promise<boolean> {
+  const { path, storagePath } = folder;
+  const beganMs = performance.now();
+  let shownMs = beganMs;
+  const onProgress = (records: number, share: number): void => {
+    if (performance.now() - shownMs < PROGRESS_MS) return;
+    shownMs = performance.now();
+    log("info", "migrating the data directory", { percent: Math.floor(share * 100), records });
+  };
+  const { records, unreadable, error } = await convertRecords(opened, primitives, { onProgress });
+  if (error !== undefined) throw new DataFolderError(`${path} is not completely migrated: ${problems[error]}`);
+  for (const each of [path, storagePath]) await removeFormat2Locks(each);
+  // A record that could not be read this time may be readable at the next start, and must then be converted.
+  if (unreadable > 0) log("warn", "the data directory is migrated, except for damaged records", { records });
+  else log("info", "the data directory is migrated", { records, ms: Math.round(performance.now() - beganMs) });
+  return unreadable === 0;
+}

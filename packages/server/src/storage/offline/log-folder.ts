@@ -1,0 +1,54 @@
+/** Finds the log's files in a data folder that is not in use, for the tools that read them. */
+import { stat } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { createPrimitives } from "@kvorum/client/internal";
+import { copyOf, type CopyOf, type Primitives } from "@kvorum/core";
+import { readFacts, run } from "@kvorum/store";
+import { deniedIn } from "../data-folder/denied.js";
+import { DataFolderError } from "../data-folder/errors.js";
+import { missingFormat, readFormat } from "../data-folder/format-file.js";
+import { NodeDisk } from "../node-disk.js";
+
+export const LOG_FOLDER = "log";
+
+/**
+ * The log's folder within a data folder. Rejects if `data` is not a data folder, or belongs to another storage engine.
+ */
+export async function logFolderOf(data: string): Promise<string> {
+  const folder = resolve(data);
+  const format = await readFormat(folder);
+  if (format === undefined)
+    throw missingFormat(folder) ?? new DataFolderError(`${folder} is not a Kvorum data directory`);
+  if (format.engine !== LOG_FOLDER) {
+    throw new DataFolderError(
+      `${folder} was created for the storage engine "${format.engine}"; this works only with the engine "log"`,
+    );
+  }
+  return join(folder, LOG_FOLDER);
+}
+
+export async function refuseExisting(path: string): Promise<void> {
+  const exists = await stat(path).then(
+    () => true,
+    () => false,
+  );
+  if (exists) throw new DataFolderError(`${path} already exists: name a new directory`);
+}
+
+/** The name and cluster of the member that the folder belongs to. Only reads, and rejects if this process may not. */
+export async function ownerOf(logFolder: string, primitives: Primitives): Promise<CopyOf | undefined> {
+  const facts = await factsOf(logFolder, primitives);
+  const owner = facts === "failed" ? undefined : copyOf(primitives, facts.get("identity"));
+  const denied = owner === undefined ? await deniedIn(logFolder, "r") : undefined;
+  if (denied !== undefined) throw denied;
+  return owner;
+}
+
+export function factsOf(
+  logFolder: string,
+  primitives: Primitives,
+): Promise<ReadonlyMap<string, Uint8Array | undefined> | "failed"> {
+  return new Promise((done) => run(readFacts(new NodeDisk(logFolder, undefined, "r"), primitives), done));
+}
+
+export { createPrimitives };

@@ -1,0 +1,49 @@
+/** `kvorum reinstate`: allows a node to start again on a data folder that was refused as a copy. All data is kept. */
+import { resolve } from "node:path";
+import { systemClock } from "@kvorum/client/internal";
+import { adviceForDamage, reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
+import { engines } from "../../config/engine.js";
+import { openDataFolder } from "../data-folder/data-folder.js";
+import { DataFolderError } from "../data-folder/errors.js";
+import { readFormat } from "../data-folder/format-file.js";
+import { openMigrated } from "../migration/migrate-folder.js";
+import { quoted } from "@kvorum/core/checks";
+import { loadEngine } from "../open-storage.js";
+import { version } from "../../base/version.js";
+import { createPrimitives } from "./log-folder.js";
+
+const problems = {
+  unreadable: `its identity or boot record is damaged; ${adviceForDamage()}`,
+  full: "its disk has no space",
+  failed: "its disk failed; see the system's log",
+} as const satisfies Record<StorageError | "unreadable", string>;
+
+/** The command to reinstate a folder, for the message with which the folder is refused. */
+export function reinstateCommand(data: string): string {
+  return `kvorum reinstate --data ${quoted(resolve(data))}`;
+}
+
+/**
+ * Returns `fine` if the folder was not refused. Rejects with a {@link DataFolderError} if a node uses the folder, or if
+ * the folder does not say which member it belongs to.
+ */
+export async function reinstateFolder(data: string, log: Log = () => {}): Promise<Reinstated | "fine"> {
+  const path = resolve(data);
+  const format = await readFormat(path);
+  const engine = engines.find((each) => each === format?.engine);
+  if (engine === undefined) throw new DataFolderError(`${path} is not a Kvorum data directory`);
+  const openStorage = await loadEngine(engine);
+  const folder = await openDataFolder(path, { engine, createdBy: `kvorum ${version}` });
+  try {
+    const primitives = await createPrimitives();
+    const { storage } = await openMigrated(folder, openStorage, primitives, log);
+    const result = await new Promise<Reinstated | StorageError | "fine" | "unreadable">((done) =>
+      reinstate(primitives, storage, systemClock.wallMs(), done),
+    );
+    await new Promise<void>((done) => storage.close(done));
+    if (typeof result === "object" || result === "fine") return result;
+    throw new DataFolderError(`${path} stays as it was: ${problems[result]}`);
+  } finally {
+    await folder.release();
+  }
+}

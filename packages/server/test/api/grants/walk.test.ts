@@ -1,0 +1,121 @@
+// tier: more
+/**
+ * One user's grant against every route and every message of clients (I1021). The requests are derived from the tables of
+ * both, so a new route or message is tried without a change here.
+ */
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { signGrant } from "kvorum";
+import { descriptors, type Message } from "../../../../core/src/wire/messages.js";
+import { routes } from "../../../src/api/rest/rest-api.js";
+import { greet, messagesOf, shown } from "./client-messages.js";
+import { requestsFor } from "./http-requests.js";
+import { CLOSED, openUsers, OTHER, reveals, type Users } from "./users.js";
+
+let users: Users;
+let before: unknown;
+beforeAll(async () => {
+  users = await openUsers();
+  before = await users.ofOthers();
+}, 120_000);
+afterAll(() => users.close());
+
+/** All else that needs a right is refused, unless it names a key of the grant. */
+const SETTINGS = ["GET /v1/buckets/:bucket", "GET /v1/indexes/:bucket", "client-bucket"];
+/** These must serve ada, which also shows that the derived requests are valid. */
+const SERVED = [
+  ...SETTINGS,
+  ...["GET", "PUT", "PATCH", "DELETE"].map((method) => `${method} /v1/kv/:bucket/:key`),
+  ...["GET /v1/kv/:bucket", "GET /v1/ranges/:bucket/:key", "GET /v1/indexes/:bucket/:index", "GET /v1/watch/:bucket"],
+  ...["GET /v1/kv/:bucket/:key/history", "GET /v1/conflicts/:bucket/:key", "POST /v1/batch", "POST /v1/transactions"],
+  ...["get", "put", "client-puts", "transact", "client-list", "client-states", "client-entries", "client-range"],
+  ...["client-find", "client-watch", "ring", "ping"],
+];
+
+interface Result {
+  readonly request: string;
+  readonly answer: string;
+  readonly status: "served" | "refused" | "failed";
+}
+
+async function judge(name: string, needs: unknown, results: readonly Result[]): Promise<void> {
+  const was = before;
+  // So that only the test fails whose requests have changed something.
+  before = await users.ofOthers();
+  expect(before).toEqual(was);
+  expect(results.filter(({ answer }) => reveals(answer)).slice(0, 3)).toEqual([]);
+  if (SERVED.includes(name)) expect(results.map(({ status }) => status)).toContain("served");
+  // These check the operations in their body, if they have any.
+  if (needs === "nothing" || needs === "credential") return;
+  // A filtered list would be empty, and so is the first page of a watch.
+  const mayPass = ({ request }: Result): boolean =>
+    SETTINGS.includes(name) ? !request.includes(CLOSED) : /ada(?!m)/.test(request);
+  expect(results.filter((result) => result.status !== "refused" && !mayPass(result)).slice(0, 3)).toEqual([]);
+}
+
+test.each(routes.map((route) => [`${route.method} ${route.path}`, route] as const))(
+  "I1021: %s shows, changes and names no key of another user",
+  async (name, route) => {
+    const results: Result[] = [];
+    for (const { url, contentType = "application/json", body } of requestsFor(route)) {
+      const response = await users.send(users.grant, route.method, url, body, { "content-type": contentType });
+      const isStream = response.headers.get("content-type")?.startsWith("text/event-stream") === true;
+      const answer =
+        JSON.stringify([...response.headers]) + (await (isStream ? response.body?.cancel() : response.text()));
+      const status = response.status === 403 ? "refused" : response.status < 400 ? "served" : "failed";
+      results.push({ request: `${url} ${body}`, answer, status });
+    }
+    await judge(name, route.needs, results);
+  },
+);
+
+const ofClients = Object.entries(descriptors).filter(([, { needs }]) => needs !== undefined);
+
+test.each(ofClients)(
+  "I1021: the message %s shows, changes and names no key of another user",
+  async (kind, { needs }) => {
+    const client = await greet(users.node.address as string, users.grant);
+    onTestFinished(client.close);
+    const results: Result[] = [];
+    for (const message of messagesOf(kind as Message["kind"])) {
+      const answer = await client.ask(message);
+      const status = answer.kind !== "failed" ? "served" : answer.failure.code === "forbidden" ? "refused" : "failed";
+      results.push({ request: shown(message), answer: shown(answer), status });
+    }
+    await judge(kind, needs, results);
+  },
+);
+
+test("I1022: another user's cursor or context opens nothing", async () => {
+  const { asAdmin, send, grant } = users;
+  const { cursor: ofKeys } = await asAdmin("GET", `/v1/kv/plain?prefix=${OTHER}%2F&limit=1`);
+  // So the walk would notice a name in a cursor.
+  expect(reveals(ofKeys)).toBe(true);
+  const lists = ["/v1/kv/plain?prefix=USER%2F", "/v1/ranges/ordered/USER?", "/v1/indexes/ordered/own?key=USER"];
+  await asAdmin("PUT", `/v1/kv/ordered/${OTHER}?sort=z`, { n: 5, text: "SECRET" });
+  for (const list of lists) {
+    const { cursor } = await asAdmin("GET", `${list.replace("USER", OTHER)}&limit=1`);
+    const response = await send(grant, "GET", `${list.replace("USER", "ada")}&cursor=${cursor}`);
+    expect([list, response.status, reveals(await response.text())]).toEqual([list, 400, false]);
+  }
+  const [{ context }] = (await asAdmin("GET", `/v1/kv/plain?prefix=${OTHER}%2F&values=true`)).entries;
+  const written = await send(grant, "PUT", "/v1/kv/plain/ada", "{}", { "kvorum-context": context });
+  expect([written.status, reveals(await written.text())]).toEqual([400, false]);
+});
+
+test("I1023: a grant for whole buckets lists their conflicts, and reaches no tables, traces or members", async () => {
+  const allow = ["plain", "ordered"].map((bucket) => ({
+    bucket,
+    prefix: "",
+    rights: ["read", "list", "write"] as const,
+  }));
+  const grant = await signGrant(users.grantKey, { user: "eve", ttl: 900, allow });
+  const statusOf = async (method: string, path: string) => [path, (await users.send(grant, method, path)).status];
+  for (const path of ["/v1/conflicts?bucket=plain", "/v1/kv/plain", "/v1/indexes/ordered/all"])
+    expect(await statusOf("GET", path)).toEqual([path, 200]);
+  const refused = [
+    ...["/v1/conflicts", `/v1/conflicts?bucket=${CLOSED}`, "/v1/buckets", "/v1/resolutions"],
+    ...["/v1/kv/plain/ada?explain=true", "/v1/kv/plain/ada/explain", "/v1/indexes/ordered?progress=true"],
+  ].map((path) => ({ method: "GET", path }));
+  for (const { method, path } of [...refused, ...routes.filter((route) => route.path.startsWith("/v1/tables/"))])
+    expect(await statusOf(method, path.replace(":name", "plain"))).toEqual([expect.anything(), 403]);
+});

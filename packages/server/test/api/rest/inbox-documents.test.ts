@@ -1,0 +1,97 @@
+/** The inbox on documents: what it shows of them, and decisions while programs go on writing (I641). */
+import { answersOf, choiceOfPicks, labelled, nameOfRow, isQuestion, rowsOf, writeBack } from "@kvorum/core/checks";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { memoryNode } from "../../../../client/src/testing/memory-node.js";
+import { conflict } from "../../../src/api/rest/conflicts/schemas.js";
+import { openDoor, type Harness } from "./harness.js";
+
+let door: Harness;
+let close: () => Promise<void>;
+beforeAll(async () => {
+  const { node, primitives, close: stop } = await memoryNode();
+  [door, close] = [await openDoor({}, 0, { node, primitives }), stop];
+});
+afterAll(async () => {
+  await door.door.close();
+  await close();
+});
+
+const headers = { "content-type": "application/json" };
+const post = async (path: string, body: object) =>
+  JSON.parse((await door.ask("POST", `/v1/${path}`, { headers, body: JSON.stringify(body) })).body.toString());
+const show = async (key: string) =>
+  JSON.parse((await door.ask("GET", `/v1/conflicts/b/${key}?reading=true`)).body.toString());
+const questionsOf = async (key: string) => rowsOf((await show(key)).merge.root).filter(({ part }) => isQuestion(part));
+const valueOf = async (key: string) => JSON.parse((await show(key)).reading.value);
+
+async function race(key: string, base: object, ...changes: object[]): Promise<void> {
+  const put = (value: object, more = {}) =>
+    door.ask("PUT", `/v1/kv/b/${key}`, { headers: { ...headers, ...more }, body: JSON.stringify(value) });
+  const context = (await put(base)).headers["kvorum-context"];
+  for (const change of changes) await put({ ...base, ...change }, { "kvorum-context": context });
+}
+
+async function edit(key: string, change: object, shown?: Awaited<ReturnType<typeof show>>) {
+  const { context, state, reading } = shown ?? (await show(key));
+  const value = JSON.stringify({ ...JSON.parse(reading.value), ...change });
+  return await post(`conflicts/b/${key}/resolve`, { context, state, value, document: true });
+}
+
+test.each([0, 1])("the answers of version %i hold, and so do all writes before and since", async (version) => {
+  const key = `busy${version}`;
+  await race(key, { title: "old", n: 0, long: "x".repeat(9_000) }, { title: "a" }, { title: "b" });
+  await edit(key, { before: true });
+  const shown = await show(key);
+  expect(conflict.strict().parse(shown)).toMatchObject({ carried: true, reading: { questions: 1 } });
+  const written = {};
+  for (let n = 1; n <= 20; n++) await edit(key, Object.assign(written, { n, [`field${n}`]: n }));
+  const { merge, siblings, context, state } = shown;
+  const result = writeBack(siblings, choiceOfPicks(merge, answersOf(merge, version), siblings)!);
+  expect(await post(`conflicts/b/${key}/resolve`, { context, state, ...result })).toMatchObject({ questions: 0 });
+  expect(await valueOf(key)).toMatchObject({ ...written, before: true, title: "ab"[version] });
+  expect(await edit(key, { n: 0 })).toMatchObject({ siblings: 1 });
+});
+
+test("a merge of versions that were replaced holds too, and a state must belong to its context", async () => {
+  await race("late", { title: "old" }, { title: "a" }, { title: "b" });
+  const { context, state } = await show("late");
+  await edit("late", { n: 1 });
+  const decide = (sent: string) => post("conflicts/b/late/resolve", { context, state: sent, merge: "prefer-newest" });
+  for (const wrong of ["", "no state", state.slice(0, 40), (await show("late")).state])
+    expect(await decide(wrong)).toMatchObject({ status: 400 });
+  expect(await decide(state)).toMatchObject({ questions: 0 });
+  expect(await valueOf("late")).toEqual({ title: "b", n: 1 });
+});
+
+test("an edit leaves other questions open, and can be undone unless another write stands beside it", async () => {
+  await race("edited", { x: 0, y: 0 }, { x: 1, y: 1, z: 1 }, { x: 2, y: 2 });
+  const { previews } = await post("buckets/b/previews", { keys: ["edited"] });
+  expect(previews).toMatchObject([{ questions: 2, merged: { text: '{"x":2,"y":2,"z":1}' } }]);
+  const undo = ({ resolution }) => post("conflicts/b/edited/undo", { resolution: resolution.id });
+  const edited = await edit("edited", { x: 3 });
+  expect(edited).toMatchObject({ questions: 1, newer: 0 });
+  expect(await undo(edited)).toEqual({ siblings: 2 });
+  const shown = await show("edited");
+  await edit("edited", { other: true });
+  expect(await undo(await edit("edited", { mine: true }, shown))).toMatchObject({ status: 409 });
+  expect(await valueOf("edited")).toMatchObject({ other: true, mine: true, x: 2, y: 2 });
+});
+
+test("elements are named by title, name or text, and timestamps offer a rule", async () => {
+  const list = (n: number) => [
+    { id: "1a", title: "Milk\n\u202e<b>", updatedAt: n },
+    { id: "2b", title: " ", name: "Tea", seats: n },
+    { id: "3c", text: "Tea", format: `v${n}` },
+  ];
+  const turned = (n: number) => ({ todos: [...list(n).slice(n), ...list(n).slice(0, n)] });
+  await race("named", turned(0), turned(1), turned(2));
+  const rows = await questionsOf("named");
+  expect(Object.fromEntries(rows.map((row) => [nameOfRow(row), row.part.rulePath]))).toStrictEqual({
+    "todos › Milk <b> › updatedAt": "/todos/*/updatedAt",
+    "todos › Tea › format": undefined,
+    "todos › Tea (2) › seats": undefined,
+    "todos › order": undefined,
+  });
+  const { part } = rows.at(-1)!;
+  expect(labelled(part, part.values[1])).toBe('["Tea","Milk <b>","Tea (2)"]');
+});
