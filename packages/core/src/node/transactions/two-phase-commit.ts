@@ -4,16 +4,18 @@
  */
 import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
 import { AT_RECORD } from "../../base/names.js";
+import { all, first, run, sleep, waitFor, type Task } from "../../base/task.js";
 import type { Ballot } from "../../consensus/ballot.js";
-import type { RegisterFunction } from "../../consensus/operation.js";
+import type { Answer, RegisterFunction } from "../../consensus/operation.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
 import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transactions/key-functions.js";
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
-import { eachOf } from "./each-of.js";
 import { CONFLICT, type Turn } from "../requests/key-lines.js";
 import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
+import type { Stepped } from "./records.js";
 
 /** What a transaction does at one key. `function` comes from `claiming`. */
 export interface KeyStep<Argument> {
@@ -74,6 +76,22 @@ const FORGOTTEN = fail(
   "the transaction's record has expired; read its keys to see whether it took effect",
 ).failure;
 
+const RECORD = "the transaction's record";
+
+/** How an attempt ends: with the client's answer, or so that another attempt must follow. */
+type Ending = Outcome<Uint8Array> | "again";
+
+/** What the steps of one attempt have given so far, by their index. */
+interface Claims {
+  readonly outcomes: StepOutcome[];
+  readonly ballots: Ballot[];
+  resultBytes: number;
+  /** A step's function has refused, or the results are too large. */
+  isRefused: boolean;
+  /** The first failure that decides nothing. */
+  failure: Failure | undefined;
+}
+
 export class TwoPhaseCommit<Argument> {
   /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
   #mayCommit: boolean;
@@ -93,240 +111,270 @@ export class TwoPhaseCommit<Argument> {
   begin(): void {
     const { name, isReservation, isUrgent = false, steps, queued = steps } = this.plan;
     const wish = { ids: queued.map(({ id }) => id), name, isReservation, isUrgent };
-    const skipLine = this.intents.lines.join(wish, this.deadlineAtMs, (turn) => {
-      if (!turn.ok) return isReservation ? this.#fail(turn.failure) : this.#endWithoutTurn(turn.failure);
-      this.#turn = turn.value;
-      this.#attempt();
-    });
-    if (skipLine !== undefined && !isReservation) this.#hasBegun((begun) => begun.ok && begun.value && skipLine());
+    const skipLine = this.intents.lines.join(wish, this.deadlineAtMs, (turn) => run(this.#run(turn), this.done));
+    if (skipLine !== undefined && !isReservation)
+      run(this.#hasBegun(), (begun) => begun.ok && begun.value && skipLine());
   }
 
-  #endWithoutTurn(failure: Failure): void {
-    this.#hasBegun((begun) => {
+  *#run(turn: Outcome<Turn>): Task<Outcome<Uint8Array>> {
+    if (turn.ok) this.#turn = turn.value;
+    else if (this.plan.isReservation) return this.#fail(turn.failure);
+    else {
+      // It has got no turn. But if another request has begun it, that may commit, so this one must find the answer.
+      const begun = yield* this.#hasBegun();
       if (!begun.ok) return this.#failAtRecord(begun.failure);
-      if (begun.value) return this.#attempt();
-      this.#mayCommit = false;
-      this.#fail(failure);
-    });
+      if (!begun.value) {
+        this.#mayCommit = false;
+        return this.#fail(turn.failure);
+      }
+    }
+    for (;;) {
+      const ending = yield* this.#attempt();
+      if (ending !== "again") return ending;
+    }
+  }
+
+  *#attempt(): Task<Ending> {
+    const { plan } = this;
+    // The record comes first, so that a request which meets an intent can ask it, and abort the attempt there.
+    const begun = yield* this.#beginAtRecord();
+    if (!begun.ok) return this.#failAtRecord(begun.failure);
+    const record = begun.value.record as TransactionRecord;
+    // An earlier request with this name may have left the record. Its decision stands, unless all that it wrote is gone.
+    const { version, isChanged } = begun.value;
+    const deleted = plan.deletedAtMs?.filter((atMs) => atMs > record.begunAtMs).length ?? 0;
+    if (version !== undefined && record.state !== "pending" && deleted > 0)
+      return deleted === plan.deletedAtMs?.length ? yield* this.#forget(record, version) : this.#end(PARTLY_DELETED);
+    if (record.request !== plan.request) return this.#end(MISMATCH);
+    if (record.state !== "pending") return yield* this.#answer(record);
+    this.#mayCommit = !isChanged;
+
+    // Phase one: each key checks its step and stores an intent, which keeps other writes away until the decision.
+    const claims = yield* this.#claimAll(record);
+    const { outcomes, ballots, isRefused } = claims;
+    const failure = claims.failure ?? plan.obstacle?.();
+    if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
+
+    // Phase two: one write to the record decides for all keys at once.
+    const { answer, commits } = plan.answerOf(outcomes);
+    if (isRefused || !commits) return yield* this.#refuse(record, outcomes, answer);
+    if (plan.isReservation) return yield* this.#keep(record, answer);
+    return yield* this.#commit(record, { state: "committed", intents: ballots, answer });
+  }
+
+  // ── The record ──
+
+  #readRecord(): Task<Outcome<TransactionRecord | undefined>> {
+    return waitFor(RECORD, (done) => this.intents.records.read(this.plan.name, this.deadlineAtMs, done));
   }
 
   /** Whether another request has begun an attempt that is pending or answered. */
-  #hasBegun(done: Reply<boolean>): void {
-    this.intents.records.read(this.plan.name, this.deadlineAtMs, (read) =>
-      done(read.ok ? ok(read.value !== undefined && read.value.state !== "aborted") : read),
-    );
+  *#hasBegun(): Task<Outcome<boolean>> {
+    const read = yield* this.#readRecord();
+    return read.ok ? ok(read.value !== undefined && read.value.state !== "aborted") : read;
   }
 
-  #attempt(): void {
-    const { name, request, steps, beginMs = Infinity, deletedAtMs = [] } = this.plan;
+  #beginAtRecord(): Task<Outcome<Stepped>> {
+    const { name, request, steps, beginMs = Infinity } = this.plan;
     const proposal = { request, keys: steps.map(({ id }) => id) };
     const untilMs = Math.min(this.deadlineAtMs, this.intents.environment.clock.monotonicMs() + beginMs);
-    this.intents.records.begin(name, proposal, untilMs, (outcome) => {
-      if (!outcome.ok) return this.#failAtRecord(outcome.failure);
-      const record = outcome.value.record as TransactionRecord;
-      const { version } = outcome.value;
-      const deleted = deletedAtMs.filter((atMs) => atMs > record.begunAtMs).length;
-      if (version !== undefined && record.state !== "pending" && deleted > 0)
-        return deleted < deletedAtMs.length ? this.#end(PARTLY_DELETED) : this.#beginAnew(record, version);
-      if (record.request !== request) return this.#end(MISMATCH);
-      if (record.state !== "pending") return this.#answer(record);
-      this.#mayCommit = !outcome.value.isChanged;
-      this.#claimAll(record);
-    });
+    return waitFor(RECORD, (done) => this.intents.records.begin(name, proposal, untilMs, done));
   }
 
   /** All that the record's transaction has written went with its buckets, and so did its idempotency key (I1145). */
-  #beginAnew(record: TransactionRecord, version: Ballot): void {
+  *#forget(record: TransactionRecord, version: Ballot): Task<Ending> {
     const { records } = this.intents;
     const { name } = this.plan;
-    if (record.keys.length > 0) return records.finish(name, record, () => this.#again(record));
-    records.forget(name, version, this.deadlineAtMs, (outcome) =>
-      outcome.ok ? this.#attempt() : this.#failAtRecord(outcome.failure),
+    if (record.keys.length > 0) {
+      yield* waitFor<boolean>("its earlier intents", (done) => records.finish(name, record, done));
+      return this.#again(record);
+    }
+    const forgotten = yield* waitFor<Outcome<unknown>>(RECORD, (done) =>
+      records.forget(name, version, this.deadlineAtMs, done),
     );
+    return forgotten.ok ? "again" : this.#failAtRecord(forgotten.failure);
   }
 
-  #claimAll(record: TransactionRecord): void {
-    const { steps, resultBytesMax } = this.plan;
+  // ── Phase one ──
+
+  /**
+   * A transaction claims its keys together. But if it has met others, it claims the least key before the others: transactions over
+   * the same keys then meet only at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
+   */
+  *#claimAll(record: TransactionRecord): Task<Claims> {
+    const { name, steps, resultBytesMax } = this.plan;
     const outcomes: StepOutcome[] = steps.map(() => undefined);
-    const ballots: Ballot[] = [];
-    let resultBytes = 0;
-    let isRefused = false;
-    let failure: Failure | undefined;
-    const isWanted = (): boolean => !isRefused && failure === undefined;
+    const claims: Claims = { outcomes, ballots: [], resultBytes: 0, isRefused: false, failure: undefined };
     const isContended = record.attempts > 1 || this.#turn?.hasWaited === true;
-    const [first] = isContended ? steps.toSorted((a, b) => compareBytes(a.id, b.id)) : [];
-    const seniority = { name: this.plan.name, firstAtMs: record.firstAtMs };
-    const waiterAt = (step: KeyStep<Argument>): Waiter => ({
-      deadlineAtMs: this.deadlineAtMs,
-      isWanted,
-      seniority: step === first ? keyless(seniority) : seniority,
-    });
-    const claim = (step: KeyStep<Argument>, index: number, ended: (goesOn: boolean) => void): void =>
-      this.#claim(record, step, waiterAt(step), this.plan.verdict, (outcome) => {
-        if (!outcome.ok) failure ??= outcome.failure;
-        else if (!outcome.value.ok) {
-          [isRefused, outcomes[index]] = [true, outcome.value];
-          resultBytes += outcome.value.failure.detail.length;
-        } else {
-          const { ballot, result } = outcome.value.value;
-          [ballots[index], outcomes[index]] = [ballot, ok(result)];
-          resultBytes += result.length;
-          isRefused ||= resultBytes > resultBytesMax;
-        }
-        // After a refusal the other steps still run, so that the answer names each condition that fails.
-        ended(resultBytes <= resultBytesMax && (isRefused || failure === undefined));
+    const [least] = isContended ? steps.toSorted((a, b) => compareBytes(a.id, b.id)) : [];
+    const seniority = { name, firstAtMs: record.firstAtMs };
+    const isWanted = (): boolean => !claims.isRefused && claims.failure === undefined;
+    const claim = (step: KeyStep<Argument>): Task<Outcome<Outcome<Claimed>>> =>
+      this.#claim(record, step, {
+        deadlineAtMs: this.deadlineAtMs,
+        isWanted,
+        seniority: step === least ? keyless(seniority) : seniority,
       });
-    beginningWith(first, steps, claim, () => {
-      failure ??= this.plan.obstacle?.();
-      if (failure !== undefined && !isRefused) return this.#giveUp(record, failure);
-      const { answer, commits } = this.plan.answerOf(outcomes);
-      const isCommit = commits && !isRefused;
-      if (!isCommit) this.#refuse(record, outcomes, answer);
-      else if (this.plan.isReservation) this.#keep(record, answer);
-      else this.#commit(record, { state: "committed", intents: ballots, answer });
-    });
+    let goesOn = true;
+    function* take(step: KeyStep<Argument>, index: number): Task {
+      if (!goesOn) return;
+      note(claims, index, yield* claim(step), resultBytesMax);
+      // After a refusal the other steps still run, so that the answer names each condition that fails.
+      goesOn &&= claims.resultBytes <= resultBytesMax && (claims.isRefused || claims.failure === undefined);
+    }
+    if (least !== undefined) yield* take(least, steps.indexOf(least));
+    const others = steps.flatMap((step, index) => (step === least ? [] : [take(step, index)]));
+    yield* all(others, limits.transactionKeysAtOnceMax);
+    return claims;
   }
 
   /** The inner outcome is that of the step's function. */
-  #claim(
-    record: TransactionRecord,
-    step: KeyStep<Argument>,
-    waiter: Waiter,
-    verdict: Verdict | undefined,
-    done: Reply<Outcome<Claimed>>,
-  ): void {
+  *#claim(record: TransactionRecord, step: KeyStep<Argument>, waiter: Waiter): Task<Outcome<Outcome<Claimed>>> {
     const { intents, deadlineAtMs } = this;
-    const { name } = this.plan;
-    const argument = { attempt: { name, begun: record.begun }, argument: step.argument, verdict };
-    intents.records.registers.run(step.id, { function: step.function, argument }, deadlineAtMs, (outcome) => {
-      if (!outcome.ok) return done(outcome);
+    const attempt = { name: this.plan.name, begun: record.begun };
+    let { verdict } = this.plan;
+    for (;;) {
+      const operation = { function: step.function, argument: { attempt, argument: step.argument, verdict } };
+      const outcome = yield* waitFor<Outcome<Answer>>("a key", (done) =>
+        intents.records.registers.run(step.id, operation, deadlineAtMs, done),
+      );
+      if (!outcome.ok) return outcome;
       const answer = outcome.value;
-      if (answer.kind === "done") {
-        const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
-        return claimed === undefined ? this.#claim(record, step, waiter, undefined, done) : done(ok(ok(claimed)));
-      }
       if (answer.kind === "refused") {
         const refused = { ok: false, failure: answer.failure } as const;
-        return done(this.plan.isRefusal(answer.failure) ? ok(refused) : refused);
+        return this.plan.isRefusal(answer.failure) ? ok(refused) : refused;
       }
-      intents.waitFor(step.id, answer.seen.content, waiter, (decided) =>
-        decided.ok ? this.#claim(record, step, waiter, decided.value, done) : done(decided),
-      );
-    });
+      if (answer.kind === "done") {
+        const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
+        if (claimed !== undefined) return ok(ok(claimed));
+        // The round has only resolved the intent that was in the way.
+        verdict = undefined;
+      } else {
+        // Another transaction has the key. The next round brings its decision along.
+        const decided = yield* waitFor<Outcome<Verdict>>("another transaction", (done) =>
+          intents.waitFor(step.id, answer.seen.content, waiter, done),
+        );
+        if (!decided.ok) return decided;
+        verdict = decided.value;
+      }
+    }
   }
 
+  // ── Phase two ──
+
   /** A key whose step has refused needs no cleaning, unless an earlier attempt has left an intent there. */
-  #refuse(pending: TransactionRecord, outcomes: readonly StepOutcome[], answer: Uint8Array): void {
+  #refuse(pending: TransactionRecord, outcomes: readonly StepOutcome[], answer: Uint8Array): Task<Ending> {
     const keys = pending.keys.filter((_, at) => pending.attempts > 1 || outcomes[at]?.ok !== false);
-    this.#decide({ ...pending, keys }, { state: "refused", intents: [], answer });
+    return this.#decide({ ...pending, keys }, { state: "refused", intents: [], answer });
   }
 
   /** If the attempt is still pending, it has held all its keys at one moment, so its results show that moment. One key needs no such proof. */
-  #keep(pending: TransactionRecord, answer: Uint8Array): void {
+  *#keep(pending: TransactionRecord, answer: Uint8Array): Task<Ending> {
     const { name, steps } = this.plan;
-    const kept = (): void => {
-      if (this.#turn?.isReleased() === true) return this.#giveUp(pending, CONFLICT.failure);
-      this.#turn?.keep();
-      this.done(ok(answer));
-    };
-    if (steps.length === 1) return kept();
-    this.intents.records.read(name, this.deadlineAtMs, (read) => {
+    if (steps.length !== 1) {
+      const read = yield* this.#readRecord();
       if (!read.ok) return this.#giveUp(pending, read.failure);
-      if (isOfAttempt(read.value, { name, begun: pending.begun }) && read.value.state === "pending") kept();
-      else this.#again(pending);
-    });
+      const isPending = isOfAttempt(read.value, { name, begun: pending.begun }) && read.value.state === "pending";
+      if (!isPending) return this.#again(pending);
+    }
+    if (this.#turn?.isReleased() === true) return this.#giveUp(pending, CONFLICT.failure);
+    this.#turn?.keep();
+    return ok(answer);
   }
 
   /** A commit between the snapshots of a backup could have intents that the earlier ones lack (I487). */
-  #commit(pending: TransactionRecord, decision: Decision): void {
-    const giveUp = (failure: Failure): void => this.#giveUp(pending, failure);
-    const patience = { untilMs: this.deadlineAtMs - LEFT_MIN_MS, giveUp };
-    this.intents.records.backupPauses.run((ended) => this.#decide(pending, decision, ended), patience);
+  *#commit(pending: TransactionRecord, decision: Decision): Task<Ending> {
+    const allowed = yield* waitFor<Outcome<() => void>>("a backup", (done) => {
+      const giveUp = (failure: Failure): void => done({ ok: false, failure });
+      this.intents.records.backupPauses.run((ended) => done(ok(ended)), {
+        untilMs: this.deadlineAtMs - LEFT_MIN_MS,
+        giveUp,
+      });
+    });
+    if (!allowed.ok) return this.#giveUp(pending, allowed.failure);
+    this.#mayCommit = true;
+    return yield* this.#decide(pending, decision, allowed.value);
   }
 
-  #decide(pending: TransactionRecord, decision: Decision, ended?: () => void): void {
+  /** Another node may have decided first, or aborted the attempt. What the record says afterwards counts. */
+  *#decide(pending: TransactionRecord, decision: Decision, onStored?: () => void): Task<Ending> {
     const { records, stats } = this.intents;
     const { name } = this.plan;
-    this.#mayCommit ||= decision.state === "committed";
-    records.decide(name, pending, decision, this.deadlineAtMs, (outcome) => {
-      ended?.();
-      if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
-      const { record, isChanged } = outcome.value;
-      if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;
-      // The record has expired, so this node was away for minutes. It cannot know what has happened.
-      if (record === undefined || record.request !== pending.request) return this.#fail(FORGOTTEN);
-      if (record.state === "committed" || record.state === "refused") {
-        // If another node has finished the attempt, intents of this node may have come after that. None of them is listed.
-        const isLate = isOfAttempt(record, { name, begun: pending.begun }) && record.keys.length === 0;
-        return this.#answer(isLate ? { ...record, keys: pending.keys } : record);
-      }
-      this.#mayCommit = record.state === "pending";
-      this.#again(pending);
-    });
+    const outcome = yield* waitFor<Outcome<Stepped>>(RECORD, (done) =>
+      records.decide(name, pending, decision, this.deadlineAtMs, done),
+    );
+    onStored?.();
+    if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
+    const { record, isChanged } = outcome.value;
+    if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;
+    // The record has expired, so this node was away for minutes. It cannot know what has happened.
+    if (record === undefined || record.request !== pending.request) return this.#fail(FORGOTTEN);
+    if (record.state === "committed" || record.state === "refused") {
+      // If another node has finished the attempt, intents of this node may have come after that. None of them is listed.
+      const isLate = isOfAttempt(record, { name, begun: pending.begun }) && record.keys.length === 0;
+      return yield* this.#answer(isLate ? { ...record, keys: pending.keys } : record);
+    }
+    this.#mayCommit = record.state === "pending";
+    return this.#again(pending);
+  }
+
+  // ── Endings ──
+
+  /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
+  *#answer(record: TransactionRecord): Task<Ending> {
+    const { records, environment } = this.intents;
+    const { name, isStreamed = false } = this.plan;
+    this.#turn?.end(record.state === "refused" ? "refused" : "done");
+    if (isStreamed && record.state === "committed" && record.keys.length > 0) {
+      // But a change is recorded when its intent is resolved, and a client that has its answer may disable the stream at once (I477).
+      const { clock } = environment;
+      yield* first(
+        sleep(clock, Math.max(0, this.deadlineAtMs - clock.monotonicMs()), "the deadline"),
+        waitFor("its intents", (done) => records.finishOwn(name, record, done)),
+      );
+    } else records.finishOwn(name, record);
+    return ok(record.answer);
   }
 
   /** The next attempt takes over the intents of the aborted one, and a request that meets them before may drop them. */
-  #again(aborted: TransactionRecord): void {
-    if (this.intents.hasTimeUntil(this.deadlineAtMs) && this.#turn?.isReleased() !== true) this.#attempt();
-    else this.#giveUp(aborted, CONFLICT.failure);
+  #again(aborted: TransactionRecord): Ending {
+    const mayGoOn = this.intents.hasTimeUntil(this.deadlineAtMs) && this.#turn?.isReleased() !== true;
+    return mayGoOn ? "again" : this.#giveUp(aborted, CONFLICT.failure);
   }
 
-  /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
-  #answer(record: TransactionRecord): void {
-    this.#turn?.end(record.state === "refused" ? "refused" : "done");
-    const isUnrecorded = this.plan.isStreamed === true && record.state === "committed" && record.keys.length > 0;
-    if (isUnrecorded) return this.#answerWhenResolved(record);
+  #giveUp(record: TransactionRecord, failure: Failure): Outcome<never> {
     this.intents.records.finishOwn(this.plan.name, record);
-    this.done(ok(record.answer));
-  }
-
-  /** A change is recorded when its intent is resolved. A client that has its answer may disable the stream at once (I477). */
-  #answerWhenResolved(record: TransactionRecord): void {
-    const { clock } = this.intents.environment;
-    let isAnswered = false;
-    const answer = (): void => {
-      if (isAnswered) return;
-      isAnswered = true;
-      cancel();
-      this.done(ok(record.answer));
-    };
-    const cancel = clock.after(Math.max(0, this.deadlineAtMs - clock.monotonicMs()), answer);
-    this.intents.records.finishOwn(this.plan.name, record, answer);
-  }
-
-  #giveUp(record: TransactionRecord, failure: Failure): void {
-    this.intents.records.finishOwn(this.plan.name, record);
-    this.#fail(failure);
+    return this.#fail(failure);
   }
 
   /** Says that the owners which the failure names are not those of a key. */
-  #failAtRecord(failure: Failure): void {
+  #failAtRecord(failure: Failure): Outcome<never> {
     const isElsewhere = this.plan.isNamed === true && failure.code === "quorum-not-met";
-    this.#fail(isElsewhere ? { ...failure, detail: `${AT_RECORD}: ${failure.detail}` } : failure);
+    return this.#fail(isElsewhere ? { ...failure, detail: `${AT_RECORD}: ${failure.detail}` } : failure);
   }
 
-  #fail(failure: Failure): void {
+  #fail(failure: Failure): Outcome<never> {
     if (failure.code === "transaction-conflict") this.intents.stats.conflicts++;
-    this.#end({ ok: false, failure: { ...failure, effect: this.#mayCommit ? "unknown" : "none" } });
+    return this.#end({ ok: false, failure: { ...failure, effect: this.#mayCommit ? "unknown" : "none" } });
   }
 
-  #end(failed: Outcome<never>): void {
+  #end(failed: Outcome<never>): Outcome<never> {
     this.#turn?.end("failed");
-    this.done(failed);
+    return failed;
   }
 }
 
-/**
- * A transaction claims its keys together. But if it has met others, it claims the `least` key before the others: transactions over
- * the same keys then meet only at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
- */
-function beginningWith<Step>(
-  least: Step | undefined,
-  steps: readonly Step[],
-  claim: (step: Step, index: number, ended: (goesOn: boolean) => void) => void,
-  done: () => void,
-): void {
-  if (least === undefined) return eachOf(steps, claim, done);
-  const claimOther: typeof claim = (step, index, ended) => (step === least ? ended(true) : claim(step, index, ended));
-  claim(least, steps.indexOf(least), (goesOn) => (goesOn ? eachOf(steps, claimOther, done) : done()));
+function note(claims: Claims, index: number, outcome: Outcome<Outcome<Claimed>>, resultBytesMax: number): void {
+  if (!outcome.ok) claims.failure ??= outcome.failure;
+  else if (!outcome.value.ok) {
+    claims.outcomes[index] = outcome.value;
+    claims.resultBytes += outcome.value.failure.detail.length;
+    claims.isRefused = true;
+  } else {
+    const { ballot, result } = outcome.value.value;
+    claims.outcomes[index] = ok(result);
+    claims.ballots[index] = ballot;
+    claims.resultBytes += result.length;
+    claims.isRefused ||= claims.resultBytes > resultBytesMax;
+  }
 }
