@@ -34,6 +34,7 @@ const nodeOrder = [
   "admin/",
   "(client-service|dispatch)\\.ts$",
   "compose/",
+  "lifecycle\\.ts$",
   "node\\.ts$",
   "start/",
   "migration/",
@@ -160,7 +161,7 @@ module.exports = {
       name: "only-node-and-start-compose",
       comment: "all other parts get their collaborators by constructor",
       severity: "error",
-      from: { pathNot: "^packages/core/src/node/(node\\.ts$|start/|compose/)" },
+      from: { pathNot: "^packages/core/src/node/((node|lifecycle)\\.ts$|start/|compose/)" },
       to: { path: "^packages/core/src/node/compose/" },
     },
     {

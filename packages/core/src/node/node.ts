@@ -1,15 +1,15 @@
 /**
- * A node: takes requests from the doors and messages from the network, and gives each to the part that handles it. Clock, network and disk
- * are ports, so that the same node runs on Node.js and in the simulator (decision 2).
+ * A node's entry points: it takes requests from the doors and messages from the network, and gives each to the part that handles it. Clock, network and disk
+ * are ports, so that the same node runs on Node.js and in the simulator (decision 2). lifecycle.ts starts and stops it.
  */
 import type { MayList } from "../access/rights.js";
 import { FOUND_NOTHING } from "../versions/context.js";
 import type { Sibling } from "../versions/sibling.js";
-import { fail, ok, type Outcome } from "../base/failure.js";
+import { ok } from "../base/failure.js";
 import { keyIdOf, type KeyId, type KeyKind } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
 import type { Requester } from "../base/requester.js";
-import { run, sleep, wait, type Task } from "../base/task.js";
+import { run } from "../base/task.js";
 import type { Address, NetworkHandler } from "../ports/network.js";
 import type { Placement } from "../ring/placement.js";
 import type { Ring } from "../ring/ring.js";
@@ -47,24 +47,14 @@ import { composeWatch, type WatchParts } from "./compose/watch.js";
 import type { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
+import { Lifecycle } from "./lifecycle.js";
 import { composeLinks, type LinkingParts } from "./links/compose.js";
 import type { Membership } from "./membership/membership.js";
-import { Namesake } from "./membership/namesake.js";
-import { oldMemberRefusal } from "./membership/old-members.js";
-import { settleOwnZone } from "./membership/own-zone.js";
-import { refusals } from "./membership/refusals.js";
-import { encodeBoot } from "./replica/actors.js";
 import type { States } from "./replica/states.js";
 import type { Coordinator } from "./requests/coordinator.js";
 import { bounded, type Intake } from "./requests/intake.js";
-import { STOPPING } from "./rpc/serve.js";
 import type { KeyQuery } from "./lists/key-lister.js";
 import type { Transactions } from "./transactions/transactions.js";
-
-/** How often a stop checks whether all requests have ended. */
-const STOP_LOOK_MS = 5;
-/** A seed of another cluster ends the node only within this time after its start. Later, another node has the seed's former address. */
-const SEED_CHECK_MS = 10_000;
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
@@ -90,22 +80,13 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #rangeParts: RangeParts;
   readonly #linking: LinkingParts;
   readonly #admin: AdminParts;
-  readonly #namesake: Namesake;
+  readonly #lifecycle: Lifecycle;
   /** Handles the messages that other members and clients send. */
   readonly dispatcher: Dispatcher;
-  /** The old members that the log has named. They greet every second. */
-  readonly #refusedOld = new Set<number>();
-  #startedAtMs = 0;
-  #stopping = false;
 
   constructor(options: NodeOptions) {
     const parts = new NodeParts(options);
-    this.#namesake = new Namesake({
-      environment: parts.environment,
-      isOnlyMember: () => parts.membership.memberTable.members().length === 1,
-      hasKeys: () => parts.stats.hasKeys(parts.environment.identity.partitions),
-    });
-    const requests = composeRequests(parts, () => this.#refusal());
+    const requests = composeRequests(parts, () => this.#lifecycle.refusal());
     this.self = parts.environment.self;
     this.attempts = parts.attempts;
     this.streams = parts.streams;
@@ -141,70 +122,25 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     });
     const linkAdmin = this.#admin.administerLinks(this.#linking);
     [this.links, this.linkAdmin] = [this.#linking.links, linkAdmin];
+    this.#lifecycle = new Lifecycle(parts, {
+      intake: requests.intake,
+      transactions: this.#transactions,
+      watch: this.#watch,
+      ranges: this.#rangeParts,
+      admin: this.#admin,
+      linking: this.#linking,
+    });
     this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking }, this);
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
   start(addresses: AdvertisedAddresses): void {
-    const { environment, membership, keyCount, overwritten } = this.#parts;
-    const { clock, identity } = environment;
-    this.#startedAtMs = clock.monotonicMs();
-    this.#parts.rebalancing.start();
-    this.#parts.ringChanged(membership.memberTable.ring);
-    if (this.#parts.ended) return;
-    // Without its promise, this node might vote against it (I360).
-    for (const partition of this.#parts.promises.unreadable) this.#parts.rebalancing.transfers.resync(partition);
-    this.#parts.catchUp.begin();
-    this.#parts.boot.begin();
-    membership.start(addresses);
-    this.#parts.jobs.add("pause watch", this.#parts.pauses.run(environment.settings.gossipIntervalMs));
-    this.#parts.releases.start();
-    this.#parts.jobs.add("ticks", this.#parts.ticks.run());
-    this.#parts.jobs.add("zone change", settleOwnZone(this.#parts));
-    this.#parts.order.start();
-    this.#parts.jobs.add("key count", keyCount.run(identity.partitions));
-    this.#parts.entryCount.start();
-    overwritten.start();
-    this.#parts.jobs.add("journal", this.#parts.journal.run(this.#parts.environment.log));
-    this.#parts.buckets.start();
-    this.#parts.tombstones.start();
-    this.#admin.start();
-    this.#parts.handoff.start();
-    this.#parts.repair.start();
-    this.#linking.start();
-    this.#parts.upkeep.start();
-    this.#rangeParts.start();
+    this.#lifecycle.start(addresses);
   }
 
   /** Calls `done` when the node has stopped. It then has no timer left, and sends nothing (I930). */
   stop(done: () => void): void {
-    run(this.#stop(), done);
-  }
-
-  /** The stages of a stop: requests, hints, jobs, and the last flush. */
-  *#stop(): Task {
-    const parts = this.#parts;
-    const { clock, storage, environment } = parts;
-    this.#stopping = true;
-    this.#linking.disconnect();
-    this.#watch.watches.stop(STOPPING);
-    this.#transactions.stop(STOPPING);
-    for (let busyAtMs = clock.monotonicMs(); ; yield* sleep(clock, STOP_LOOK_MS, "the running requests")) {
-      const isBusy = this.#intake.count > 0;
-      if (isBusy) busyAtMs = clock.monotonicMs();
-      // Without a majority, finishing takes whole timeouts and fails. Other members finish what is left (I374).
-      const mayFinish = this.#transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
-      if (!(isBusy || mayFinish) || parts.failed) break;
-    }
-    yield* parts.handoff.finish(limits.handoffStopMs);
-    parts.jobs.stop();
-    // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
-    yield* wait((done) => storage.apply({}, done));
-    yield* wait((done) =>
-      storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())], reserve: "start" }, done),
-    );
-    // Requests that a failed store has left behind still need their deadlines.
-    if (this.#intake.count === 0) clock.timers.stop();
+    run(this.#lifecycle.stop(), done);
   }
 
   /** Tells `observer` of all reads and writes from now on. */
@@ -470,27 +406,20 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   ready(): boolean {
-    const isWriting = this.#parts.storage.stalledMs < limits.diskStallMs && !this.#admin.roomWatch.shouldStepAside;
-    const build = this.orderProgress();
-    // With a full disk the rule for full disks decides, because clients must reach some member to delete keys.
-    return isWriting && (build?.isAwaited !== true || build.isOutOfRoom) && this.canCoordinate();
-  }
-
-  whyAside(): string | undefined {
-    const { refusal } = this.#namesake;
-    return refusal?.ok === false ? refusal.failure.detail : undefined;
-  }
-
-  orderProgress(): OrderProgress | undefined {
-    return this.#parts.order.progress();
+    return this.#lifecycle.isReady();
   }
 
   /** Like {@link ready}, but ignores this member's own disk: the other owners can store what it coordinates. */
   canCoordinate(): boolean {
-    const { boot, clock, membership } = this.#parts;
-    const { memberTable } = membership;
-    const isKnown = memberTable.isMember(this.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
-    return this.#refusal() === undefined && isKnown && this.isCaughtUp();
+    return this.#lifecycle.canCoordinate();
+  }
+
+  whyAside(): string | undefined {
+    return this.#lifecycle.whyAside();
+  }
+
+  orderProgress(): OrderProgress | undefined {
+    return this.#parts.order.progress();
   }
 
   /** Requests of clients that have not been answered yet. */
@@ -533,56 +462,23 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   // ── Connections (NetworkHandler) ──
 
   oldMemberRefusal(hello: Hello): string | undefined {
-    const { facts, environment } = this.#parts;
-    const reason = oldMemberRefusal(facts.gossip, hello);
-    if (reason === undefined || this.#refusedOld.has(hello.instance)) return reason;
-    this.#refusedOld.add(hello.instance);
-    environment.log("error", "met a release that cannot work with this one", { reason });
-    return reason;
+    return this.#lifecycle.oldMemberRefusal(hello);
   }
 
   admit(hello: Hello): string | undefined {
-    // A member that could not ask for its permits would write beside the requests that still run here (I912).
-    const isNeeded = hello.role === "member" && this.#intake.count > 0;
-    if (this.#stopping && !isNeeded) return "this node is stopping";
-    if (this.#parts.environment.injectedBugs.has("stale-ring-accepted")) return undefined;
-    return this.membership.admit(hello);
+    return this.#lifecycle.admit(hello);
   }
 
   sought(hello: Hello): string | undefined {
-    return this.#namesake.greeted(hello);
+    return this.#lifecycle.sought(hello);
   }
 
   refused(address: Address, reason: string, kind: RefusalKind): void {
-    const { environment, rebalancing, boot, facts } = this.#parts;
-    const { departure } = rebalancing;
-    const { log, clock, settings, injectedBugs } = environment;
-    if (kind === "own-process") {
-      if (injectedBugs.has("own-echo-believed")) boot.disown(refusals.copied(this.self));
-      return this.membership.metItself(address);
-    }
-    log("warn", "refused by a peer", { address, reason });
-    const isFinal = kind === "removed" || kind === "replaced" || kind === "name-taken" || kind === "copied";
-    if (departure.isRemoved) return isFinal ? departure.refused() : undefined;
-    if (kind === "copied") return facts.options.proof.isAnswer(reason) ? boot.disown(reason) : undefined;
-    if (isFinal) return this.#parts.end("identity", reason);
-    const isStart = clock.monotonicMs() - this.#startedAtMs < SEED_CHECK_MS;
-    if (isStart && kind === "foreign-cluster" && settings.seeds.includes(address)) {
-      this.#parts.end(
-        "identity",
-        `the seed ${address} belongs to a different cluster than this data directory: ${reason}`,
-      );
-    }
+    this.#lifecycle.refused(address, reason, kind);
   }
 
   lost(address: Address, sent: boolean, lastRead?: number): void {
     const isIgnored = this.#parts.environment.injectedBugs.has("unread-request-doubted");
     this.#parts.calls.lost(address, sent, isIgnored ? undefined : lastRead);
-  }
-
-  #refusal(): Outcome<never> | undefined {
-    if (this.#parts.failed) return fail("storage-failed", "this node's store has failed; ask another node");
-    if (this.#stopping || this.#parts.ended) return STOPPING;
-    return this.#namesake.refusal;
   }
 }

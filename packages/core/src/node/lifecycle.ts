@@ -1,0 +1,191 @@
+/** A node's life: in which order its parts start and stop, whether it serves requests and connections, and which refusals by peers end it. */
+import { fail, type Outcome } from "../base/failure.js";
+import { limits } from "../base/limits.js";
+import { sleep, wait, type Task } from "../base/task.js";
+import type { Address } from "../ports/network.js";
+import type { Hello } from "../wire/messages.js";
+import type { RefusalKind } from "../wire/refusal.js";
+import type { AdminParts } from "./admin/compose.js";
+import type { AdvertisedAddresses } from "./api/settings.js";
+import type { NodeParts } from "./compose/parts.js";
+import type { RangeParts } from "./compose/ranges.js";
+import type { WatchParts } from "./compose/watch.js";
+import type { LinkingParts } from "./links/compose.js";
+import { Namesake } from "./membership/namesake.js";
+import { oldMemberRefusal } from "./membership/old-members.js";
+import { settleOwnZone } from "./membership/own-zone.js";
+import { refusals } from "./membership/refusals.js";
+import { encodeBoot } from "./replica/actors.js";
+import type { Intake } from "./requests/intake.js";
+import { STOPPING } from "./rpc/serve.js";
+import type { Transactions } from "./transactions/transactions.js";
+
+/** How often a stop checks whether all requests have ended. */
+const STOP_LOOK_MS = 5;
+/** A seed of another cluster ends the node only within this time after its start. Later, another node has the seed's former address. */
+const SEED_CHECK_MS = 10_000;
+
+/** What node.ts builds on top of the {@link NodeParts}. */
+interface Services {
+  readonly intake: Intake;
+  readonly transactions: Transactions;
+  readonly watch: WatchParts;
+  readonly ranges: RangeParts;
+  readonly admin: AdminParts;
+  readonly linking: LinkingParts;
+}
+
+export class Lifecycle {
+  readonly #parts: NodeParts;
+  readonly #services: Services;
+  readonly #namesake: Namesake;
+  /** The old members that the log has named. They greet every second. */
+  readonly #refusedOld = new Set<number>();
+  #startedAtMs = 0;
+  #stopping = false;
+
+  constructor(parts: NodeParts, services: Services) {
+    this.#parts = parts;
+    this.#services = services;
+    this.#namesake = new Namesake({
+      environment: parts.environment,
+      isOnlyMember: () => parts.membership.memberTable.members().length === 1,
+      hasKeys: () => parts.stats.hasKeys(parts.environment.identity.partitions),
+    });
+  }
+
+  start(addresses: AdvertisedAddresses): void {
+    const parts = this.#parts;
+    const { admin, linking, ranges } = this.#services;
+    const { environment, membership, jobs } = parts;
+    const { clock, identity } = environment;
+    this.#startedAtMs = clock.monotonicMs();
+    parts.rebalancing.start();
+    parts.ringChanged(membership.memberTable.ring);
+    if (parts.ended) return;
+    // Without its promise, this node might vote against it (I360).
+    for (const partition of parts.promises.unreadable) parts.rebalancing.transfers.resync(partition);
+    parts.catchUp.begin();
+    parts.boot.begin();
+    membership.start(addresses);
+    jobs.add("pause watch", parts.pauses.run(environment.settings.gossipIntervalMs));
+    parts.releases.start();
+    jobs.add("ticks", parts.ticks.run());
+    jobs.add("zone change", settleOwnZone(parts));
+    parts.order.start();
+    jobs.add("key count", parts.keyCount.run(identity.partitions));
+    parts.entryCount.start();
+    parts.overwritten.start();
+    jobs.add("journal", parts.journal.run(environment.log));
+    parts.buckets.start();
+    parts.tombstones.start();
+    admin.start();
+    parts.handoff.start();
+    parts.repair.start();
+    linking.start();
+    parts.upkeep.start();
+    ranges.start();
+  }
+
+  /** The stages of a stop: requests, hints, jobs, and the last flush. */
+  *stop(): Task {
+    const parts = this.#parts;
+    const { clock, storage, environment } = parts;
+    const { intake, transactions, watch, linking } = this.#services;
+    this.#stopping = true;
+    linking.disconnect();
+    watch.watches.stop(STOPPING);
+    transactions.stop(STOPPING);
+    for (let busyAtMs = clock.monotonicMs(); ; yield* sleep(clock, STOP_LOOK_MS, "the running requests")) {
+      const isBusy = intake.count > 0;
+      if (isBusy) busyAtMs = clock.monotonicMs();
+      // Without a majority, finishing takes whole timeouts and fails. Other members finish what is left (I374).
+      const mayFinish = transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
+      if (!(isBusy || mayFinish) || parts.failed) break;
+    }
+    yield* parts.handoff.finish(limits.handoffStopMs);
+    parts.jobs.stop();
+    // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
+    yield* wait((done) => storage.apply({}, done));
+    yield* wait((done) =>
+      storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())], reserve: "start" }, done),
+    );
+    // Requests that a failed store has left behind still need their deadlines.
+    if (intake.count === 0) clock.timers.stop();
+  }
+
+  // ── Whether it serves requests ──
+
+  /** The error for all requests, while this node can serve none. */
+  refusal(): Outcome<never> | undefined {
+    if (this.#parts.failed) return fail("storage-failed", "this node's store has failed; ask another node");
+    if (this.#stopping || this.#parts.ended) return STOPPING;
+    return this.#namesake.refusal;
+  }
+
+  isReady(): boolean {
+    const isWriting =
+      this.#parts.storage.stalledMs < limits.diskStallMs && !this.#services.admin.roomWatch.shouldStepAside;
+    const build = this.#parts.order.progress();
+    // With a full disk the rule for full disks decides, because clients must reach some member to delete keys.
+    return isWriting && (build?.isAwaited !== true || build.isOutOfRoom) && this.canCoordinate();
+  }
+
+  whyAside(): string | undefined {
+    const { refusal } = this.#namesake;
+    return refusal?.ok === false ? refusal.failure.detail : undefined;
+  }
+
+  canCoordinate(): boolean {
+    const { boot, catchUp, clock, environment, membership } = this.#parts;
+    const { memberTable } = membership;
+    const isKnown =
+      memberTable.isMember(environment.self) && !memberTable.isIncomplete && !boot.isInQuestion && clock.isKnown;
+    return this.refusal() === undefined && isKnown && catchUp.isDone();
+  }
+
+  // ── Connections ──
+
+  oldMemberRefusal(hello: Hello): string | undefined {
+    const { facts, environment } = this.#parts;
+    const reason = oldMemberRefusal(facts.gossip, hello);
+    if (reason === undefined || this.#refusedOld.has(hello.instance)) return reason;
+    this.#refusedOld.add(hello.instance);
+    environment.log("error", "met a release that cannot work with this one", { reason });
+    return reason;
+  }
+
+  admit(hello: Hello): string | undefined {
+    // A member that could not ask for its permits would write beside the requests that still run here (I912).
+    const isNeeded = hello.role === "member" && this.#services.intake.count > 0;
+    if (this.#stopping && !isNeeded) return "this node is stopping";
+    if (this.#parts.environment.injectedBugs.has("stale-ring-accepted")) return undefined;
+    return this.#parts.membership.admit(hello);
+  }
+
+  sought(hello: Hello): string | undefined {
+    return this.#namesake.greeted(hello);
+  }
+
+  refused(address: Address, reason: string, kind: RefusalKind): void {
+    const { environment, rebalancing, boot, facts } = this.#parts;
+    const { departure } = rebalancing;
+    const { log, clock, settings, injectedBugs } = environment;
+    if (kind === "own-process") {
+      if (injectedBugs.has("own-echo-believed")) boot.disown(refusals.copied(environment.self));
+      return this.#parts.membership.metItself(address);
+    }
+    log("warn", "refused by a peer", { address, reason });
+    const isFinal = kind === "removed" || kind === "replaced" || kind === "name-taken" || kind === "copied";
+    if (departure.isRemoved) return isFinal ? departure.refused() : undefined;
+    if (kind === "copied") return facts.options.proof.isAnswer(reason) ? boot.disown(reason) : undefined;
+    if (isFinal) return this.#parts.end("identity", reason);
+    const isStart = clock.monotonicMs() - this.#startedAtMs < SEED_CHECK_MS;
+    if (isStart && kind === "foreign-cluster" && settings.seeds.includes(address)) {
+      this.#parts.end(
+        "identity",
+        `the seed ${address} belongs to a different cluster than this data directory: ${reason}`,
+      );
+    }
+  }
+}
